@@ -54,7 +54,7 @@ export interface Explanation {
   readonly page: string
   /** Such as `count the index "status"`. */
   readonly total: string
-  /** An element for the collection's `index` that would serve the query better than the declared ones. */
+  /** An index that would serve the query better than the declared ones. It replaces one that has the same fields. */
   readonly missingIndex: IndexFields | undefined
   /** A sentence that names `missingIndex`. The event `slow-call` has it too. */
   readonly advice: string | undefined

@@ -64,7 +64,7 @@ export const accessPathOf = (definition: AnyCollection, index: IndexFields, isUn
   return { name, fields, keyColumns, columns: [...fields, ...keyColumns], isUnique, ...optionsOfIndex(name) }
 }
 
-const accessPathsOf = memoized((definition: AnyCollection): ReadonlyArray<AccessPath> => {
+export const accessPathsOf = memoized((definition: AnyCollection): ReadonlyArray<AccessPath> => {
   const { index, keyFields: fields = [], unique } = definition
   const keyColumns = keyColumnsOf(definition)
   return [

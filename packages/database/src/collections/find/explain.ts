@@ -6,7 +6,7 @@ import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../reports/terms.ts"
 import { isPath, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
-import { accessPathOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
+import { accessPathOf, accessPathsOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
 
 const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
 
@@ -71,9 +71,15 @@ export const adviceFor = (
       declared.some((source) => isAsGood(source, better))
     )
       continue
+    // The same fields can have only one index, and one that ignores the case is needed for something else.
+    const existing = accessPathsOf(definition).find(
+      (path) => path.name !== undefined && JSON.stringify(path.fields) === JSON.stringify(fields)
+    )
+    if (existing?.ignoreCase === true) continue
     const text = nulls ? `{ on: ${indexText(fields)}, nulls: true }` : indexText(fields)
     const effect = better.residual.length === 0 && (keepsOrder || sorted.length === 0) ? "cover" : "help"
-    return { missingIndex, advice: `the index ${text} of ${shown(definition.name)} would ${effect} this query` }
+    const change = existing === undefined ? `the index ${text}` : `adding nulls: true to the index ${indexText(fields)}`
+    return { missingIndex, advice: `${change} of ${shown(definition.name)} would ${effect} this query` }
   }
   return none
 }

@@ -155,3 +155,14 @@ test.each([
   expect(event.advice).toBe(explained.advice)
   expect("advice" in event).toBe(missingIndex !== undefined)
 })
+
+test("the advice never asks for a second index on the same fields", async () => {
+  const { advice } = await table.find({}, { sort: ["code"] }).explain()
+  expect(advice).toBe('adding nulls: true to the index "code" of "bookings" would cover this query')
+  const users = collection("users", { key: [Number], value: unchecked(), unique: [{ on: "email", ignoreCase: true }] })
+  const list = world
+    .process()
+    .in(users)
+    .find({}, { startsWith: { email: "a" } })
+  expect((await list.explain()).advice).toBeUndefined()
+})
