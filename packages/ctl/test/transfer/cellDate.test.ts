@@ -73,6 +73,7 @@ test.each([
   ["Wed 3/4/2026", "2026-04-03, which is another day"],
   ["4-Mar-26", "two-digit year"],
   ["04.03.26 10:00", "two-digit year"],
+  ["4 Mar 2026 10:00-11:00", "known form"],
   ["March 2026", "known form"],
   ["4-Mar", "known form"],
   ["4 Mai 2026", "known form"],
