@@ -38,7 +38,7 @@ import type { Target } from "../shapes/Target.ts"
 import { updateRow, upsertRow } from "../writes/changeRow.ts"
 import { checkDropped, withReplaced } from "../writes/checkDropped.ts"
 import { createRow } from "../writes/createRow.ts"
-import { createRows } from "../writes/createRows.ts"
+import { asYielded, createRows } from "../writes/createRows.ts"
 import { creationOf } from "../writes/creation.ts"
 import { droppedCount, forgetDropped } from "../writes/droppedFieldEvents.ts"
 import { encodeRows } from "../writes/encodeRows.ts"
@@ -206,7 +206,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return writeChecked(() => keys, checking)
   }
   const createMany = async (given: Iterable<unknown>, options: PutOptions | undefined): Promise<Array<unknown>> =>
-    createRows(creationOf("createMany", writer, options), listed(collection, "createMany", given, "values"))
+    createRows(
+      creationOf("createMany", writer, options),
+      listed(collection, "createMany", given, "values", Array.isArray(given) ? undefined : asYielded)
+    )
   const clear = async (permit: WritePermit, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)
     let count = 0
@@ -348,11 +351,17 @@ const clearPage = async (txn: KvTransaction, target: Target, range: Range, size:
 }
 
 /** An iterable need not have an end. */
-const listed = <A>(collection: string, call: string, given: Iterable<A>, what: string): Array<A> => {
+const listed = <A>(
+  collection: string,
+  call: string,
+  given: Iterable<A>,
+  what: string,
+  copy?: (one: A) => A
+): Array<A> => {
   checkIterable(collection, call, given, what)
   const all: Array<A> = []
   for (const one of given) {
-    if (all.push(one) <= manyRowsMax) continue
+    if (all.push(copy === undefined ? one : copy(one)) <= manyRowsMax) continue
     throw errorIn(collection, `${call} accepts at most ${manyRowsMax} rows; split them into several calls`)
   }
   return all

@@ -4,7 +4,7 @@ import { unpackKey } from "@reefkv/format"
 import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { hasTransforms } from "../../schemas/quickChecks.ts"
-import type { Fields } from "../../schemas/withDefaults.ts"
+import { type Fields, isFields } from "../../schemas/withDefaults.ts"
 import { highestId, idAfter, lockLastId, storeLastId } from "../keys/serialIds.ts"
 import { uuidv7Source } from "../keys/uuidv7.ts"
 import { CreatedRows } from "./CreatedRows.ts"
@@ -60,6 +60,9 @@ const copyOfInput = (value: Fields): Fields => {
   for (const name in copy) if (typeof copy[name] === "object") return takenCopyOf(copy) ?? copy
   return copy
 }
+
+/** A generator may reuse its object for the next row. */
+export const asYielded = (value: unknown): unknown => (isFields(value) ? copyOfInput(value) : value)
 
 /** `keyed` has the rows with ids of their own, and `withoutId` has the other inputs by their indexes. */
 const insertingSerial =

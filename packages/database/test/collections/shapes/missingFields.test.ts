@@ -188,3 +188,19 @@ test("a page of checkIndexes that runs again is counted once", () => {
   for (const id of [1, 2, 1, 2, 3]) rows.check(packKey([id]), {})
   expect(rows.report()).toEqual({ missingFields: { count: 3, keys: [[1], [2], [3]] } })
 })
+
+test("a field that is stored as undefined is missing", async () => {
+  await store([oneOld[0], { name: "b", cents: undefined }])
+  await db.in(define(priced)).get(1)
+  expect(events).toEqual([event])
+})
+
+test("a sum checks its field in every row, also if a migration makes it decode the whole row", async () => {
+  const named = z.object({ cents: z.number(), tag: z.string().default("t") })
+  await store(Array.from({ length: 102 }, (_, id) => (id === 101 ? {} : { cents: 1 })))
+  await db
+    .in(define(named, { migrations: [(row) => row] }))
+    .list()
+    .sum("cents")
+  expect(events).toMatchObject([{ field: "cents", key: [101] }])
+})

@@ -139,3 +139,26 @@ test("a timeout in the wait for a serial id names that id", async () => {
   await long
   expect(error.message).toContain("the serial id of users stayed locked")
 })
+
+test.each(["serial", "uuidv7"])("%s: a generator may reuse its object", async (generate) => {
+  const reusing = function* (row = {}) {
+    for (const name of "abc") yield Object.assign(row, { name })
+  }
+  expect(await db.in(define(generate)).createMany(reusing())).toMatchObject(named("a", "b", "c"))
+})
+
+test("a transform that changes its input runs on a fresh copy in each attempt", async () => {
+  const transaction = async (body, options) => {
+    const aborted = new Error("first attempt")
+    const first = world.store.transaction(async (txn) => {
+      await body(txn)
+      throw aborted
+    })
+    expect(await errorOf(first)).toBe(aborted)
+    return world.store.transaction(body, options)
+  }
+  const tags = z.any().transform((given) => given.push("x") && given)
+  const users = world.process({}, { transaction }).in(define("serial", user.extend({ tags })))
+  await users.createMany([{ name: "a", tags: [] }])
+  expect([...(await users.get(1)).tags]).toEqual(["x"])
+})
