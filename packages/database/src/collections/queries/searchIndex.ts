@@ -26,6 +26,7 @@ import { PageSize } from "../../common/PageSize.ts"
 import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { read, storable, tryReadIndex } from "../../common/read.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
@@ -318,7 +319,10 @@ const hitsInRows = async (
   const first = (hits: Array<Hit>) =>
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
   let hits: Array<Hit> = []
+  const slices = new TimeSlices()
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
+    // Each page is a slice, because the backfill of this very index needs several ticks for a step.
+    await slices.before(4 * page.length)
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
       const value = await valueToStore(definition, row, key)

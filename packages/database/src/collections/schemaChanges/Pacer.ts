@@ -11,7 +11,7 @@ const pausePerStep = 2
 /** A longer step has mostly waited, for the disk or for other work. */
 const pauseMsMax = 50
 /** If more calls begin during a step, they have had their share of its time, and its pause is shorter. */
-const callsPerStep = 8
+const callsPerStep = 256
 /** The pauses go on for this long after a call, because the next request of a server can come at any moment. */
 const quietMs = 1_000
 

@@ -45,9 +45,10 @@ const pausesOf = async (work, call, { stepMs = 10, stored = bare } = {}) => {
 test.each([
   ["a backfill", inBackground(indexed), get, {}, 20],
   ["the storing of a default", inBackground(defaulted), get, {}, 20],
+  ["a removal after db.indexed", (db) => db.indexed(indexed).then(() => db.dropIndex(bare, "n")), get, {}, 20],
   ["a removal", (db) => db.dropIndex(bare, "n"), get, { stored: indexed }, 20],
   ["a backfill with slow steps", inBackground(indexed), get, { stepMs: 100 }, 50],
-  ["a backfill beside many callers", inBackground(indexed), (db) => Promise.all(Array(32).fill(db).map(get)), {}, 5]
+  ["a backfill beside many callers", inBackground(indexed), (db) => Promise.all(Array(1_024).fill(db).map(get)), {}, 5]
 ])("%s pauses between its steps", async (_, work, call, options, ms) => {
   const pauses = await pausesOf(work, call, options)
   expect(pauses.length).toBeGreaterThan(1)
@@ -69,4 +70,16 @@ test.each([
 test("the pauses end a second after the last call", async () => {
   const once = (db, step) => step === 6 && get(db)
   expect(await pausesOf(inBackground(defaulted), once, { stepMs: 400 })).toEqual([50, 50, 50])
+})
+
+test("a search that reads all rows lets other work run meanwhile", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.in(bare).putMany(Array.from({ length: 1_500 }, (_, n) => [n, { n }]))
+  let [ticks, isSearching] = [0, true]
+  const tick = () => isSearching && ++ticks && setImmediate(tick)
+  setImmediate(tick)
+  for (let n = 0; n < 5; n++) expect(await db.in(indexed).by("n", n).keys()).toEqual([[n]])
+  isSearching = false
+  expect(ticks).toBeGreaterThanOrEqual(10)
 })
