@@ -88,7 +88,7 @@ export const cellDateOf = (
   const [, weekday] = weekdayPattern.exec(text) ?? []
   const rest = text.replace(weekdayPattern, "").replace(/^[, ]+/, "")
   // 10:00-11:00 may be a span of time, and not a time with an offset.
-  if (/ \d\d?(?:[:.]\d\d(?: ?[ap]m)?| ?[ap]m) ?-\d\d(?::\d\d)?$/.test(rest)) throw notADate(cell)
+  if (/(?: \d\d?[:.]\d\d|m\.?)-\d\d(?::\d\d)?$/.test(rest)) throw notADate(cell)
   const time = timePattern.exec(rest)
   const day = dayOf(cell, rest.slice(0, time?.index).replace(/[, ]+$/, ""), dateOrder)
   const instant = instantOf(cell, { day, ...clockOf(cell, time?.groups ?? {}) }, timeZone)

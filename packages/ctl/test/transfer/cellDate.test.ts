@@ -37,6 +37,7 @@ test.each([
   ["2:30\u202fPM", "14:30"],
   ["at 2 p.m.", "14:00"],
   ["2:30pm GMT+05:30", "09:00"],
+  ["2:30 AM -01:00", "03:30"],
   ["2:30 -0100", "03:30"]
 ])("the time %s is %s", (time, utc) => {
   for (const date of ["3/4/2026", "2026-03-04", "Wed, Mar 4, 2026,"]) {
@@ -74,6 +75,7 @@ test.each([
   ["4-Mar-26", "two-digit year"],
   ["04.03.26 10:00", "two-digit year"],
   ["4 Mar 2026 10:00-11:00", "known form"],
+  ["4 Mar 2026 9:00 a.m.-11:00", "known form"],
   ["March 2026", "known form"],
   ["4-Mar", "known form"],
   ["4 Mai 2026", "known form"],
