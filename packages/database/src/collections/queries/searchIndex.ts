@@ -4,6 +4,7 @@
  */
 
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
+import { callingTransaction } from "@reefkv/client/internal"
 import {
   decodeRow,
   fieldCountOf,
@@ -22,6 +23,7 @@ import {
 import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
+import type { CallOrder } from "../../common/CallOrder.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { read, storable, tryReadIndex } from "../../common/read.ts"
@@ -308,21 +310,34 @@ export const hitsOf = (
 }
 
 /** The same from all rows, as long as the index is not ready. */
-const hitsInRows = async (
-  reader: KvSnapshot,
+const hitsInRows = (
+  reader: KvSnapshot & { readonly calls?: CallOrder },
   search: Search,
   limit: number,
   lowest: LowestSortKeys
+): Promise<ReadonlyArray<Hit>> => {
+  const { calls } = reader
+  // A commit must not fall between the slices of a task that it has not awaited. It waits only for the calls that it tracks.
+  const slices = calls !== undefined || callingTransaction() === undefined ? new TimeSlices() : undefined
+  const scan = () => scanForHits(reader, search, limit, lowest, slices)
+  return calls === undefined ? scan() : calls.track(scan)
+}
+
+const scanForHits = async (
+  reader: KvSnapshot,
+  search: Search,
+  limit: number,
+  lowest: LowestSortKeys,
+  slices: TimeSlices | undefined
 ): Promise<ReadonlyArray<Hit>> => {
   const { definition, range, reverse } = search
   const rows = rowsOf(definition.name)
   const first = (hits: Array<Hit>) =>
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
   let hits: Array<Hit> = []
-  const slices = new TimeSlices()
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
     // Each page is a slice, because the backfill of this very index needs several ticks for a step.
-    await slices.before(4 * page.length)
+    await slices?.before(4 * page.length)
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
       const value = await valueToStore(definition, row, key)

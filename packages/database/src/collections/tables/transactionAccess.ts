@@ -15,6 +15,8 @@ export interface TransactionAccess extends WriteAccess {
   readonly intendWrite: () => void
 }
 
+const viewOf = (txn: KvTransaction, calls: CallOrder) => Object.assign(frozenView(txn), { calls })
+
 const permit = { begin: () => {} }
 
 export const transactionAccess = (
@@ -44,7 +46,7 @@ export const transactionAccess = (
     reader,
     view: () => {
       calls.onRead()
-      return calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)
+      return calls.hasEarlier ? calls.run(() => viewOf(txn, calls)) : viewOf(txn, calls)
     },
     write: (change) =>
       alone(() => {

@@ -83,3 +83,19 @@ test("a search that reads all rows lets other work run meanwhile", async () => {
   isSearching = false
   expect(ticks).toBeGreaterThanOrEqual(10)
 })
+
+test.each(["tx", "db"])("a commit waits for an unawaited task that searches all rows through %s", async (through) => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.in(bare).putMany(Array.from({ length: 1_500 }, (_, n) => [n, { n }]))
+  const task = async (tx) => {
+    for (let n = 0; n < 5; n++) await { db, tx }[through].in(indexed).by("n", n).values()
+    await tx.in(bare).put(2, { n: -2 })
+  }
+  const tasks = await db.transaction(async (tx) => {
+    await tx.in(bare).put(1, { n: -1 })
+    return [task(tx)]
+  })
+  await Promise.all(tasks)
+  expect(await db.in(bare).getMany([1, 2])).toEqual([{ n: -1 }, { n: -2 }])
+})
