@@ -33,7 +33,7 @@ export class CallOrder {
   /** The last call in the line. The time limit of the transaction bounds their number. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
-  /** Any call that ends here sets it. A read is such a call only behind a write, or if it lacks its index. */
+  /** A read joins the line only behind a write, so any call that ends here shows that there was one. */
   private hasWritten = false
   private onSettled: (() => void) | undefined
   /** The ticks for which the commit has waited for delayed calls since the last call on the transaction. */

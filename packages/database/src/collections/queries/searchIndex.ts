@@ -4,7 +4,7 @@
  */
 
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
-import { callingTransaction } from "@reefkv/client/internal"
+import { localProcess } from "@reefkv/client/internal"
 import {
   decodeRow,
   fieldCountOf,
@@ -23,12 +23,10 @@ import {
 import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../common/CallMeter.ts"
-import type { CallOrder } from "../../common/CallOrder.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { read, storable, tryReadIndex } from "../../common/read.ts"
 import { hasExpired, scanRows } from "../../common/storedRows.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
@@ -310,25 +308,11 @@ export const hitsOf = (
 }
 
 /** The same from all rows, as long as the index is not ready. */
-const hitsInRows = (
-  reader: KvSnapshot & { readonly calls?: CallOrder },
-  search: Search,
-  limit: number,
-  lowest: LowestSortKeys
-): Promise<ReadonlyArray<Hit>> => {
-  const { calls } = reader
-  // A commit must not fall between the slices of a task that it has not awaited. It waits only for the calls that it tracks.
-  const slices = calls !== undefined || callingTransaction() === undefined ? new TimeSlices() : undefined
-  const scan = () => scanForHits(reader, search, limit, lowest, slices)
-  return calls === undefined ? scan() : calls.track(scan)
-}
-
-const scanForHits = async (
+const hitsInRows = async (
   reader: KvSnapshot,
   search: Search,
   limit: number,
-  lowest: LowestSortKeys,
-  slices: TimeSlices | undefined
+  lowest: LowestSortKeys
 ): Promise<ReadonlyArray<Hit>> => {
   const { definition, range, reverse } = search
   const rows = rowsOf(definition.name)
@@ -336,8 +320,9 @@ const scanForHits = async (
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
   let hits: Array<Hit> = []
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
-    // Each page is a slice, because the backfill of this very index needs several ticks for a step.
-    await slices?.before(4 * page.length)
+    // Otherwise a loop of such searches would hold up commits, and the backfill of this very index. The scan must not
+    // yield instead, because a commit could then fall between two writes of a task that awaits the search.
+    localProcess.budget?.onRows(page.length)
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
       const value = await valueToStore(definition, row, key)

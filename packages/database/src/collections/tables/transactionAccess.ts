@@ -15,8 +15,6 @@ export interface TransactionAccess extends WriteAccess {
   readonly intendWrite: () => void
 }
 
-const viewOf = (txn: KvTransaction, calls: CallOrder) => Object.assign(frozenView(txn), { calls })
-
 const permit = { begin: () => {} }
 
 export const transactionAccess = (
@@ -46,7 +44,7 @@ export const transactionAccess = (
     reader,
     view: () => {
       calls.onRead()
-      return calls.hasEarlier ? calls.run(() => viewOf(txn, calls)) : viewOf(txn, calls)
+      return calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)
     },
     write: (change) =>
       alone(() => {

@@ -72,16 +72,15 @@ test("the pauses end a second after the last call", async () => {
   expect(await pausesOf(inBackground(defaulted), once, { stepMs: 400 })).toEqual([50, 50, 50])
 })
 
-test("a search that reads all rows lets other work run meanwhile", async () => {
+test("a loop of searches that read all rows lets a transaction commit", async () => {
   await using world = await virtualStore()
   const db = world.process()
-  await db.in(bare).putMany(Array.from({ length: 1_500 }, (_, n) => [n, { n }]))
-  let [ticks, isSearching] = [0, true]
-  const tick = () => isSearching && ++ticks && setImmediate(tick)
-  setImmediate(tick)
-  for (let n = 0; n < 5; n++) expect(await db.in(indexed).by("n", n).keys()).toEqual([[n]])
-  isSearching = false
-  expect(ticks).toBeGreaterThanOrEqual(10)
+  await db.in(bare).putMany(Array.from({ length: 2_000 }, (_, n) => [n, { n }]))
+  let [searches, isCommitted] = [0, false]
+  const committing = db.transaction((tx) => tx.in(bare).put(0, { n: 0 })).then(() => (isCommitted = true))
+  while (!isCommitted && ++searches < 100) await db.in(indexed).by("n", 1).keys()
+  await committing
+  expect(searches).toBeLessThan(100)
 })
 
 test.each(["tx", "db"])("a commit waits for an unawaited task that searches all rows through %s", async (through) => {
