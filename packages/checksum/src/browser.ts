@@ -29,23 +29,42 @@ export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   return ~sum >>> 0
 }
 
-/** `crc32` of the bytes from `start` up to `end`. It reads four at a time, which pays off if many calls share the view. */
-export const crc32In = (view: DataView, start: number, end: number, previous: number): number => {
-  let sum = ~previous
-  let at = start
-  for (; at + 8 <= end; at += 8) {
-    const low = sum ^ view.getInt32(at, true)
-    const high = view.getInt32(at + 4, true)
-    sum =
-      table[0x700 + (low & 0xff)]! ^
-      table[0x600 + ((low >>> 8) & 0xff)]! ^
-      table[0x500 + ((low >>> 16) & 0xff)]! ^
-      table[0x400 + (low >>> 24)]! ^
-      table[0x300 + (high & 0xff)]! ^
-      table[0x200 + ((high >>> 8) & 0xff)]! ^
-      table[0x100 + ((high >>> 16) & 0xff)]! ^
-      table[high >>> 24]!
+/** Bundlers turn the constants of a module into variables. A parameter stays constant, so V8 checks no index of the table. */
+const summingBy =
+  (sums: Int32Array) =>
+  (view: DataView, start: number, end: number, previous: number): number => {
+    let sum = ~previous
+    let at = start | 0
+    for (const last = (end - 8) | 0; at <= last; at = (at + 8) | 0) {
+      const low = sum ^ view.getInt32(at, true)
+      const high = view.getInt32((at + 4) | 0, true)
+      // The lookups of `high` come first, because they need not wait for the previous sum.
+      sum =
+        sums[0x300 + (high & 0xff)]! ^
+        sums[0x200 + ((high >>> 8) & 0xff)]! ^
+        sums[0x100 + ((high >>> 16) & 0xff)]! ^
+        sums[high >>> 24]! ^
+        sums[0x700 + (low & 0xff)]! ^
+        sums[0x600 + ((low >>> 8) & 0xff)]! ^
+        sums[0x500 + ((low >>> 16) & 0xff)]! ^
+        sums[0x400 + (low >>> 24)]!
+    }
+    if (at + 4 <= end) {
+      const word = sum ^ view.getInt32(at, true)
+      at += 4
+      sum =
+        sums[0x300 + (word & 0xff)]! ^
+        sums[0x200 + ((word >>> 8) & 0xff)]! ^
+        sums[0x100 + ((word >>> 16) & 0xff)]! ^
+        sums[word >>> 24]!
+    }
+    for (; at < end; at++) sum = sums[(sum ^ view.getUint8(at)) & 0xff]! ^ (sum >>> 8)
+    return ~sum
   }
-  for (; at < end; at++) sum = table[(sum ^ view.getUint8(at)) & 0xff]! ^ (sum >>> 8)
-  return ~sum >>> 0
-}
+
+/** `crc32In` as a signed number, which a call returns without allocating. */
+const signedCrc32In = summingBy(table)
+
+/** `crc32` of the bytes from `start` up to `end`. It reads four at a time, which pays off if many calls share the view. */
+export const crc32In = (view: DataView, start: number, end: number, previous: number): number =>
+  signedCrc32In(view, start, end, previous | 0) >>> 0
