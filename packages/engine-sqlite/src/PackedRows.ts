@@ -5,6 +5,11 @@
  *     171798691843,3blob5blobkeyvalue
  *
  * A column that was not asked for has no length and the type "null". A long value has a length, but no bytes. A dot stands for no row.
+ *
+ * A scan packs a row of two blobs in a short form, unless the value is long. Both forms of a row read the same. The short
+ * one has a single negative number for the lengths, `~(keyLength * lengthFactor + valueLength)`:
+ *
+ *     171798691843-24582,keyvalue
  */
 
 /**
@@ -15,6 +20,7 @@ export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, v
 
 /** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
 export const packedValueBytesMax = 4096
+export const lengthFactor = 8192
 
 const noRow = 0x2e
 const miss = 0x21
@@ -70,9 +76,16 @@ export class PackedRows {
     const first = bytes[this.at]
     if (first === noRow || first === minus) this.at++
     if (first === noRow) return false
-    const sum = this.checksum()
+    const sum = this.wideNumber()
     this.sum = first === minus ? -1 : sum
-    this.at++
+    if (bytes[this.at++] === minus) {
+      const lengths = this.wideNumber() - 1
+      this.hasKey = true
+      this.keyStart = this.at + 1
+      this.keyEnd = this.keyStart + ((lengths / lengthFactor) | 0)
+      this.at = this.valueEnd = this.keyEnd + (lengths & (lengthFactor - 1))
+      return true
+    }
     const keyLength = this.length()
     this.hasKey = this.isBlob()
     const valueLength = this.length()
@@ -84,17 +97,22 @@ export class PackedRows {
     return true
   }
 
-  private checksum(): number {
+  private wideNumber(): number {
     const { bytes } = this
     let { at } = this
-    let sum = 0
-    for (let digit = bytes[at]! - zero; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero) sum = sum * 10 + digit
+    // Nine digits fit into an integer, whose arithmetic is faster.
+    let head = 0
+    let digit = bytes[at]! - zero
+    for (const end = at + 9; at < end && digit >= 0 && digit <= 9; digit = bytes[++at]! - zero)
+      head = (head * 10 + digit) | 0
+    let sum = head
+    for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - zero) sum = sum * 10 + digit
     this.at = at
     return sum
   }
 
   /**
-   * 0 if there are no digits. It shares no code with `checksum`, whose 48 bits would make the runtime treat all offsets as
+   * 0 if there are no digits. It shares no code with `wideNumber`, whose 48 bits would make the runtime treat all offsets as
    * floating-point numbers. Bun does not inline a DataView's methods for those. SQLite's lengths have at most 31 bits.
    */
   private length(): number {

@@ -42,6 +42,7 @@ type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array | undefined
 type ValueRow = readonly [value: Uint8Array, sum: number]
 
 const noValue = new Uint8Array(0)
+const usualRowBytesMin = 64
 
 /** If the header of a row is corrupt, a column can have any type. */
 const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
@@ -51,6 +52,8 @@ interface OrderedRows {
   readonly bytes: Uint8Array
   readonly view: DataView
   readonly numbers: ReadonlyArray<number>
+  /** How many of the numbers are set. */
+  readonly count: number
 }
 
 /** Compares two keys in one blob, four bytes at a time. */
@@ -184,9 +187,9 @@ export class SqliteView implements FileView {
 
   /** Visits the first `limit` rows of a range. Returns false if it has fewer, or if the scan has stopped. */
   private visitPiece(cf: ColumnFamily, options: ScanOptions, row: RowCursor, visit: VisitCursor): boolean {
-    const { bytes, numbers, view } = this.piece(cf, options)
+    const { bytes, count, numbers, view } = this.piece(cf, options)
     const { keyOnly = false, limit } = options
-    for (let i = 0; i < numbers.length; i += 4) {
+    for (let i = 0; i < count; i += 4) {
       const sum = numbers[i]!
       const keyStart = numbers[i + 1]! | 0
       const keyEnd = numbers[i + 2]! | 0
@@ -196,7 +199,7 @@ export class SqliteView implements FileView {
       row.keyEnd = row.valueStart = keyEnd
       row.valueEnd = Math.max(keyEnd, valueEnd)
       row.readValue = undefined
-      row.hasReadAhead = i / 4 + 1 < limit
+      row.hasReadAhead = (i >> 2) + 1 < limit
       const isIntact = keyOnly
         ? isSumOfKeyIn(sum, view, keyStart, keyEnd)
         : valueEnd >= 0 && rowSumIn(view, keyStart, keyEnd, valueEnd) === sum
@@ -204,7 +207,7 @@ export class SqliteView implements FileView {
         setFileValue(row, this.checkedValue(cf, [row.key(), sum, valueEnd < 0 ? undefined : row.value()], keyOnly))
       if (!visit(row)) return false
     }
-    return numbers.length / 4 >= limit
+    return count / 4 >= limit
   }
 
   private neighboursOf(key: Uint8Array): ReturnType<ReadNeighbours> {
@@ -239,27 +242,32 @@ export class SqliteView implements FileView {
   }
 
   /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */
-  private ordered(cf: ColumnFamily, rows: PackedRows, { reverse, start }: ScanOptions): OrderedRows {
+  private ordered(cf: ColumnFamily, rows: PackedRows, { limit, reverse, start }: ScanOptions): OrderedRows {
     const direction = reverse === true ? -1 : 1
     const { bytes } = rows
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    const numbers: Array<number> = []
+    // An estimate saves the copies of a growing array.
+    const numbers = new Array<number>(4 * (Math.min(limit, bytes.length / usualRowBytesMin) | 0))
+    let count = 0
     for (let before = 0, beforeEnd = 0; rows.advance(); before = rows.keyStart, beforeEnd = rows.keyEnd) {
       const { hasKey, keyEnd, keyStart, sum, valueEnd } = rows
       if (!hasKey) throw damagedFile(`a key of ${cf}`, this.path)
       // A corrupt key fails the scan only if the scan reaches it.
       if (
-        numbers.length > 0 &&
+        count > 0 &&
         direction * compareKeysIn(view, before, beforeEnd, keyStart, keyEnd) >= 0 &&
-        isSumOfKeyIn(numbers.at(-4)!, view, before, beforeEnd) &&
+        isSumOfKeyIn(numbers[count - 4]!, view, before, beforeEnd) &&
         isSumOfKeyIn(sum, view, keyStart, keyEnd)
       ) {
         this.onBadPage?.(cf, start)
         throw disorderedRows(cf, this.path)
       }
-      numbers.push(sum, keyStart, keyEnd, valueEnd)
+      numbers[count++] = sum
+      numbers[count++] = keyStart
+      numbers[count++] = keyEnd
+      numbers[count++] = valueEnd
     }
-    return { bytes, view, numbers }
+    return { bytes, view, numbers, count }
   }
 
   /** Takes the next result of a seek from a key. The row below is checked, but not the row that is returned. */

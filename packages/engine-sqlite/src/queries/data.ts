@@ -2,7 +2,7 @@
 import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { putsAtOnce } from "../digest/DigestedRows.ts"
-import { packedValueBytesMax } from "../PackedRows.ts"
+import { lengthFactor, packedValueBytesMax } from "../PackedRows.ts"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
 import { bytesOf, weightOf } from "./rowTotals.ts"
 import { build, countParam, family, flag, oneOf, param, statement } from "./text.ts"
@@ -45,13 +45,30 @@ export const neighbour = statement(
   oneOf("side", "below", "above")
 )
 
+/** The columns without the name of their table, which would make up a third of the generated texts. */
+const namesIn = ({ key, sum, value }: FamilyTable) =>
+  [sql.identifier(key.name), sql.identifier(sum.name), sql.identifier(value.name)] as const
+
 /** A row as PackedRows.ts reads it. Neither `octet_length` nor `typeof` makes SQLite read a long value. */
-const packed = ({ key, sum, value }: FamilyTable, hasKey: boolean, hasValue: boolean): SQL => {
-  const head = (column: FamilyTable["key" | "value"], isWanted: boolean) =>
+const packed = (table: FamilyTable, hasKey: boolean, hasValue: boolean): SQL => {
+  const [key, sum, value] = namesIn(table)
+  const head = (column: typeof key, isWanted: boolean) =>
     isWanted ? sql`octet_length(${column}), typeof(${column})` : sql`'null'`
   const shortValue = sql`, iif(octet_length(${value}) <= ${packedValueBytesMax}, ${value}, NULL)`
   const contents = sql`${hasKey ? sql`, ${key}` : undefined}${hasValue ? shortValue : undefined}`
   return sql`concat(CAST(${sum} AS INTEGER), ',', ${head(key, hasKey)}, ${head(value, hasValue)}${contents})`
+}
+
+/**
+ * A row of a scan. If key and value are blobs, which sort after all other types, and the value is not long, the row has
+ * the short form of PackedRows.ts. That form needs fewer calls of SQL functions and no allocation.
+ */
+const scanned = (table: FamilyTable): SQL => {
+  const [key, sum, value] = namesIn(table)
+  const isUsual = sql`octet_length(${value}) <= ${packedValueBytesMax} AND ${value} >= x'' AND ${key} >= x''`
+  const lengths = sql`~(octet_length(${key}) * ${lengthFactor} + octet_length(${value}))`
+  const short = sql`CAST(${sum} AS INTEGER) || ${lengths} || ',' || ${key} || ${value}`
+  return sql`coalesce(iif(${isUsual}, ${short}, NULL), ${packed(table, true, true)})`
 }
 
 /** The row at, below, or at or after a key. NULL if there is none. */
@@ -98,7 +115,7 @@ export const joinedRows = statement(
   (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
     const table = tableOf[cf]
     const { key } = table
-    const row = packed(table, true, !keyOnly).as("packed")
+    const row = (keyOnly ? packed(table, true, false) : scanned(table)).as("packed")
     const rows = build
       .select({ row })
       .from(table)
@@ -162,7 +179,7 @@ const noteRemoved = ({ key, sum, value }: FamilyTable, needsKey: boolean) =>
 /** OR FAIL is enough, because the whole transaction is rolled back after a failure. */
 const upsert = (cf: ColumnFamily, rows: number) => {
   const table = tableOf[cf]
-  const [key, sum, value] = [table.key, table.sum, table.value].map(({ name }) => sql.identifier(name))
+  const [key, sum, value] = namesIn(table)
   const values = sql.raw(Array(rows).fill("(?, ?, ?)").join())
   return sql`INSERT OR FAIL INTO ${table} (${key}, ${sum}, ${value}) VALUES ${values}
     ON CONFLICT (${key}) DO UPDATE SET ${sum} = excluded.${sum}, ${value} = excluded.${value} WHERE ${noteRemoved(table, true)}`
