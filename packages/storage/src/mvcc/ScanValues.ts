@@ -2,7 +2,7 @@
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { timestampOf } from "@reefkv/wire"
-import { copyBytes, newBytes } from "@reefkv/wire/internal"
+import { copyBytes, LastView, newBytes } from "@reefkv/wire/internal"
 import { missingValue } from "./MvccReader.ts"
 import { putStartTs } from "./WriteRecord.ts"
 
@@ -29,27 +29,11 @@ const numbersPerValue = 4
 
 const startTs = new Uint8Array(versionBytes)
 
-/** A shorter array has too few keys to pay for a DataView. */
-const viewedBytesMin = 1_024
-
-/** Comparing four bytes at a time is four times as fast, and consecutive keys are mostly in the same array. */
-class LastView {
-  private bytes: Uint8Array | undefined
-  private view: DataView | undefined
-
-  of(bytes: Uint8Array): DataView | undefined {
-    if (bytes !== this.bytes) {
-      this.bytes = bytes
-      this.view = bytes.length < viewedBytesMin ? undefined : new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    }
-    return this.view
-  }
-}
-
 export class ScanValues {
   /** The arrays with the key and with the write record of each waiting value. */
   private sources: Array<Uint8Array> = []
-  private numbers: Array<number> = []
+  /** All reads use this array, so that it grows only once. */
+  private readonly numbers: Array<number> = []
   private atOnce = firstValues
   private readonly reverse: boolean
   /** Most rows in the ranges of the default family that were read so far were needed. */
@@ -65,7 +49,12 @@ export class ScanValues {
 
   /** Notes the value of the put at the cursor, whose bytes must stay unchanged until `read`. Returns true if it is time to read. */
   add(pair: number, put: RowCursor): boolean {
-    this.numbers.push(pair, put.keyStart, put.keyEnd - put.keyStart - versionBytes, put.valueStart)
+    const { numbers } = this
+    const at = (this.sources.length >> 1) * numbersPerValue
+    numbers[at + pairAt] = pair
+    numbers[at + keyStartAt] = put.keyStart
+    numbers[at + keyLengthAt] = put.keyEnd - put.keyStart - versionBytes
+    numbers[at + recordStartAt] = put.valueStart
     return this.sources.push(put.keys, put.values) >= 2 * this.atOnce
   }
 
@@ -94,7 +83,6 @@ export class ScanValues {
     }
     if (goesOn && taken < count) this.seek(view, taken, count, takeNext)
     this.sources = []
-    this.numbers = []
     this.atOnce = valuesAtOnce(this.atOnce, count, bytes)
     this.hasShortValues = bytes <= rangeValueBytesMax * count
     return goesOn

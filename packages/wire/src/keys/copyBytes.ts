@@ -1,7 +1,7 @@
 /** Copies between byte arrays. */
 
 /** Up to this length a loop is faster than a view and a call of the runtime. */
-const loopBytesMax = 48
+export const loopBytesMax = 48
 
 /** `subarray` of a Buffer takes several times as long, and returns a Buffer. */
 export const viewOf = (bytes: Uint8Array, start: number, end: number): Uint8Array =>

@@ -6,7 +6,8 @@ import { encode } from "../codec/Codec.ts"
 import { EncodedList, encodedListOf } from "../codec/EncodedList.ts"
 import { EMPTY } from "../codec/Reader.ts"
 import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
-import { copyBytes } from "../keys/copyBytes.ts"
+import { copyBytes, loopBytesMax } from "../keys/copyBytes.ts"
+import { LastView } from "../keys/LastView.ts"
 import { copyDecoded } from "../keys/memcomparable.ts"
 import { newBytes } from "../keys/slab.ts"
 import { ownedBytes, ownedBytesMin, releaseOwned } from "../ownedBytes.ts"
@@ -44,6 +45,16 @@ const putHead = (out: Uint8Array, start: number, tag: number, length: number): n
   for (; rest >= 0x80; rest >>>= 7) out[at++] = (rest & 0x7f) | 0x80
   out[at++] = rest
   return at
+}
+
+/** Copies the full groups of a memcomparable key, eight bytes each without their marker. Returns their number. */
+const copyGroups = (keys: DataView, start: number, keyLength: number, out: DataView, at: number): number => {
+  const groups = keyLength >> 3
+  for (let from = start, to = at, end = at + 8 * groups; to < end; from += 9, to += 8) {
+    out.setInt32(to, keys.getInt32(from, true), true)
+    out.setInt32(to + 4, keys.getInt32(from + 4, true), true)
+  }
+  return groups
 }
 
 /** Pending values keep the engine's buffers alive. The pages of ReefKV's client are smaller, and need only one copy. */
@@ -135,6 +146,11 @@ export class PairWriter {
     }
     const out = length < ownedBytesMin ? newBytes(length) : ownedBytes(length)
     const pairTag = (this.fieldNumber << 3) | DELIMITED
+    const outWords = new LastView().of(out)
+    const keyWords = new LastView()
+    // The getter `buffer` is a call of the runtime, and consecutive values are mostly in the same array.
+    let viewed: Uint8Array | undefined
+    let buffer: ArrayBufferLike | undefined
     for (let i = 0, source = 0, at = 0; i < numbers.length; i += numbersPerPair, source += 2) {
       const form = numbers[i + formAt]!
       const keyLength = numbers[i + keyLengthAt]!
@@ -142,13 +158,28 @@ export class PairWriter {
       at = putHead(out, at, pairTag, this.pairBytes(i))
       if (keyLength > 0) {
         at = putHead(out, at, keyTag, keyLength)
-        if (form === KeyForm.plain) copyBytes(sources[source]!, numbers[i + keyStartAt]!, keyLength, out, at)
-        else copyDecoded(sources[source]!, numbers[i + keyStartAt]!, keyLength, out, at)
+        const keys = sources[source]!
+        const start = numbers[i + keyStartAt]!
+        if (form === KeyForm.plain) copyBytes(keys, start, keyLength, out, at)
+        else {
+          const words = outWords && keyWords.of(keys)
+          const groups = outWords && words ? copyGroups(words, start, keyLength, outWords, at) : 0
+          copyDecoded(keys, start + 9 * groups, keyLength - 8 * groups, out, at + 8 * groups)
+        }
         at += keyLength
       }
       if (valueLength === 0) continue
       if (form !== KeyForm.encodedPair) at = putHead(out, at, valueTag, valueLength)
-      copyBytes(sources[source + 1]!, numbers[i + valueStartAt]!, valueLength, out, at)
+      const values = sources[source + 1]!
+      const start = numbers[i + valueStartAt]!
+      if (values === viewed && valueLength > loopBytesMax) {
+        buffer ??= values.buffer
+        out.set(new Uint8Array(buffer, values.byteOffset + start, valueLength), at)
+      } else {
+        copyBytes(values, start, valueLength, out, at)
+        viewed = values
+        buffer = undefined
+      }
       at += valueLength
     }
     this.chunks.push(out)

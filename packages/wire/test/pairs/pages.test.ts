@@ -177,3 +177,19 @@ test("a large page that is copied in several chunks has all its pairs", () => {
     values.map(({ length }, i) => [i + 1, length, i + 1])
   )
 })
+
+test("pairs from several long arrays are copied, with keys and values of each length", () => {
+  const writer = new PairWriter(PairsField.scan)
+  const blobs = [1, 2, 3].map((offset) => new Uint8Array(20_000).subarray(offset))
+  const filled = (length: number) => Uint8Array.from({ length }, (_, i) => length + 7 * i)
+  const expected = Array.from({ length: 70 }, (_, i) => [filled(i), filled(i + 30)])
+  for (const [i, [key, value]] of expected.entries()) {
+    const [blob, at] = [blobs[(i >> 2) % blobs.length], 200 * i]
+    blob.set(encodeMemcomparable(key), at)
+    blob.set(value, at + 100)
+    writer.setValue(writer.addKey(KeyForm.memcomparable, blob, at, key.length), blob, at + 100, at + 100 + value.length)
+  }
+  const list = writer.list()
+  for (const blob of blobs) blob.fill(0)
+  expect(list.decode().map(({ key, value }) => [key, value])).toEqual(expected)
+})
