@@ -1,6 +1,9 @@
 /**
  * Decodes some top-level fields of a value, and skips the others without building them. It handles the kinds of items that
  * decodePlain.ts does, and declines all other values. The tests compare it with `decodeValue`.
+ *
+ * The walk always reaches the end of the value. So a malformed item after the wanted fields is still declined, and the last
+ * of two fields with one name counts, as in the decoder.
  */
 import { argumentFollows, initialBytes, majorTypes } from "./cborHeads.ts"
 import { decodeValueAt } from "./values.ts"
@@ -35,32 +38,15 @@ const isNumber = (initial: number): boolean =>
   initial === initialBytes.single ||
   (initial >> 5 <= majorTypes.negative && hasShortArgument(initial))
 
-/** Returns the position after the item that begins at `start`, or `declined`. */
-const endOfItem = (bytes: Uint8Array, start: number): number => {
-  const { length } = bytes
-  let at = start
-  for (let left = 1; left > 0; left--) {
-    if (!(at < length)) return declined
-    const initial = bytes[at] as number
-    const majorType = initial >> 5
-    if (majorType <= majorTypes.map && hasShortArgument(initial)) {
-      if (majorType >= majorTypes.array) left += argumentAt(bytes, at) * (majorType === majorTypes.map ? 2 : 1)
-      else if (majorType >= majorTypes.bytes) at += argumentAt(bytes, at)
-    } else if (initial === initialBytes.time) {
-      if (!isNumber(bytes[at + 1] as number)) return declined
-      left += 1
-    } else if (
-      (initial < initialBytes.false || initial > initialBytes.undefined) &&
-      initial !== initialBytes.positive64 &&
-      initial !== initialBytes.negative64 &&
-      !isNumber(initial)
-    ) {
-      return declined
-    }
-    at += 1 + argumentBytesOf(initial)
-  }
-  return at <= length ? at : declined
-}
+/** The size of an item by its initial byte. 0 if the size depends on further bytes, or if the item is declined. */
+const itemSizes = new Uint8Array(256).map((_, initial) => {
+  const majorType = initial >> 5
+  if (majorType === majorTypes.bytes || majorType === majorTypes.text)
+    return argumentBytesOf(initial) === 0 ? 1 + (initial & 0x1f) : 0
+  const isSimple = initial >= initialBytes.false && initial <= initialBytes.undefined
+  const isBigint = initial === initialBytes.positive64 || initial === initialBytes.negative64
+  return isSimple || isBigint || isNumber(initial) ? 1 + argumentBytesOf(initial) : 0
+})
 
 const double = new DataView(new ArrayBuffer(8))
 
@@ -95,27 +81,79 @@ const encodedName = (name: string): Uint8Array => {
   return encoded
 }
 
-export const fieldPickerOf = (names: ReadonlyArray<string>): FieldPicker => {
-  // UTF-8 has no lone surrogates, so the bytes of such a name would be those of another one.
-  if (!names.every((name) => name.isWellFormed())) return () => false
-  const wanted = names.map(encodedName)
-  return (bytes, values) => {
+/** Bundlers turn the constants of a module into variables, which V8 checks at each use. Parameters stay constants. */
+const makePick = (sizes: Uint8Array, { array, map, text }: typeof majorTypes, { time }: typeof initialBytes) => {
+  /** Returns the position after the item that begins at `start`, which may be beyond `end`, or `declined`. */
+  const endOfItem = (bytes: Uint8Array, start: number, end: number): number => {
+    let at = start
+    for (let left = 1; left > 0; left--) {
+      if (at >= end) return declined
+      const initial = bytes[at] as number
+      const size = sizes[initial] as number
+      if (size !== 0) at += size
+      else if (initial === time) {
+        if (!isNumber(bytes[++at] as number)) return declined
+        left += 1
+      } else {
+        const majorType = initial >> 5
+        let argument = initial & 0x1f
+        const follows = argument - argumentFollows
+        if (majorType > map || follows > 2) return declined
+        at += 1
+        if (follows >= 0) {
+          const headEnd = at + (1 << follows)
+          if (headEnd > end) return declined
+          for (argument = 0; at < headEnd; at++) argument = argument * 256 + (bytes[at] as number)
+        }
+        if (majorType < array) at += argument
+        else left += majorType === map ? 2 * argument : argument
+      }
+    }
+    return at
+  }
+
+  /** `lengthBits` has a bit for the length of each wanted name, modulo 32. */
+  return (
+    wanted: ReadonlyArray<Uint8Array>,
+    lengthBits: number,
+    bytes: Uint8Array,
+    values: Array<unknown>
+  ): boolean => {
+    const end = bytes.length
     const initial = bytes[0] as number
-    if (initial >> 5 !== majorTypes.map || !hasShortArgument(initial)) return false
+    if (initial >> 5 !== map || !hasShortArgument(initial)) return false
     for (let i = 0; i < wanted.length; i++) values[i] = undefined
     let at = 1 + argumentBytesOf(initial)
     for (let left = argumentAt(bytes, 0); left > 0; left--) {
       const head = bytes[at] as number
-      if (head >> 5 !== majorTypes.text || !hasShortArgument(head)) return false
-      const length = argumentAt(bytes, at)
-      const nameStart = at + 1 + argumentBytesOf(head)
-      at = endOfItem(bytes, nameStart + length)
-      if (at === declined) return false
+      if (head >> 5 !== text) return false
+      let length = (sizes[head] as number) - 1
+      if (length < 0) {
+        if (!hasShortArgument(head)) return false
+        length = argumentAt(bytes, at)
+        at += argumentBytesOf(head)
+      }
+      const start = at + 1 + length
+      if (!(start < end)) return false
+      const size = sizes[bytes[start] as number] as number
+      at = size === 0 ? endOfItem(bytes, start, end) : start + size
+      if (at < 0 || at > end) return false
+      if ((lengthBits & (1 << length)) === 0) continue
       for (let i = 0; i < wanted.length; i++) {
         const name = wanted[i] as Uint8Array
-        if (name.length === length && isAt(name, bytes, nameStart)) values[i] = itemAt(bytes, nameStart + length, at)
+        if (name.length === length && isAt(name, bytes, start - length)) values[i] = itemAt(bytes, start, at)
       }
     }
-    return at === bytes.length
+    return at === end
   }
+}
+
+const pick = makePick(itemSizes, majorTypes, initialBytes)
+
+export const fieldPickerOf = (names: ReadonlyArray<string>): FieldPicker => {
+  // UTF-8 has no lone surrogates, so the bytes of such a name would be those of another one.
+  if (!names.every((name) => name.isWellFormed())) return () => false
+  const wanted = names.map(encodedName)
+  const lengthBits = wanted.reduce((bits, { length }) => bits | (1 << length), 0)
+  return (bytes, values) => pick(wanted, lengthBits, bytes, values)
 }
