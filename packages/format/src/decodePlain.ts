@@ -4,9 +4,12 @@
  * damage. The tests compare both. Objects of the shapes that occur often take a faster path; see objectShapes.ts.
  */
 import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
-import { firstFieldOf, onUnknownShape, type ShapeField, shapeNameBytesMax } from "./objectShapes.ts"
+import { latin1Of } from "./latin1Of.ts"
+import { addReader, firstFieldOf, onUnknownShape, shapeNameBytesMax } from "./objectShapes.ts"
+import type { ShapeField } from "./ShapeField.ts"
+import type { DecoderParts } from "./shapeReaders.ts"
 
-/** The result for a value that the library has to decode. */
+/** The result for a value that the library has to decode. No value is a symbol, and loops test that faster than equality. */
 export const notPlain: unique symbol = Symbol("notPlain")
 
 /** The size of a short value, and the most text that a decoded string keeps alive besides its own. */
@@ -22,6 +25,7 @@ const makeDecoder = () => {
   /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
   const bytes = Buffer.alloc(longBytesMax + headBytesMax)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const latin1 = latin1Of(bytes)
   let at = 0
   let end = 0
   /** The bytes of a short value as characters. A slice of them is quicker to make than a new string, but keeps them all alive. */
@@ -57,7 +61,10 @@ const makeDecoder = () => {
     if (majorType === majorTypes.positive) return argument
     if (majorType === majorTypes.negative) return -1 - argument
     if (argument > end - at) return notPlain
-    if (majorType === majorTypes.text) return text(argument)
+    if (majorType === majorTypes.text) {
+      at += argument
+      return textAt(at - argument, at)
+    }
     if (majorType === majorTypes.map) return object(argument, depth + 1)
     if (majorType === majorTypes.array) return array(argument, depth + 1)
     return majorType === majorTypes.bytes ? byteString(argument) : notPlain
@@ -108,22 +115,20 @@ const makeDecoder = () => {
   }
 
   /** Decoders differ in what they make of invalid UTF-8. */
-  const utf8From = (start: number): string | typeof notPlain => {
-    const found = bytes.toString("utf8", start, at)
+  const utf8At = (start: number, to: number): string | typeof notPlain => {
+    const found = bytes.toString("utf8", start, to)
     return found.includes("\ufffd") ? notPlain : found
   }
 
-  const text = (length: number): string | typeof notPlain => {
-    const start = at
-    at += length
+  const textAt = (start: number, to: number): string | typeof notPlain => {
     let bits = 0
     let i = start
-    for (const last = start + length - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
-    bits |= view.getInt32(i, true) & ((1 << (8 * (length & 3))) - 1)
-    if ((bits & 0x80808080) !== 0) return utf8From(start)
-    if (end > plainBytesMax) return bytes.toString("latin1", start, at)
-    characters ??= bytes.toString("latin1", 0, end)
-    return characters.slice(start, at)
+    for (const last = to - 4; i <= last; i += 4) bits |= view.getInt32(i, true)
+    bits |= view.getInt32(i, true) & ((1 << (8 * (to - i))) - 1)
+    if ((bits & 0x80808080) !== 0) return utf8At(start, to)
+    if (end > plainBytesMax) return latin1(start, to)
+    characters ??= latin1(0, end)
+    return characters.slice(start, to)
   }
 
   const isAt = (known: string, start: number, length: number): boolean => {
@@ -152,7 +157,7 @@ const makeDecoder = () => {
     lastHash = hash
     const known = names[hash] as string
     if (isAt(known, start, length)) return known
-    const found = utf8From(start)
+    const found = utf8At(start, at)
     if (found === notPlain || found === "__proto__") return notPlain
     // The comparison above works only for ASCII, and long names would make the cache large.
     if (found.length !== length || length > shapeNameBytesMax) return found
@@ -168,27 +173,41 @@ const makeDecoder = () => {
     return (view.getInt32(at + 4 * last, true) & lastMask) === words[last]
   }
 
-  /** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
   const object = (size: number, depth: number): unknown => {
-    let field = firstFieldOf(size)
-    if (field === undefined) return withFields({}, 0, size, depth)
+    let first = firstFieldOf(size)
+    while (first !== undefined && !isNext(first)) first = first.alternative
+    if (first === undefined) return withFields({}, 0, size, depth)
+    if (first.read !== undefined) return first.read(at, end, depth)
+    at += first.length
+    const value = item(depth)
+    if (typeof value === "symbol") return notPlain
     const values = new Array<unknown>(size)
-    let matched: ShapeField | undefined
-    let count = 0
+    values[0] = value
+    return fieldsAfter(first, values, 1, depth)
+  }
+
+  /** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
+  const fieldsAfter = (last: ShapeField, values: Array<unknown>, decoded: number, depth: number): unknown => {
+    let matched = last
+    let count = decoded
+    let field = last.next
     while (field !== undefined) {
       if (isNext(field)) {
         at += field.length
         const value = item(depth)
-        if (value === notPlain) return notPlain
+        if (typeof value === "symbol") return notPlain
         values[count++] = value
         matched = field
         field = field.next
       } else field = field.alternative
     }
-    if (matched?.create !== undefined) return matched.create(values)
+    if (matched.create !== undefined) {
+      if (matched.objectsUntilReader > 0 && --matched.objectsUntilReader === 0) addReader(parts, matched, values)
+      return matched.create(values)
+    }
     const properties: Record<string, unknown> = {}
-    for (let i = 0; i < count; i++) properties[matched?.names[i] as string] = values[i]
-    return withFields(properties, count, size, depth)
+    for (let i = 0; i < count; i++) properties[matched.names[i] as string] = values[i]
+    return withFields(properties, count, values.length, depth)
   }
 
   /** Reads the remaining fields of an object that has `count` of them. */
@@ -197,7 +216,7 @@ const makeDecoder = () => {
       const key = name()
       if (key === notPlain) return notPlain
       const value = item(depth)
-      if (value === notPlain) return notPlain
+      if (typeof value === "symbol") return notPlain
       properties[key] = value
     }
     onUnknownShape(properties, size)
@@ -208,11 +227,16 @@ const makeDecoder = () => {
     const elements: Array<unknown> = []
     for (let i = 0; i < length; i++) {
       const value = item(depth)
-      if (value === notPlain) return notPlain
+      if (typeof value === "symbol") return notPlain
       elements.push(value)
     }
     return elements
   }
+
+  const moveTo = (position: number): void => {
+    at = position
+  }
+  const parts: DecoderParts = { bytes, view, notPlain, position: () => at, moveTo, item, textAt, fieldsAfter }
 
   return decode
 }

@@ -2,10 +2,12 @@
  * The shapes of the objects that `decodePlain` meets often. A shape is a sequence of field names, so an optional field makes two
  * shapes, and a nested object has its own. Shapes with the same number of fields form a tree, in which they share their first names.
  *
- * Only the creation of the object is compiled, as an object literal: adding properties by variable names takes several times as
- * long. Generated code reads no bytes, so it cannot accept anything that the general decoder refuses.
+ * At first only the creation of the object is compiled, as an object literal: adding properties by variable names takes several
+ * times as long. The most frequent shapes later get a reader as well; see shapeReaders.ts.
  */
 import { argumentFollows, majorTypes } from "./cborHeads.ts"
+import type { Create, ShapeField } from "./ShapeField.ts"
+import { compileReader, type DecoderParts } from "./shapeReaders.ts"
 
 export const shapeFieldsMax = 64
 export const shapeNameBytesMax = 128
@@ -19,27 +21,14 @@ const objectsPerSample = 64
 const samplesToCompile = 8
 /** At this number the counts start again, so names that keep changing are never compiled. */
 const candidatesMax = 256
-
-type Create = (values: ReadonlyArray<unknown>) => object
-
-/** A field name at one position in a tree of shapes. */
-export interface ShapeField {
-  /** The length of the encoded name, with its head. */
-  readonly length: number
-  /** Its bytes as little-endian words. The last word has 0 to 3 bytes, which `lastMask` selects. */
-  readonly words: ReadonlyArray<number>
-  readonly lastMask: number
-  /** The names of a shape that this field belongs to. Up to this position they are the same for all such shapes. */
-  readonly names: ReadonlyArray<string>
-  /** Another name at the same position. */
-  alternative: ShapeField | undefined
-  next: ShapeField | undefined
-  /** Only the last field of a shape has it. */
-  create: Create | undefined
-}
+/** A new reader is slower than the shared loop until the runtime has optimized it, so only many objects pay for it. */
+export const objectsPerReader = 16_384
+/** Further shapes use the shared loop. Readers are forgotten together with the shapes. */
+export const readersMax = 32
 
 const trees = Array.from({ length: shapeFieldsMax + 1 }, (): Pick<ShapeField, "next"> => ({ next: undefined }))
 let shapes = 0
+let readers = 0
 /** The number of samples of each shape that is not compiled yet. */
 const candidates = new Map<string, number>()
 let mayGenerateCode = true
@@ -74,17 +63,34 @@ const sample = (names: ReadonlyArray<string>): void => {
   }
 }
 
+export const forgetShapes = (): void => {
+  for (const tree of trees) tree.next = undefined
+  shapes = readers = 0
+}
+
 const addShape = (names: ReadonlyArray<string>): void => {
-  if (shapes === shapesMax) {
-    for (const tree of trees) tree.next = undefined
-    shapes = 0
-  }
+  if (shapes === shapesMax) forgetShapes()
   let parent = trees[names.length] as Pick<ShapeField, "next">
   let last: ShapeField | undefined
   for (let position = 0; position < names.length; position++) parent = last = fieldAfter(parent, names, position)
   if (last === undefined || last.create !== undefined) return
   last.create = compile(names)
   shapes += 1
+}
+
+/** Compiles a reader for the shape that ends with `last`. `values` are those of one of its objects. */
+export const addReader = (decoder: DecoderParts, last: ShapeField, values: ReadonlyArray<unknown>): void => {
+  const fields: Array<ShapeField> = []
+  for (let field = firstFieldOf(values.length); field !== undefined; ) {
+    const isOfShape = field.names[fields.length] === last.names[fields.length]
+    if (isOfShape) fields.push(field)
+    field = isOfShape ? field.next : field.alternative
+  }
+  // A nested object may have pushed the shape out of its tree.
+  const first = fields.at(-1) === last ? fields[0] : undefined
+  if (first === undefined || first.read !== undefined || readers === readersMax) return
+  first.read = ifAllowed(() => compileReader(decoder, fields, values))
+  readers += 1
 }
 
 /** Finds or adds the field with the name at this position. */
@@ -101,15 +107,29 @@ const fieldAfter = (parent: Pick<ShapeField, "next">, names: ReadonlyArray<strin
   const padded = Buffer.from([...head, ...text, 0, 0, 0, 0])
   const words = Array.from({ length: (length >> 2) + 1 }, (_, i) => padded.readInt32LE(4 * i))
   const lastMask = (1 << (8 * (length & 3))) - 1
-  parent.next = { length, words, lastMask, names, alternative: parent.next, next: undefined, create: undefined }
+  parent.next = {
+    length,
+    words,
+    lastMask,
+    names,
+    alternative: parent.next,
+    next: undefined,
+    create: undefined,
+    objectsUntilReader: objectsPerReader,
+    read: undefined
+  }
   return parent.next
 }
 
 const compile = (names: ReadonlyArray<string>): Create | undefined => {
   // JSON's strings are string literals of JavaScript, also with U+2028 or a lone surrogate. Nothing else of a row enters the code.
   const fields = names.map((name, i) => `${JSON.stringify(name)}:values[${i}]`)
+  return ifAllowed(() => new Function("values", `return{${fields.join(",")}}`) as Create)
+}
+
+const ifAllowed = <Code>(generate: () => Code): Code | undefined => {
   try {
-    return new Function("values", `return{${fields.join(",")}}`) as Create
+    return mayGenerateCode ? generate() : undefined
   } catch {
     // A content security policy or a flag forbids it, and runtimes differ in the error. Decoding works without it.
     mayGenerateCode = false

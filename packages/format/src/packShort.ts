@@ -3,6 +3,8 @@
  * of `fdb-tuple`, with which a get would spend most of its time on its key. The library does all other keys, and the
  * tests compare both.
  */
+import { latin1Of } from "./latin1Of.ts"
+
 const numberCode = 0x21
 const numberBytes = 9
 const stringCode = 0x02
@@ -15,6 +17,7 @@ const bigintBound = 2n ** 63n
 /** Packing is synchronous, so one buffer is enough. */
 const bytes = Buffer.alloc(512)
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+const latin1 = latin1Of(bytes)
 
 /** Returns the number of bytes. For a short ASCII text, a loop is faster than a call of the runtime. */
 const writeText = (text: string, at: number): number => {
@@ -90,7 +93,7 @@ export const unpackShort = (
       }
       // 0xff after a zero makes it a part of the string.
       if (at === limit || (++at < packed.length && packed[at] === 0xff)) return undefined
-      parts.push(bytes.toString(bits < 0x80 ? "latin1" : "utf8", 0, at - 1 - first))
+      parts.push(bits < 0x80 ? latin1(0, at - 1 - first) : bytes.toString("utf8", 0, at - 1 - first))
     } else if (types[parts.length] === "bigint") {
       const size = (packed[at++] as number) - zeroCode
       if (size < 0 || size > 8 || at + size > packed.length) return undefined
