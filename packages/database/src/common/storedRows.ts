@@ -2,6 +2,7 @@
 import type { Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
 import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
+import type { PairPage } from "@reefkv/wire/internal"
 import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
@@ -76,6 +77,15 @@ export const held = async <A>(reader: KvSnapshot, work: () => Promise<A>): Promi
   }
 }
 
+/** Adds the rows before the first one with an expiry. V8 optimizes this loop much sooner than one in a generator. */
+const addLasting = (page: PairPage, wanted: number, rows: Array<readonly [Uint8Array, Row]>): void => {
+  for (let i = 0; i < page.length && i < wanted; i++) {
+    const row = decodeRow(page.value(i))
+    if (row.expiresMs !== Number.POSITIVE_INFINITY) return
+    rows.push([page.key(i), row])
+  }
+}
+
 /** Pages of rows with their whole keys, in the order of the keys. */
 export const scanRows = async function* (
   reader: KvSnapshot,
@@ -93,11 +103,12 @@ export const scanRows = async function* (
     let seen = 0
     for await (const page of storedPages(reader, range, asked, reverse)) {
       const rows: Array<readonly [Uint8Array, Row]> = []
-      for (let i = 0; i < page.length; i++) {
+      addLasting(page, wanted, rows)
+      for (let i = rows.length; i < page.length && rows.length < wanted; i++) {
         const key = page.key(i)
         const row = decodeRow(page.value(i))
         if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(key, row, reader))) expired += 1
-        else if (rows.push([key, row]) === wanted) break
+        else rows.push([key, row])
       }
       last = page.key(page.length - 1)
       seen += page.length

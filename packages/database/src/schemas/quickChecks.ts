@@ -115,13 +115,14 @@ const checkOf = (outline: Outline): Check => {
       elementCheck ??= unknownsCheckOf(elements)
       return value.some(elementCheck)
     }
+    if (value instanceof Date) return false
     const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
     if (object === undefined) return unknownsIn(outline, value).length > 0
     let at = 0
     for (const name in value as Fields) {
       let field = lastFields[at]
-      if (field?.name !== name) {
+      if (field === undefined || field.name !== name) {
         const inner = object.fields.get(name) ?? object.rest
         if (inner === undefined) return true
         field = { name, part: partCheckOf(inner) }
