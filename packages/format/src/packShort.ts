@@ -93,7 +93,10 @@ export const unpackShort = (
       }
       // 0xff after a zero makes it a part of the string.
       if (at === limit || (++at < packed.length && packed[at] === 0xff)) return undefined
-      parts.push(bits < 0x80 ? latin1(0, at - 1 - first) : bytes.toString("utf8", 0, at - 1 - first))
+      const text = bits < 0x80 ? latin1(0, at - 1 - first) : bytes.toString("utf8", 0, at - 1 - first)
+      // Many keys have one part, and the first `push` would allocate room for 17.
+      if (parts.length === 0 && at === packed.length) return [text]
+      parts.push(text)
     } else if (types[parts.length] === "bigint") {
       const size = (packed[at++] as number) - zeroCode
       if (size < 0 || size > 8 || at + size > packed.length) return undefined

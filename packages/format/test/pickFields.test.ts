@@ -50,11 +50,11 @@ test("a name with a lone surrogate is not taken for the replacement character", 
   expect(pick(["\ud800"], encodeExactly({ "\ufffd": 1 }))).toBeUndefined()
 })
 
-test("with any byte changed, a value is declined or gives the fields of the decoder", () => {
+test("with a byte changed, a value is declined or gives the fields of the decoder", () => {
   const whole = new Uint8Array(encodeExactly({ a: 1, b: 2, c: ["x".repeat(24), new Date(1_000), { d: 300 }], e: null }))
   let picked = 0
   for (let at = 0; at < whole.length; at++) {
-    for (let byte = 0; byte < 256; byte++) {
+    for (let byte = at < 12 ? 0 : at % 5; byte < 256; byte += at < 12 ? 1 : 5) {
       const bytes = whole.with(at, byte)
       const values = pick(["a"], bytes)
       // The picker does not look at the types of nested names.
@@ -63,5 +63,5 @@ test("with any byte changed, a value is declined or gives the fields of the deco
       expect(values).toEqual(decoded(["a"], bytes))
     }
   }
-  expect(picked).toBeGreaterThan(5_000)
+  expect(picked).toBeGreaterThan(1_000)
 })

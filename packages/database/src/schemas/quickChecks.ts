@@ -98,10 +98,15 @@ interface FieldCheck {
   readonly part: ReturnType<typeof partCheckOf>
 }
 
+const comparedLiteralsMax = 8
+
 const checkOf = (outline: Outline): Check => {
   const options = outline()
   const types = typesOf(outline)
   const literals = new Set(options.flatMap((one) => (one.type === "literal" ? [one.value] : [])))
+  // A set first computes the hash of each decoded text, which takes longer than a few comparisons.
+  const fewLiterals = literals.size <= comparedLiteralsMax ? [...literals] : undefined
+  const isLiteral = (value: unknown): boolean => fewLiterals?.includes(value) ?? literals.has(value)
   const objects = options.filter((one) => one.type === "object")
   const [array, otherArray] = options.filter((one) => one.type === "array")
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
@@ -109,7 +114,7 @@ const checkOf = (outline: Outline): Check => {
   const lastFields: Array<FieldCheck | undefined> = []
   let elementCheck: Check | undefined
   return (value) => {
-    if ((typeof value !== "object" || value === null) && (literals.has(value) || types.includes(typeof value)))
+    if ((typeof value !== "object" || value === null) && (isLiteral(value) || types.includes(typeof value)))
       return false
     if (elements !== undefined && Array.isArray(value)) {
       elementCheck ??= unknownsCheckOf(elements)
