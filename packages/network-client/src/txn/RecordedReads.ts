@@ -5,8 +5,9 @@ import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { SnapshotOptions } from "../contract/options.ts"
 import type { LookedUp, Lookup } from "./Lookup.ts"
+import type { ScannedPage } from "./pagedScan.ts"
 import type { Absence, CountRead, ReadSet } from "./ReadSet.ts"
-import { type ScannedPage, SnapshotReads } from "./SnapshotReads.ts"
+import { SnapshotReads } from "./SnapshotReads.ts"
 import { hasEnded } from "./TxnParts.ts"
 
 const recordInto = Symbol("recordInto")

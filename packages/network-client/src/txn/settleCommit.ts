@@ -5,7 +5,8 @@
 import { Effect } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { mayBeApplied } from "../routing/callErrors.ts"
-import { checkSecondaryLocksCommand, getCommand, type Prewriting, plainRead } from "./commands.ts"
+import { checkSecondaryLocksCommand, getCommand, plainRead } from "./commands.ts"
+import type { Prewriting } from "./commitCommands.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 
 export const undetermined = ({ code, message }: KvError): KvError => {

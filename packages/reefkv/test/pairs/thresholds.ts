@@ -48,7 +48,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "network-client/txn/commitAtOnce.smallKeysMax": ["items", "raw-transactions"],
   "network-client/txn/checkReads.batchKeysMax": ["items", "raw-transactions"],
   "network-client/txn/checkReads.batchBytesMax": ["total", "raw-transactions"],
-  "network-client/txn/SnapshotReads.pageEntries": ["items", "raw-transactions"],
+  "network-client/txn/pagedScan.pageEntries": ["items", "raw-transactions"],
   "network-client/txn/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
   "network-client/txn/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
   "wire/replies/Budget.SMALL_REPLY_BYTES": ["value", "point-reads"],
