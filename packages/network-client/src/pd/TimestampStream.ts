@@ -30,6 +30,9 @@ export class TimestampStream {
   private waiting: Array<TimestampTaker> = []
   private asked: Array<TimestampTaker> = []
   private requests = 0
+  private lastAnswered = 0
+  /** The answers to the requests up to this one may be older than a timestamp from a store. */
+  private lastOutdated = 0
   private isWatched = false
   private readonly fork: (effect: Effect.Effect<void>) => unknown
   private readonly defer: Defer
@@ -48,6 +51,14 @@ export class TimestampStream {
     this.header = header
     this.fork = fork
     this.defer = defer
+  }
+
+  /** `leadMs` is at least as recent as every timestamp of this client. */
+  get knowsLead(): boolean {
+    return this.lastAnswered > this.lastOutdated
+  }
+  onStoreTimestamp(): void {
+    this.lastOutdated = this.requests
   }
 
   take(taker: TimestampTaker): void {
@@ -109,6 +120,7 @@ export class TimestampStream {
     }
     this.asked = []
     this.leadMs = leadMs
+    this.lastAnswered = this.requests
     // The reply has the largest timestamp of the batch.
     let ts = composeTimestamp(timestamp.physical, timestamp.logical) - BigInt(count)
     for (const taker of asked) taker.onTimestamp(++ts)

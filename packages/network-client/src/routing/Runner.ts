@@ -43,6 +43,16 @@ export class Runner {
     this.dispatcher.start(command, Math.max(1, deadlineMs - this.nowMs()), listener)
   }
 
+  /** As `send`. Returns the function that cancels the call without notifying the listener. */
+  sendCancellable<Reply extends RegionReply>(
+    command: Command<Reply>,
+    deadlineMs: number,
+    listener: CallListener<Reply>
+  ): () => void {
+    const call = this.dispatcher.start(command, Math.max(1, deadlineMs - this.nowMs()), listener)
+    return () => this.dispatcher.cancel(call)
+  }
+
   /** For a call with several commands, which share one deadline. */
   runUntil<Reply extends RegionReply>(
     command: Command<Reply>,
@@ -54,6 +64,11 @@ export class Runner {
   /** See `Dispatcher.offers`. */
   offers(key: Uint8Array, feature: number): boolean {
     return this.dispatcher.offers(key, feature)
+  }
+
+  /** See `Dispatcher.savesRoundTrip`. */
+  savesRoundTrip(key: Uint8Array, feature: number): boolean {
+    return this.dispatcher.savesRoundTrip(key, feature)
   }
 
   /** Throws if the client refuses all calls. */

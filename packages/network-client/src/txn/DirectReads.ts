@@ -12,8 +12,9 @@ import type { Range } from "../contract/keys.ts"
 import type { Runner } from "../routing/Runner.ts"
 import { restOf } from "../scan/pages.ts"
 import { firstKeyOf, type LookedUp, type Lookup } from "./Lookup.ts"
+import type { Counted } from "./pagedScan.ts"
 import type { Absence } from "./ReadSet.ts"
-import type { Counted, PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
+import type { PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
 import type { BufferView } from "./WriteBuffer.ts"
 
 /** The property that holds a snapshot's DirectReads. */

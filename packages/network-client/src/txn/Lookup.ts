@@ -25,13 +25,16 @@ export class LookedUp {
   readonly page: PairPage
   /** What is left of the range. */
   readonly rest: Range | undefined
+  /** The store has ended the page because of its bytes. */
+  readonly isFull: boolean
   private views: ReadonlyArray<Entry> | undefined
 
-  constructor(ts: bigint, values: LookedUp["values"], page: PairPage, rest: Range | undefined) {
+  constructor(ts: bigint, values: LookedUp["values"], page: PairPage, rest: Range | undefined, isFull = false) {
     this.ts = ts
     this.values = values
     this.page = page
     this.rest = rest
+    this.isFull = isFull
   }
 
   /** The entries of `page`, as views. */
@@ -85,7 +88,7 @@ export const lookedUpIn = (
   const entries = entriesIn(codec, reply)
   if (entries instanceof KvError || entries.endsAtError) return undefined
   const last = entries.copyOfKey((reply.cut === undefined ? page.limit : entries.length) - 1)
-  return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse))
+  return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse), reply.cut !== undefined)
 }
 
 /** Undefined also if the store is in another process. */

@@ -1,5 +1,6 @@
 /** The two commands that can commit a transaction: KvPrewrite and KvCommit. */
 import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey } from "@reefkv/wire"
+import { StoreFeature } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range } from "../contract/keys.ts"
 import { forItems, type Kind, onLocks, type Writing } from "./commands.ts"
 import type { Mutation } from "./Mutation.ts"
@@ -19,9 +20,11 @@ export interface Prewriting extends Writing {
   /** All mutations of the transaction. */
   readonly mutations: ReadonlyArray<Mutation>
   /** The transaction does not commit before it. */
-  readonly minCommitTs: bigint
+  minCommitTs: bigint
+  /** `minCommitTs` is from before the commit began, so each store must raise it. See storeTimestamp.ts. */
+  takesTimestamp: boolean
   /** If the stores would have to commit it later, they leave the commit to the client. 0n: no limit. */
-  readonly maxCommitTs: bigint
+  maxCommitTs: bigint
   /** It can commit without a second phase: its keys fit into the lock of the primary key, or see largeOnePhase.ts. */
   readonly isSmall: boolean
   /** False unless the stores are known to be ReefKV's: TiKV lets a client that does not know async commit roll one back. */
@@ -78,6 +81,11 @@ const checkedReads = (
   }
 }
 
+const takingTimestamp = {
+  feature: StoreFeature.commitTimestamp,
+  declined: { regionError: undefined, value: kvrpcpb.PrewriteResponse.create({ lacksTimestamp: true }) }
+}
+
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
 const inRequest = (codec: KeyCodec, mutations: ReadonlyArray<Mutation>): Array<kvrpcpb.Mutation> => {
@@ -127,6 +135,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
           [],
         tryOnePc: isWhole && !txn.checksReads,
         reads: checked?.reads,
+        takesTimestamp: txn.takesTimestamp,
         useAsyncCommit,
         secondaries:
           useAsyncCommit && taken.some(isPrimary)
@@ -134,7 +143,8 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
             : []
       })
     },
-    txn.isSmall ? noteLostAnswer(txn) : onLocks
+    txn.isSmall ? noteLostAnswer(txn) : onLocks,
+    txn.takesTimestamp ? takingTimestamp : undefined
   )
 
 export const commitCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, txn: Prewriting, commitVersion: bigint) =>

@@ -15,6 +15,17 @@ const pageEntries = 512
 
 const noEntries: ScanPage = { entries: PairPage.empty, rest: undefined }
 
+export interface Counted {
+  readonly count: number
+  /** What follows the last counted key if the count has reached its limit. Undefined: the range has no more keys. */
+  readonly rest: Range | undefined
+}
+
+/** `count` is the number of entries, unless the store has counted the keys instead of returning them. */
+export interface ReadPage extends ScanPage, Counted {
+  readonly showsReadable: boolean
+}
+
 /** A page of a scan, before the writes of a transaction are merged in. */
 export interface ScannedPage {
   /** The part of the scan's range that the page has covered. */

@@ -43,3 +43,7 @@ export const stopPresumingIn = (txn: Transaction): void => {
   const open = txn as OpenTransaction
   open.conflict ??= mustRead()
 }
+
+/** True if the store is in another process, so that each read costs a round trip. */
+export const isRemoteIn = (txn: Transaction): boolean =>
+  (txn as OpenTransaction).parts.routing.stores.readNow === undefined

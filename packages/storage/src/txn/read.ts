@@ -107,7 +107,8 @@ const answer = (
     pairs: [],
     values: [],
     absent: [],
-    cut: undefined
+    cut: undefined,
+    takenTs: 0n
   }
   // A separate function for the most common read keeps V8 from compiling all the others with it.
   if (limit === 0 && keys.length === 1 && rowPrefix.length === 0 && version !== TIMESTAMP_MAX)
@@ -143,7 +144,8 @@ const withAllParts = (
     const pairs = new ReplyPairs(budget, reverse ? "reverse" : "forward", PairsField.read, page)
     const scan = planScan(ScanRequest.create({ context, startKey, endKey, limit, reverse, version }), env, pairs)
     if (scan.type === "answer") return ReadResponse.create({ error: scan.reply.error })
-    if (scan.type !== "walk" || !store.walk(scan, version) || pairs.hasErrors) return declined
+    if (scan.type !== "walk" || !store.walk(scan, version) || pairs.hasErrors)
+      return request.version === 0n ? ReadResponse.create({ takenTs: version }) : declined
     withEncodedList(reply, "pairs", pairs.list())
     reply.cut = pairs.fill.cut
   }

@@ -39,6 +39,19 @@ export const allowTimeForRows = (txn: KvTransaction, { indexes }: Target, rows: 
   txn.allowTimeFor(keysOfRow * rows.length, keysOfRow * rows.keyBytes + rows.valueBytes)
 }
 
+/** Returns the function that lists what the write of a row reads: its unique entries, and with `readsRows` the row itself. */
+export const keysReadBy = (
+  { collection, indexes }: Target,
+  readsRows: boolean
+): ((row: PackedRow) => Array<Uint8Array>) => {
+  const unique = indexes.filter(({ isUnique }) => isUnique)
+  return ({ encoded, packed }) => {
+    const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
+    const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
+    return readsRows ? [rowKeyOf(collection, packed), ...entries] : entries
+  }
+}
+
 /**
  * Calls `write` for each row, after what it will read was read in pages. If it throws, nothing is written. A program may
  * catch the error and go on with its transaction, so such a transaction gets the writes only at the end.
@@ -51,12 +64,7 @@ export const writeMany = async (
   write: (store: RowStore, one: PackedRow) => Promise<void>
 ): Promise<void> => {
   const { collection, indexes } = target
-  const unique = indexes.filter(({ isUnique }) => isUnique)
-  const keysOf = ({ encoded, packed }: PackedRow): Array<Uint8Array> => {
-    const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
-    const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
-    return readsRows ? [rowKeyOf(collection, packed), ...entries] : entries
-  }
+  const keysOf = keysReadBy(target, readsRows)
   type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>
   let written: Known = new Map()
   let stored: Known = new Map()

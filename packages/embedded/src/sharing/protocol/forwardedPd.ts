@@ -4,7 +4,10 @@ import { KvError, type PdClient } from "@reefkv/network-client/internal"
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
 
-export type PdMethod = Exclude<keyof PdClient, "clusterId" | "servers" | "timestampAtOnce" | "call">
+export type PdMethod = Exclude<
+  keyof PdClient,
+  "clusterId" | "servers" | "timestampAtOnce" | "onStoreTimestamp" | "call"
+>
 export type AskPd = (method: PdMethod, args: ReadonlyArray<unknown>) => Effect.Effect<unknown, KvError>
 
 /** All can be repeated. The compiler compares them with the type. */

@@ -1,0 +1,117 @@
+/**
+ * The first read of a snapshot or transaction is sent as KvRead without a timestamp, if its store has the scheduler's leader in
+ * its process. The reply brings the timestamp, which saves a round trip.
+ *
+ * Invariant: the store takes the timestamp after the call began, and before it checks its lease (storage/src/txn/read.ts). The
+ * result counts only if that timestamp has become the snapshot's.
+ *
+ * KvRead never waits, and the ordinary commands read what it has left out. That costs the store a second attempt, but no more
+ * round trips than asking the scheduler first. A retry is declined by any connection without the feature, such as a broken one. So
+ * an unavailable region does not hold up the calls that wait for the timestamp.
+ */
+import { kvrpcpb, mapKey } from "@reefkv/wire"
+import { StoreFeature } from "@reefkv/wire/internal"
+import { own } from "../contract/Bytes.ts"
+import type { KvError } from "../contract/KvError.ts"
+import type { KeyItem, Range } from "../contract/keys.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+import { type PageOptions, pageLimitOf } from "../scan/pages.ts"
+import { plainRead } from "./commands.ts"
+import { firstKeyOf, type LookedUp, type Lookup, lookedUpIn, lookupCommand } from "./Lookup.ts"
+import type { ReadPage } from "./pagedScan.ts"
+import type { ReadTimestamp } from "./ReadTimestamp.ts"
+
+/** The most keys or entries of a first read. A larger one gains little, and wastes more if it is declined. */
+const firstReadKeysMax = 128
+
+export interface FirstRead<A> extends Lookup {
+  /** The command that it replaces, for the messages of errors. */
+  readonly name: "get" | "batchGet" | "scan"
+  /** Undefined if the ordinary command is still needed. */
+  readonly resultOf: (found: LookedUp) => { readonly value: A } | undefined
+}
+
+export const firstGet = (key: Uint8Array): FirstRead<Uint8Array | undefined> => ({
+  name: "get",
+  keys: [key],
+  resultOf: ({ values }) => (values.length === 1 ? { value: values[0] && own(values[0]) } : undefined)
+})
+
+/** It adds the values to `found`, by `mapKey`. `onRest` gets the items that the store has left out. */
+export const firstBatchGet = (
+  items: ReadonlyArray<KeyItem>,
+  found: Map<string, Uint8Array>,
+  onRest: (rest: ReadonlyArray<KeyItem>) => void
+): FirstRead<Map<string, Uint8Array>> | undefined => {
+  if (items.length === 0 || items.length > firstReadKeysMax) return undefined
+  const keys = items.map(({ key }) => key)
+  return {
+    name: "batchGet",
+    keys,
+    resultOf: ({ values }) => {
+      for (const [i, value] of values.entries()) if (value !== undefined) found.set(mapKey(keys[i]!), own(value))
+      onRest(items.slice(values.length))
+      return values.length === keys.length ? { value: found } : undefined
+    }
+  }
+}
+
+export const firstPage = (range: Range, { keysOnly, limit, reverse }: PageOptions): FirstRead<ReadPage> | undefined => {
+  // KvRead always returns values.
+  if (keysOnly || limit > firstReadKeysMax) return undefined
+  return {
+    name: "scan",
+    keys: [],
+    page: { range, limit, reverse },
+    resultOf: ({ isFull, page, rest }) => ({
+      value: { entries: page, count: page.length, rest, showsReadable: false, isFull }
+    })
+  }
+}
+
+interface Listener<A> {
+  readonly onResult: (result: A) => void
+  /** The caller goes on with the ordinary command. The timestamp may be known by now. */
+  readonly onDeclined: () => void
+  readonly onFail: (error: KvError) => void
+}
+
+const withoutTimestamp = plainRead(0n)
+const extension = {
+  feature: StoreFeature.timestamp,
+  declined: { regionError: undefined, value: kvrpcpb.ReadResponse.create() }
+}
+
+export const isOffered = ({ runner }: Routing, read: Lookup): boolean =>
+  runner.savesRoundTrip(firstKeyOf(read), StoreFeature.timestamp)
+
+/** Needs `ts.allowsFirstRead`. Returns the function that cancels the read. */
+export const sendFirstRead = <A>(
+  routing: Routing,
+  ts: ReadTimestamp,
+  read: FirstRead<A>,
+  deadlineMs: number,
+  { onDeclined, onFail, onResult }: Listener<A>
+): (() => void) => {
+  const { codec, runner } = routing
+  const command = { ...lookupCommand(codec, read, withoutTimestamp, pageLimitOf(routing)), name: read.name, extension }
+  ts.beginFirstRead()
+  const cancel = runner.sendCancellable(command, deadlineMs, {
+    onReply: ({ value }, region) => {
+      ts.setFrom(value)
+      ts.endFirstRead()
+      const found = value.version === ts.known ? lookedUpIn(codec, read, value, region) : undefined
+      const result = found && read.resultOf(found)
+      if (result === undefined) onDeclined()
+      else onResult(result.value)
+    },
+    onFail: (error) => {
+      onFail(error)
+      ts.endFirstRead()
+    }
+  })
+  return () => {
+    cancel()
+    ts.endFirstRead()
+  }
+}
