@@ -3,14 +3,17 @@ import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { connectEndpoint } from "@reefkv/backup/internal"
+import { connect } from "@reefkv/client/facade"
 import { freeAddresses } from "@reefkv/process/testing"
+import { Effect } from "effect"
 import { TimestampStream } from "../../network-client/src/pd/TimestampStream.ts"
 import { BatchLane } from "../../network-client/src/store/BatchLane.ts"
 import { collection, open, unchecked } from "../src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["name"] })
 
-test("an insert, and the commit of a serializable transaction, take a timestamp and one request; a read takes one request", async () => {
+test("an insert and an update take two round trips; a read, and the commit of a serializable transaction, take one", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-trips-"))
   using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
   const peers = freeAddresses(1)
@@ -39,15 +42,30 @@ test("an insert, and the commit of a serializable transaction, take a timestamp 
     await tx.in(users).put(100, { found: await tx.in(users).by("name", "a").toArray() })
     reset()
   }
-  expect(await tripsOf(() => db.transaction(body, { isolation: "serializable" }))).toEqual(["timestamp", "prewrite"])
+  expect(await tripsOf(() => db.transaction(body, { isolation: "serializable" }))).toEqual(["prewrite"])
+  expect(await tripsOf((i) => db.in(users).patch(100, { found: i }))).toEqual(["read", "prewrite"])
 
   await db.in(users).putMany(Array.from({ length: 30 }, (_, i) => [[200 + i], { name: "b" }]))
   const reads = [
+    async (from) => expect(await from.in(users).list({ limit: 20 }).toArray()).toHaveLength(20),
     async (from) => expect(await from.in(users).get(3)).toEqual({ email: 3, name: "a" }),
     async (from) => expect(await from.in(users).getBy("email", 3)).toEqual([[3], { email: 3, name: "a" }]),
     async (from) =>
       expect(await from.in(users).by("name", "b", { reverse: true, limit: 20 }).toArray()).toHaveLength(20)
   ]
   for (const read of reads) expect(await tripsOf(() => read(db))).toEqual(["read"])
-  for (const search of reads.slice(1)) expect(await tripsOf(() => db.transaction(search))).toEqual(["read"])
+  for (const read of reads) expect(await tripsOf(() => db.transaction(read))).toEqual(["read"])
+
+  // A store's timestamp comes without the clock offset, so the client asks for that, but only once.
+  await using client = await connect(peers)
+  await client.snapshot().get("k")
+  const hour = 3_600_000
+  const raise = Effect.flatMap(connectEndpoint({ endpoints: peers }), (one) =>
+    one.raiseTimestamps(BigInt(Date.now() + 10 * hour) << 18n)
+  )
+  await Effect.runPromise(Effect.scoped(raise))
+  const snapshot = client.snapshot()
+  await snapshot.get("k")
+  expect(Math.round((await snapshot.leadMs()) / hour)).toBe(10)
+  expect(await tripsOf(() => snapshot.leadMs())).toEqual([])
 }, 60_000)

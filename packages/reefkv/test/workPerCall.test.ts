@@ -12,6 +12,9 @@ import { watchSyncs } from "@reefkv/disk/testing"
 import { Host } from "@reefkv/sim-world/internal"
 import { clusterLeaseMs } from "../../database/src/database/leases.ts"
 import * as inProcess from "../../embedded/src/inProcess/InProcessStores.ts"
+import { InFlight } from "../../embedded/src/sharing/guest/InFlight.ts"
+import { GuestConnection } from "../../embedded/src/sharing/owner/GuestConnection.ts"
+import { decodeJson } from "../../embedded/src/sharing/protocol/messages.ts"
 import { TimestampStream } from "../../network-client/src/pd/TimestampStream.ts"
 import { Rpc } from "../../sim-world/src/network/Rpc.ts"
 import { collection, type Database, open, queue, unchecked } from "../src/index.ts"
@@ -21,18 +24,18 @@ import { startCluster } from "../src/simulation/startCluster.ts"
 import { useVirtualTime } from "./virtualTime.ts"
 
 /**
- * `statements`, `syncs` and `requests` are those of an embedded store on SQLite. `network` is what a cluster's client
- * sends, where `ts` asks the scheduler for a timestamp.
+ * `statements`, `syncs` and `requests` are those of an embedded store on SQLite. `network` is what a node's client
+ * sends, or a process that shares a directory, where `ts` asks the scheduler for a timestamp.
  */
 const expected = {
   get: { statements: 2, syncs: 0, requests: "read", network: "read" },
   getBy: { statements: 3, syncs: 0, requests: "read", network: "read" },
   search: { statements: 3, syncs: 0, requests: "read", network: "read" },
   insert: { statements: 2, syncs: 1, requests: "prewrite", network: "ts prewrite" },
-  update: { statements: 2, syncs: 1, requests: "read prewrite", network: "ts get ts prewrite" },
-  transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "ts get get get ts prewrite" },
-  send: { statements: 0, syncs: 1, requests: "prewrite", network: "ts ts prewrite" },
-  job: { statements: 5, syncs: 1, requests: "read read prewrite", network: "read ts prewrite" }
+  update: { statements: 2, syncs: 1, requests: "read prewrite", network: "read prewrite" },
+  transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "read batchget prewrite" },
+  send: { statements: 0, syncs: 1, requests: "prewrite", network: "ts prewrite" },
+  job: { statements: 5, syncs: 1, requests: "read read prewrite", network: "read prewrite" }
 }
 
 type Name = keyof typeof expected
@@ -170,6 +173,23 @@ describe.skipIf(process.platform !== "linux")("an embedded store", () => {
     })
     expect(work).toEqual(columns(({ network: _, ...embedded }) => embedded))
   }, 60_000)
+
+  test("a process that shares its directory sends exactly the requests of the table", async () => {
+    const directory = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-work-")))
+    using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
+    await using owner = await open(directory)
+    await load(owner)
+    // Without its entry, the next `open` meets the owner's lock and connects, as another process would.
+    globalThis[Symbol.for("reefkv/directories/2")].delete(directory)
+    await using db = await open(directory, options)
+    const requests: Array<string> = []
+    observe(InFlight.prototype, "onRequest", (_, request) => requests.push(shortName(request.case)))
+    observe(GuestConnection.prototype, "askScheduler", (_, __, { body }) =>
+      requests.push(decodeJson(body)[0].replace("timestamp", "ts"))
+    )
+    const work = await workOfCalls(db, async () => requests.splice(0).join(" "))
+    expect(work).toEqual(columns(({ network }) => network))
+  }, 60_000)
 })
 
 // `simulate` would replace modules of Node, which the other test files of this process share.
@@ -184,7 +204,11 @@ test("a network client sends exactly the requests of the table", async () => {
   observe(Rpc.prototype, "call", (_, from, __, method) => from === host && requests.push(shortName(method)))
   const takeWork = async () => {
     await new Promise<void>((resolve) => shop.timers.set(5, resolve))
-    return requests.splice(0).join(" ")
+    // The client asks for the members of the scheduler on a timer.
+    return requests
+      .splice(0)
+      .filter((name) => name !== "getmembers")
+      .join(" ")
   }
   let work: unknown
   const end = (result: unknown) => {

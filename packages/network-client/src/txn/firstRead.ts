@@ -6,8 +6,7 @@
  * result counts only if that timestamp has become the snapshot's.
  *
  * KvRead never waits, and the ordinary commands read what it has left out. That costs the store a second attempt, but no more
- * round trips than asking the scheduler first. A retry is declined by any connection without the feature, such as a broken one. So
- * an unavailable region does not hold up the calls that wait for the timestamp.
+ * round trips than asking the scheduler first.
  */
 import { kvrpcpb, mapKey } from "@reefkv/wire"
 import { StoreFeature } from "@reefkv/wire/internal"

@@ -48,6 +48,19 @@ const withStream = (
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
 
 describe("timestamps", () => {
+  test("after a timestamp from a store, only the answer to a later request tells the clock offset", () =>
+    withStream(({ answer, stream, take }) =>
+      Effect.sync(() => {
+        take(1)
+        stream.onStoreTimestamp()
+        answer(1)
+        expect(stream.knowsLead).toBe(false)
+        take(1)
+        answer(2)
+        expect(stream.knowsLead).toBe(true)
+      })
+    ))
+
   test("callers of one turn share a request", () =>
     withStream(({ answer, ends, requests, take }) =>
       Effect.sync(() => {
