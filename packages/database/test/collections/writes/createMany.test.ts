@@ -147,18 +147,21 @@ test.each(["serial", "uuidv7"])("%s: a generator may reuse its object", async (g
   expect(await db.in(define(generate)).createMany(reusing())).toMatchObject(named("a", "b", "c"))
 })
 
-test("a transform that changes its input runs on a fresh copy in each attempt", async () => {
-  const transaction = async (body, options) => {
-    const aborted = new Error("first attempt")
-    const first = world.store.transaction(async (txn) => {
-      await body(txn)
-      throw aborted
-    })
-    expect(await errorOf(first)).toBe(aborted)
-    return world.store.transaction(body, options)
+test.each([false, true])(
+  "a transform that changes its input gets a copy in each attempt (fresh: %p)",
+  async (fresh) => {
+    const transaction = async (body, options) => {
+      const aborted = new Error("first attempt")
+      const first = world.store.transaction(async (txn) => {
+        await body(txn)
+        throw aborted
+      })
+      expect(await errorOf(first)).toBe(aborted)
+      return world.store.transaction(body, options)
+    }
+    const tags = z.any().transform((given) => given.push("x") && given)
+    const users = world.process({}, { transaction }).in(define("serial", user.extend({ tags })))
+    await users.createMany([{ name: "a", tags: [] }], { fresh })
+    expect([...(await users.get(1)).tags]).toEqual(["x"])
   }
-  const tags = z.any().transform((given) => given.push("x") && given)
-  const users = world.process({}, { transaction }).in(define("serial", user.extend({ tags })))
-  await users.createMany([{ name: "a", tags: [] }])
-  expect([...(await users.get(1)).tags]).toEqual(["x"])
-})
+)
