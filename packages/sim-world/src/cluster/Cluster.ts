@@ -130,6 +130,7 @@ export class Cluster {
           scheduler: () => this.scheduler,
           config: options.store,
           record: options.storeRecords?.[i] ?? {},
+          kind: options.storeKinds?.[i],
           hasProductionTimes,
           isCollecting: options.scheduler.gcLifeTimeMs !== undefined,
           diskTimes: options.disk,

@@ -4,6 +4,7 @@ import type { SchedulerConfig } from "@reefkv/scheduler"
 import type { GroupMemberOptions } from "@reefkv/scheduler-group"
 import type { metapb } from "@reefkv/wire"
 import type { NetworkFaults } from "../network/Network.ts"
+import type { StoreKind } from "./StoreKind.ts"
 
 export interface GroupOptions {
   /** Number of initial members. */
@@ -50,6 +51,8 @@ export interface ClusterOptions {
   readonly expiryMarginSeconds?: number
   /** For each store: the addresses and labels that it registers, in place of the default ones. */
   readonly storeRecords?: ReadonlyArray<Partial<metapb.Store>>
+  /** For each store: see `SimStore.kind`. */
+  readonly storeKinds?: ReadonlyArray<StoreKind>
   /** The connections to a group, and the stores' work in the background, have the times of production. Default: much shorter ones. */
   readonly hasProductionTimes?: boolean
 }

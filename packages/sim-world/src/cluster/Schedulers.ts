@@ -10,6 +10,8 @@ import type { World } from "../world/World.ts"
 
 export type Question = (service: SchedulerServiceShape) => Effect.Effect<unknown, unknown>
 
+export type LocalTso = Pick<SchedulerServiceShape, "tsoUnsafe">
+
 export interface SchedulerProcess {
   readonly host: Host
   readonly disk: SimDisk
@@ -24,6 +26,8 @@ export interface Schedulers extends PdPorts, SchedulerProcess {
   readonly processes: ReadonlyArray<SchedulerProcess>
   /** Undefined while no scheduler serves. Another object after each restart and failover. */
   readonly service: SchedulerServiceShape | undefined
+  /** The allocator of timestamps in the process of the store with this slot, while its scheduler leads. */
+  localTso(slot: number): LocalTso | undefined
   /** Runs a request on the scheduler's host, if one serves. The answer is ignored. */
   ask(question: Question): void
 }

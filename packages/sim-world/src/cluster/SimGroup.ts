@@ -11,7 +11,7 @@ import type { SimDisk } from "../disk/SimDisk.ts"
 import { Host } from "../world/Host.ts"
 import type { GroupOptions } from "./ClusterOptions.ts"
 import { GroupOperator } from "./GroupOperator.ts"
-import type { Question, SchedulerEnvironment, Schedulers } from "./Schedulers.ts"
+import type { LocalTso, Question, SchedulerEnvironment, Schedulers } from "./Schedulers.ts"
 import { type MemberEnvironment, SimMember, type Tenure } from "./SimMember.ts"
 import type { SimStore } from "./SimStore.ts"
 
@@ -105,6 +105,11 @@ export class SimGroup implements Schedulers {
   }
   stop(onStopped: () => void): void {
     this.leader.stop(onStopped)
+  }
+  /** Store N has member N. The check of the lease is that of `localTso` in server/src/memberServer.ts. */
+  localTso(slot: number): LocalTso | undefined {
+    const member = this.processes[slot - 1]
+    return member?.host.paused === false ? member.running?.now()?.served.tso : undefined
   }
   /** Deposed leaders are asked too: they must refuse. */
   ask(question: Question): void {

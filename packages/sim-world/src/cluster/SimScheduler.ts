@@ -10,6 +10,7 @@ import { pdAddressOf, pdHandlers, simClusterId } from "../network/pdChannel.ts"
 import { Host } from "../world/Host.ts"
 import {
   describe,
+  type LocalTso,
   machineTime,
   type Question,
   type SchedulerEnvironment,
@@ -66,6 +67,9 @@ export class SimScheduler implements Schedulers {
       this.service = undefined
       onStopped()
     })
+  }
+  localTso(): LocalTso | undefined {
+    return this.host.paused ? undefined : this.service
   }
   ask(question: Question): void {
     const { env, host, service } = this

@@ -17,6 +17,7 @@ import { handOverReplicas, schedulerClientOver } from "@reefkv/server/parts"
 import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
 import { differenceFromPlainScan } from "@reefkv/storage/testing"
 import { composeTimestamp, decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
+import { hasFeature, StoreFeature } from "@reefkv/wire/internal"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
@@ -29,7 +30,8 @@ import type { Handler } from "../network/Rpc.ts"
 import { makeTransport, type StoreNetwork, snapshotHandlers } from "../network/storeTransport.ts"
 import { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
-import type { SchedulerProcess, Schedulers } from "./Schedulers.ts"
+import type { LocalTso, SchedulerProcess, Schedulers } from "./Schedulers.ts"
+import { featuresOfKind, type StoreKind } from "./StoreKind.ts"
 
 /** Timeout of a graceful stop. */
 const gracefulStopMs = 1_500
@@ -52,6 +54,7 @@ export interface StoreEnvironment {
   readonly scheduler: () => Schedulers
   readonly config: StoreConfig
   readonly record: Partial<metapb.Store>
+  readonly kind: StoreKind | undefined
   readonly hasProductionTimes: boolean
   readonly diskTimes: DiskTimes
   readonly clockRate: number
@@ -102,6 +105,10 @@ export class SimStore {
   held = false
   /** The member of the group on the same machine. It is killed, stopped and started with the store. */
   beside: SchedulerProcess | undefined
+  /** Undefined: every connection has all features, and timestamps come from whichever scheduler leads. */
+  kind: StoreKind | undefined
+  /** Replaces the next check of the scheduler's lease. A plot sets it to put a pause between that check and the timestamp. */
+  checkedTso: LocalTso | undefined
   private hasStartedAlone = false
   private readonly env: StoreEnvironment
   /** The scans that were answered from blocks. Each was compared with a plain scan. */
@@ -114,6 +121,8 @@ export class SimStore {
     this.slot = slot
     this.host = new Host(env.world, `s${slot}`, env.clockRate)
     this.disk = new SimDisk(env.world, `s${slot}`, env.diskTimes)
+    this.kind = env.kind
+    env.net.rpc.features.set(this.host, () => this.announcedFeatures())
   }
 
   start(): void {
@@ -153,6 +162,26 @@ export class SimStore {
       }
       onStopped()
     })
+  }
+
+  localTso(): LocalTso | undefined {
+    const scheduler = this.env.scheduler()
+    if (this.kind === undefined) return scheduler.service
+    return this.has(StoreFeature.timestamp) ? scheduler.localTso(this.slot) : undefined
+  }
+  private has(feature: number): boolean {
+    return this.kind === undefined || hasFeature(featuresOfKind[this.kind], feature)
+  }
+  private announcedFeatures(): number | undefined {
+    if (this.kind === undefined) return undefined
+    const features = featuresOfKind[this.kind]
+    return this.localTso() === undefined ? features & StoreFeature.read : features
+  }
+  private onRequest(request: object): void {
+    // An older store would ignore the field, and commit in the past.
+    if ("takesTimestamp" in request && request.takesTimestamp === true && !this.has(StoreFeature.commitTimestamp))
+      this.env.world.fail(`${this.host.name} is asked for the timestamp of a commit, which it has never announced`)
+    this.env.onRequest(this, request)
   }
 
   /** The process ended by itself. After a simulated fault this is right; otherwise it is a bug. */
@@ -232,9 +261,9 @@ export class SimStore {
             if (difference !== undefined) env.world.fail(`${host.name}: ${difference}`)
           }
         },
-        // As if each store were in the process of the scheduler's leader.
         timestampNow: () => {
-          const ts = env.scheduler().service?.tsoUnsafe(1)
+          const ts = (self.checkedTso ?? self.localTso())?.tsoUnsafe(1)
+          self.checkedTso = undefined
           return ts && composeTimestamp(ts.physical, ts.logical)
         },
         wrapRouter: (plain, handle) => self.observe(plain, handle, open.reliable),
@@ -261,7 +290,7 @@ export class SimStore {
       self.replies = new ReplyPort(env.world, host)
       env.net.rpc.serve(
         host,
-        kvHandlers(storage, self.replies, (request) => env.onRequest(self, request))
+        kvHandlers(storage, self.replies, (request) => self.onRequest(request))
       )
       env.net.rpc.serve(host, {
         [GetHealthFeedback.path]: (_from, _bytes, reply) => reply(new Uint8Array()),

@@ -12,6 +12,7 @@ export type { SchedulerProcess } from "../cluster/Schedulers.ts"
 export { SimGroup } from "../cluster/SimGroup.ts"
 export { SimMember } from "../cluster/SimMember.ts"
 export { type RunningStore, SimStore, ttlCheckPollIntervalMs } from "../cluster/SimStore.ts"
+export type { StoreKind } from "../cluster/StoreKind.ts"
 export { batchOf, type DiskCall } from "../disk/DiskCall.ts"
 export {
   allEntries,

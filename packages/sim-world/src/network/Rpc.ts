@@ -39,6 +39,8 @@ interface Label {
 const labelOf = (text: string): Label => ({ label: text, mark: markOfText(text) })
 
 export class Rpc {
+  /** The bits of `StoreFeature` that each store announces now. Undefined: clients assume all of them. */
+  readonly features = new Map<Host, () => number | undefined>()
   private readonly labels = new Map<string, Labels>()
   private readonly network: Network
   private readonly world: World

@@ -182,7 +182,8 @@ const answerMaxMs = 60_000
 
 /** Sends each request as a unary call of its method, not on a BatchCommands stream. */
 class SimLane implements Lane {
-  readonly features = STORE_FEATURES
+  /** As on a stream, each reply updates them, and they end with the connection. */
+  features = STORE_FEATURES
   private readonly wires: ClientWires
   private readonly store: Host
   private readonly cancels = new Map<Ticket, () => void>()
@@ -190,6 +191,12 @@ class SimLane implements Lane {
   constructor(wires: ClientWires, store: Host) {
     this.wires = wires
     this.store = store
+    this.updateFeatures({ isConnected: store.isUp })
+  }
+
+  private updateFeatures({ isConnected }: { readonly isConnected: boolean }): void {
+    const announced = this.wires.rpc.features.get(this.store)?.()
+    if (announced !== undefined) this.features = isConnected ? announced : 0
   }
 
   send(ticket: Ticket): void {
@@ -210,7 +217,9 @@ class SimLane implements Lane {
     const cancel = rpc.call(host, this.store, member.path, bytes, answerMaxMs, (end) => {
       this.cancels.delete(ticket)
       const reply = end._tag === "Answered" ? member.decode(end.bytes) : undefined
-      if (reply !== undefined && tap?.loses(ticket.request, reply) !== true) ticket.waiter?.onReply(reply)
+      const isConnected = reply !== undefined && tap?.loses(ticket.request, reply) !== true
+      this.updateFeatures({ isConnected })
+      if (isConnected) ticket.waiter?.onReply(reply)
       else if (end._tag === "Refused") ticket.waiter?.onLost(refused, false)
       else ticket.waiter?.onLost(broken, true)
     })

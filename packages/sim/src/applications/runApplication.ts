@@ -2,6 +2,7 @@
 import { type Cluster, Rng } from "@reefkv/sim-world/internal"
 import { planOf, runSeed, splitAt } from "reefkv/internal"
 import type { RunResult } from "../runSeed.ts"
+import { drawStoreKinds } from "../workloads/options.ts"
 import type { Application, ApplicationRun } from "./Application.ts"
 
 /** `echo` gets each line of the story when the run has ended. The trace of a failed run is its story. */
@@ -29,6 +30,8 @@ export const runApplication = async (
   const { leaseMs, splitKeys = [], ...options } = application.plan(run)
   const plan = planOf(options)
   const onCluster = (cluster: Cluster): void => {
+    const kinds = drawStoreKinds(seed)
+    for (const [i, store] of cluster.stores.entries()) store.kind = kinds[i]
     countSplitsAndMerges(cluster, run)
     if (splitKeys.length > 0) keepSplitting(cluster, splitKeys)
   }

@@ -19,8 +19,14 @@ export class CommitCounts {
   onRequest(client: unknown, method: string, bytes: Uint8Array): void {
     switch (method.slice(method.lastIndexOf("/") + 1)) {
       case "KvPrewrite": {
-        const { reads, startVersion, tryOnePc, useAsyncCommit } = decode(kvrpcpb.PrewriteRequest, bytes)
+        const { reads, startVersion, takesTimestamp, maxCommitTs, tryOnePc, useAsyncCommit } = decode(
+          kvrpcpb.PrewriteRequest,
+          bytes
+        )
         this.prewritten.set(client, startVersion)
+        if (takesTimestamp) this.count(startVersion, "storeTimestamps")
+        else if (this.counted.get(startVersion)?.has("storeTimestamps") === true)
+          this.count(startVersion, maxCommitTs === startVersion ? "declinedAfterWrites" : "declinedBeforeWrites")
         if (reads !== undefined) this.count(startVersion, "checksByStore")
         else this.count(startVersion, tryOnePc ? "onePhase" : useAsyncCommit ? "asyncCommits" : "twoPhases")
         break

@@ -3,7 +3,7 @@
  * the faults, because some bugs appear only without certain faults (swarm testing: Groce et al., 2012).
  */
 import { defaultStoreConfig, leaseBoundMs } from "@reefkv/core"
-import type { ClusterOptions, GroupOptions } from "@reefkv/sim-world/internal"
+import type { ClusterOptions, GroupOptions, StoreKind } from "@reefkv/sim-world/internal"
 import { Rng } from "@reefkv/sim-world/internal"
 import { type FaultName, faultNames } from "./faults.ts"
 import { type GroupFaultName, groupFaultNames } from "./group/faults.ts"
@@ -112,6 +112,14 @@ const drawDiskBytes = (seed: number): ReadonlyArray<number> => {
   return Array.from({ length: 5 }, () => rng.pick([2 ** 30, 2 ** 33, 2 ** 40]))
 }
 
+/** Half of the clusters consist of nodes. The others have separate schedulers, or stores of all kinds. */
+export const drawStoreKinds = (seed: number): ReadonlyArray<StoreKind> => {
+  const rng = new Rng(`store kinds ${seed}`)
+  const mixed: ReadonlyArray<StoreKind> = ["node", "node", "node-0.8", "separate", "plain"]
+  const kinds = rng.pick<ReadonlyArray<StoreKind>>([["node"], ["node"], ["node"], ["separate"], mixed, mixed])
+  return Array.from({ length: 9 }, () => rng.pick(kinds))
+}
+
 /** Narrow links are left to the workloads that add them, such as `narrow-links`. */
 const commonFaults = faultNames.filter((name) => name !== "narrowLink")
 
@@ -206,6 +214,7 @@ export const drawOptions = (seed: number): RunOptions => {
     },
     disk: { syncMaxMs: rng.pick([0, 1, 4]), writeMaxMs: rng.pick([0, 1, 5]) },
     diskBytes: drawDiskBytes(seed),
+    storeKinds: drawStoreKinds(seed),
     clockDrift: drift,
     group: drawGroup(seed, drift),
     groupTrouble: drawMembers(seed) === 0 ? undefined : drawGroupTrouble(seed)

@@ -6,13 +6,15 @@ import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import { Rng } from "@reefkv/sim-world/internal"
 import type { Workload } from "../../Workload.ts"
-import { drawCalmGroup, drawCommitDelayMs, type RunOptions } from "../options.ts"
+import { drawCalmGroup, drawCommitDelayMs, drawStoreKinds, type RunOptions } from "../options.ts"
 import type { Scene } from "./stage.ts"
 import { Steps } from "./steps.ts"
 
 export interface CalmChange {
   readonly stores?: number
   readonly storeRecords?: RunOptions["storeRecords"]
+  /** Default: the seed decides. */
+  readonly storeKinds?: RunOptions["storeKinds"]
   readonly keys?: number
   readonly thinkMs?: number
   readonly swaps?: boolean
@@ -38,6 +40,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     seed,
     stores: change.stores ?? 3,
     ...(change.storeRecords && { storeRecords: change.storeRecords }),
+    storeKinds: change.storeKinds ?? drawStoreKinds(seed),
     clients: 0,
     keys: change.keys ?? 3,
     troubleMs: 0,

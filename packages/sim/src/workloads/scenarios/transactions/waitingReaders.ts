@@ -167,7 +167,7 @@ export const waitingReaders: Scenarios = {
       s.forMs(100)
       t.do("a later write", (client) => client.transaction(writeAll(["k2"])))
       s.cluster.network.cut(writer.host, store.host)
-      const moves = sentBy(s, host, 2_500).filter((label) => /feedOpen|KvGet/.test(label))
+      const moves = sentBy(s, host, 2_500).filter((label) => /feedOpen|KvGet|KvRead/.test(label))
       s.assert(moves.length === 0, `a watch behind a lock has sent ${moves.join()}`)
       host.kill()
     }
