@@ -56,12 +56,14 @@ import { checkedReads } from "./transactions/checkedReads.ts"
 import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
+import { firstReads } from "./transactions/firstReads.ts"
 import { hotRows } from "./transactions/hotRows.ts"
 import { largeRerunLocks } from "./transactions/largeRerunLocks.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
 import { rerunLocks } from "./transactions/rerunLocks.ts"
+import { storeTimestamps } from "./transactions/storeTimestamps.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
@@ -113,6 +115,8 @@ const files = [
   blocks,
   commits,
   lostAnswers,
+  firstReads,
+  storeTimestamps,
   checkedReads,
   rangeDeletions,
   waitingReaders,

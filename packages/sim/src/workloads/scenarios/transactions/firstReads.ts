@@ -1,0 +1,113 @@
+/** The first read of a snapshot, which gets its timestamp from the store. */
+import type { KvError, TxnClientService } from "@reefkv/client/parts"
+import type { Hand } from "@reefkv/sim-world/internal"
+import { Effect, Stream } from "effect"
+import type { TxnProcess } from "../../TxnProcess.ts"
+import type { Scenarios } from "../calm.ts"
+import type { Steps } from "../steps.ts"
+import { Transacting, textOfValue, writeAll } from "./transacting.ts"
+import { deposeScheduler, leadBesideScheduler, nodes, nodesInGroup } from "./withNodes.ts"
+
+type Snapshot = ReturnType<TxnClientService["snapshot"]>
+type Read = (from: Snapshot, key: string) => Effect.Effect<string, KvError>
+
+const get: Read = (from, key) => Effect.map(from.get(key), textOfValue)
+const reads: ReadonlyArray<Read> = [
+  get,
+  (from, key) => Effect.map(from.batchGet([key]), ([value]) => textOfValue(value)),
+  (from, prefix) => Effect.map(Stream.runCollect(from.scan({ prefix, limit: 1 })), ([one]) => textOfValue(one?.[1]))
+]
+
+/** A client sends a first read only to a region that it has located before. */
+const connected = (t: Transacting, process = t.process()): TxnProcess => {
+  t.do("locate the regions", (client) => client.snapshot().batchGet(["a", "z"]), process)
+  return process
+}
+
+/** Applies `hand` to the client's next frame with this label. Returns the function that waits for that frame. */
+const intercept = (s: Steps, { host }: TxnProcess, name: "KvRead" | "KvRead answer", hand: Hand): (() => void) => {
+  let isSent = false
+  s.hand(({ from, label, to }) => {
+    if (isSent || (from !== host && to !== host) || !label.endsWith(name)) return "pass"
+    isSent = true
+    return hand
+  })
+  return () => s.until(`the ${name} is sent`, () => isSent)
+}
+
+export const firstReads: Scenarios = {
+  "txn/concurrent-first-reads": {
+    what: "reads that begin during a first read have its timestamp, also if its request or its answer is late or lost",
+    options: nodes,
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      const [process, writer] = [connected(t, t.process({ attemptTimeoutMs: 150 })), t.process()]
+      const faults = [
+        ["KvRead", "hold"],
+        ["KvRead answer", "hold"],
+        ["KvRead answer", "lose"]
+      ] as const
+      for (const [i, read] of reads.entries()) {
+        for (const [j, [name, hand]] of faults.entries()) {
+          const [a, z] = [`a${i}${j}`, `z${i}${j}`]
+          const untilSent = intercept(s, process, name, hand)
+          const at = t.do("a snapshot", (client) => Effect.succeed(client.snapshot()), process)
+          const begin = (how: Read, key: string) => t.begin("a read", () => how(at, key), process)
+          const begun = [begin(read, a)]
+          untilSent()
+          if (name === "KvRead") begun.push(begin(read, z))
+          t.do("a write", (client) => client.transaction(writeAll([a, z])), writer)
+          begun.push(...reads.map((how) => begin(how, z)))
+          s.forMs(20)
+          s.cluster.network.release()
+          const found = [...begun.map((one) => t.end("a read", one)), t.end("a read", begin(get, a))]
+          s.assert(new Set(found).size === 1, `one snapshot has read [${found}]`)
+        }
+      }
+    }
+  },
+  "txn/first-read-across-regions": {
+    what: "a first read of a range or of several keys is complete, also if the client has missed a split",
+    options: nodes,
+    plot: (s) => {
+      const t = new Transacting(s)
+      const keys = ["a", "b", "y", "z"]
+      t.do("a write", (client) => client.transaction(writeAll(keys)))
+      const scan = (reverse: boolean) => (at: Snapshot) =>
+        Effect.map(Stream.runCollect(at.scan({ limit: 3, reverse })), (all) => all.map(([key]) => key))
+      const cases = [
+        { read: scan(false), expected: "a,b,y" },
+        { read: scan(true), expected: "z,y,b" },
+        { read: (at: Snapshot) => at.batchGet(keys), expected: "new,new,new,new" }
+      ].map((one) => ({ ...one, process: connected(t) }))
+      t.splitOverStores("m")
+      // The second time, each client has the new regions.
+      for (const { expected, process, read } of [...cases, ...cases]) {
+        const untilSent = intercept(s, process, "KvRead", "pass")
+        const found = t
+          .do<ReadonlyArray<Uint8Array | undefined>>("a read", (client) => read(client.snapshot()), process)
+          .map(textOfValue)
+          .join()
+        untilSent()
+        s.assert(found === expected, `a first read has returned [${found}] instead of [${expected}]`)
+      }
+    }
+  },
+  "txn/first-read-at-a-deposed-leader": {
+    what: "a first read sees a commit whose timestamp is from the scheduler's new leader",
+    options: nodesInGroup,
+    plot: (s) => {
+      const t = new Transacting(s)
+      leadBesideScheduler(s, "a")
+      const process = connected(t)
+      const resume = deposeScheduler(s)
+      t.do("a write", (client) => client.transaction(writeAll(["a"])))
+      resume()
+      const untilSent = intercept(s, process, "KvRead", "pass")
+      const found = t.do("a read", (client) => s.rng.pick(reads)(client.snapshot(), "a"), process)
+      untilSent()
+      s.assert(found === "new", "a snapshot misses a commit that has ended before it began")
+    }
+  }
+}
