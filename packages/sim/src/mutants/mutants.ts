@@ -16,6 +16,7 @@ import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
 import { inRepair } from "./inRepair.ts"
 import { inRerunLocks } from "./inRerunLocks.ts"
+import { inRoundTrips } from "./inRoundTrips.ts"
 import { inRows } from "./inRows.ts"
 import { inSerializable } from "./inSerializable.ts"
 import { inServices } from "./inServices.ts"
@@ -38,6 +39,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inDual,
   inTransactions,
   inSerializable,
+  inRoundTrips,
   inRerunLocks,
   inCollection,
   inBlocks,

@@ -48,9 +48,14 @@ export class Writer {
     const expiry: Expiry = { ...noExpiry, ...(ttl !== undefined && { earliestMs: (await this.nowMs()) + ttl }) }
     const write = this.ledger.begin(call, this.newItems(keys), expiry)
     const rows = this.rowsOf(write)
-    await this.record(call, [write], () =>
-      call === "put" || call === "insert" ? this.table[call](...rows[0]!, options) : this.table[call](rows, options)
-    )
+    await this.record(call, [write], () => {
+      // In a program's transaction an insert reads its keys, instead of presuming that they are absent.
+      if (call === "insert" && below(2) === 0)
+        return this.db.transaction((tx) => tx.in(this.program.definition).insert(...rows[0]!, options))
+      return call === "put" || call === "insert"
+        ? this.table[call](...rows[0]!, options)
+        : this.table[call](rows, options)
+    })
     if (ttl === undefined) return
     this.run.count("ttls")
     if (Number.isFinite(write.end)) expiry.latestMs = (await this.nowMs()) + ttl
