@@ -116,7 +116,7 @@ const drawDiskBytes = (seed: number): ReadonlyArray<number> => {
 export const drawStoreKinds = (seed: number): ReadonlyArray<StoreKind> => {
   const rng = new Rng(`store kinds ${seed}`)
   const mixed: ReadonlyArray<StoreKind> = ["node", "node", "node-0.8", "separate", "plain"]
-  const kinds = rng.pick<ReadonlyArray<StoreKind>>([["node"], ["node"], ["node"], ["separate"], mixed, mixed])
+  const kinds = rng.pick<ReadonlyArray<StoreKind>>([["separate"], ["node"], ["node"], ["node"], mixed, mixed])
   return Array.from({ length: 9 }, () => rng.pick(kinds))
 }
 
