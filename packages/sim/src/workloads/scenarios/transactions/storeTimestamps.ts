@@ -125,7 +125,7 @@ class Commit {
 const forEachShape = (
   what: string,
   disturb: (s: Steps, commit: Commit, t: Transacting) => void,
-  shapes = [...inOneRegion, ...inTwoRegions]
+  shapes: ReadonlyArray<Shape> = [...inOneRegion, ...inTwoRegions]
 ): Scenario => ({
   what,
   options: nodes,
