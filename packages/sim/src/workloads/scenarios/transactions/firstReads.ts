@@ -1,5 +1,5 @@
 /** The first read of a snapshot, which gets its timestamp from the store. */
-import type { KvError, TxnClientService } from "@reefkv/client/parts"
+import type { KvError, Transaction, TxnClientService } from "@reefkv/client/parts"
 import type { Hand } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
@@ -92,6 +92,41 @@ export const firstReads: Scenarios = {
         untilSent()
         s.assert(found === expected, `a first read has returned [${found}] instead of [${expected}]`)
       }
+    }
+  },
+  "txn/first-read-without-an-answer": {
+    what: "an open first read neither blocks the reads of other regions nor gives a commit an old timestamp",
+    options: nodes,
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      const process = connected(t)
+      const untilHeld = intercept(s, process, "KvRead answer", "hold")
+      const reader = t.begin(
+        "a commit",
+        (client) => {
+          const earlier = client.snapshot()
+          const body = Effect.fnUntraced(function* (txn: Transaction) {
+            yield* Effect.forkDetach(Effect.ignore(txn.get("a")))
+            while (s.cluster.network.holding === 0) yield* Effect.sleep(1)
+            yield* earlier.timestamp
+            s.world.after(1, undefined, () => s.cluster.network.release())
+            yield* writeAll(["b", "y"])(txn)
+          })
+          return Effect.andThen(client.transaction(body), get(earlier, "b"))
+        },
+        process
+      )
+      untilHeld()
+      s.assert(t.end("a commit", reader) === "", "a snapshot sees a commit that began after it")
+
+      const untilLost = intercept(s, process, "KvRead", "lose")
+      const at = t.do("a snapshot", (client) => Effect.succeed(client.snapshot()), process)
+      t.begin("a first read", () => get(at, "a"), process)
+      untilLost()
+      const other = t.begin("another read", () => get(at, "z"), process)
+      s.until("the read of a healthy region ends", () => other.result !== undefined, 1_000)
+      t.end("another read", other)
     }
   },
   "txn/first-read-at-a-deposed-leader": {
