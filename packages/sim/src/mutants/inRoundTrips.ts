@@ -13,8 +13,7 @@ export const inRoundTrips: MutantsByName = {
     workload: "scenario/txn/concurrent-first-reads",
     in: "sendFirstRead",
     from: "value.version === ts.known",
-    to: "true",
-    also: [{ in: "sendFirstRead", from: "ts.setFrom(value)" }]
+    to: "true"
   },
   "first-read-omits-keys": {
     what: "the keys that a store has left out of a first read count as absent",

@@ -59,7 +59,8 @@ export const firstReads: Scenarios = {
           if (name === "KvRead") begun.push(begin(read, z))
           t.do("a write", (client) => client.transaction(writeAll([a, z])), writer)
           begun.push(...reads.map((how) => begin(how, z)))
-          s.forMs(20)
+          // After a longer time, the waiting reads ask the scheduler.
+          s.forMs(s.rng.pick([5, 40]))
           s.cluster.network.release()
           const found = [...begun.map((one) => t.end("a read", one)), t.end("a read", begin(get, a))]
           s.assert(new Set(found).size === 1, `one snapshot has read [${found}]`)
