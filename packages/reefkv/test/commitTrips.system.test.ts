@@ -58,14 +58,14 @@ test("an insert and an update take two round trips; a read, and the commit of a 
 
   // A store's timestamp comes without the clock offset, so the client asks for that, but only once.
   await using client = await connect(peers)
-  await client.snapshot().get("k")
+  const snapshot = client.snapshot()
+  await snapshot.get("k")
   const hour = 3_600_000
   const raise = Effect.flatMap(connectEndpoint({ endpoints: peers }), (one) =>
     one.raiseTimestamps(BigInt(Date.now() + 10 * hour) << 18n)
   )
   await Effect.runPromise(Effect.scoped(raise))
-  const snapshot = client.snapshot()
-  await snapshot.get("k")
+  await client.transaction((txn) => txn.get("k"))
   expect(Math.round((await snapshot.leadMs()) / hour)).toBe(10)
   expect(await tripsOf(() => snapshot.leadMs())).toEqual([])
 }, 60_000)

@@ -1,7 +1,7 @@
 /** The requests of a client whose store, in another process, can take timestamps. `ts` asks the scheduler for one. */
-import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
 import { makeKv } from "@reefkv/client/parts"
-import { errorpb, kvrpcpb } from "@reefkv/wire"
+import { kvrpcpb } from "@reefkv/wire"
 import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
@@ -16,6 +16,7 @@ const text = (value) => value && new TextDecoder().decode(value)
 let world: VirtualStore
 let store: VirtualStore["store"]
 let clients: Pick<VirtualStore, "raw" | "txn">
+let pd: VirtualStore["parts"][number]["pd"]
 let features: number
 let sent: Array<string>
 /** Stands between the client and the store. `pass` sends the request on. */
@@ -64,8 +65,9 @@ beforeEach(async () => {
     }
     return { ...connection, lane: () => ({ features, send, withdraw: (one) => inner.withdraw(one) }) }
   }
-  const pd = {
+  pd = {
     ...part.pd,
+    onStoreTimestamp: () => {},
     timestamp: (deadlineMs) => Effect.suspend(() => sent.push("ts") && part.pd.timestamp(deadlineMs)),
     timestampAtOnce: (...listeners) => sent.push("ts") && queueMicrotask(() => part.pd.timestampAtOnce(...listeners))
   }
@@ -140,12 +142,33 @@ describe("a first read", () => {
     expect(await requestsOf(all)).toBe("read get")
   })
 
-  test("other calls go on if it fails, and its error names the call", async () => {
-    const regionError = errorpb.Error.create({ raftEntryTooLarge: errorpb.RaftEntryTooLarge.create() })
-    once("read", ({ waiter }) => waiter.onReply({ case: "read", value: kvrpcpb.ReadResponse.create({ regionError }) }))
-    const snapshot = store.snapshot()
-    const [first, second] = await Promise.allSettled([snapshot.get("a"), snapshot.getString("z")])
-    expect([first.reason.message, second.value]).toEqual([expect.stringMatching(/^get\b/), "z"])
+  test.each(kinds)("%s without an answer leaves half of its time to the ordinary requests", async (kind) => {
+    once("read", () => {})
+    const startMs = world.clock.nowMs()
+    expect(await requestsOf(() => reads[kind](store.snapshot({ timeoutMs: 800 })))).toBe(`read ts ${kind}`)
+    expect(world.clock.nowMs() - startMs).toBeWithin(400, 500)
+  })
+
+  test.each(kinds)("%s is not used at a given timestamp, or for replicas", async (kind) => {
+    const before = world.store.snapshot()
+    const expected = await reads[kind](before)
+    await append("ab")
+    expect(await reads[kind](store.snapshot({ timestamp: await before.timestamp() }))).toBe(expected)
+    expect(await requestsOf(() => reads[kind](store.snapshot({ fromReplicas: true })))).toBe(`ts ${kind}`)
+  })
+
+  test("is not repeated on a connection that takes no timestamps", async () => {
+    once("read", ({ waiter }) => {
+      features = StoreFeature.read
+      waiter.onLost(undefined, true)
+    })
+    expect(await requestsOf(() => store.snapshot().get("a"))).toBe("read ts get")
+  })
+
+  test("outdates the known clock offset, and so does a commit", async () => {
+    using outdated = spyOn(pd, "onStoreTimestamp")
+    await append("a", undefined, () => expect(outdated).toHaveBeenCalledTimes(1))
+    expect(outdated).toHaveBeenCalledTimes(2)
   })
 
   test("other calls go on while it gets no answer, and it is then repeated at their timestamp", async () => {
@@ -207,6 +230,19 @@ describe("a commit", () => {
     for (const key of keys) expect(await commitTsOf(key)).toBeGreaterThan(before)
   })
 
+  test.each([STORE_FEATURES, of08])("with locks and checked reads lies above them too (features %d)", async (own) => {
+    features = own
+    const body = async (txn) => {
+      await txn.get("a")
+      await txn.lock(["b"])
+      txn.put("b", "new")
+      await world.clock.pause(1)
+      return world.store.snapshot().timestamp()
+    }
+    const before = await store.transaction(body, { isolation: "serializable" })
+    expect(await commitTsOf("b")).toBeGreaterThan(before)
+  })
+
   test.each(["b", "bz"])("of %s does not use the older timestamp of a read that was not awaited", async (keys) => {
     once("read", (ticket, pass) =>
       pass({ ...ticket, waiter: { onReply: (reply) => world.clock.pause(5).then(() => ticket.waiter.onReply(reply)) } })
@@ -265,6 +301,36 @@ describe("an insert in a transaction", () => {
     await expect(insert([1, { mail: 1, name: 1 }])).rejects.toMatchObject({ reason: "exists" })
     await expect(insert([2, { mail: 1, name: 1 }])).rejects.toMatchObject({ reason: "taken", field: "mail" })
     await expect(insert([2, { mail: 2, name: 1 }])).rejects.toMatchObject({ reason: "taken", field: "name" })
+  })
+
+  test.each([
+    ["a value that it has not needed", () => world.process().in(users).put(9, { mail: 2 }), 1],
+    ["the row that it has found", () => world.process().in(users).delete(1), 2]
+  ])("a serializable one that fails with exists, after a change of %s", async (_, change, expected) => {
+    let runs = 0
+    const body = async (tx) => {
+      await tx
+        .in(users)
+        .insert(1, { mail: 2 })
+        .catch(({ reason }) => expect(reason).toBe("exists"))
+      if (++runs === 1) await change()
+      await tx.in(users).put(5, {})
+    }
+    await db.transaction(body, { isolation: "serializable" })
+    expect(runs).toBe(expected)
+  })
+
+  test("a slow serializable one that has counted still commits in one phase", async () => {
+    const notes = collection("notes", { key: [Number], value: unchecked() })
+    await db.in(users).delete(1)
+    await db.in(notes).put(0, {})
+    const body = async (tx) => {
+      await tx.in(notes).insert(await tx.in(notes).count(), {})
+      await world.clock.pause(300)
+      sent = []
+    }
+    await db.transaction(body, { isolation: "serializable" })
+    expect(sent).toEqual(["ts", "prewrite"])
   })
 
   test("sees an earlier insert that the program has not awaited", async () => {

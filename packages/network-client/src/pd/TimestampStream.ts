@@ -53,7 +53,7 @@ export class TimestampStream {
     this.defer = defer
   }
 
-  /** `leadMs` is at least as recent as every timestamp of this client. */
+  /** `leadMs` was requested after the last `onStoreTimestamp`. */
   get knowsLead(): boolean {
     return this.lastAnswered > this.lastOutdated
   }

@@ -5,13 +5,13 @@
  * Invariant: the store takes the timestamp after the call began, and before it checks its lease (storage/src/txn/read.ts). The
  * result counts only if that timestamp has become the snapshot's.
  *
- * KvRead never waits, and the ordinary commands read what it has left out. That costs the store a second attempt, but no more
- * round trips than asking the scheduler first.
+ * KvRead never waits, and the ordinary commands read what it has left out. That costs the store a second attempt. It costs
+ * an additional round trip only if the store had no timestamp. A first read never fails either: it gets half of the call's time,
+ * and then the scheduler and the ordinary command succeed or report the cause.
  */
 import { kvrpcpb, mapKey } from "@reefkv/wire"
 import { StoreFeature } from "@reefkv/wire/internal"
 import { own } from "../contract/Bytes.ts"
-import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { type PageOptions, pageLimitOf } from "../scan/pages.ts"
@@ -24,14 +24,11 @@ import type { ReadTimestamp } from "./ReadTimestamp.ts"
 const firstReadKeysMax = 128
 
 export interface FirstRead<A> extends Lookup {
-  /** The command that it replaces, for the messages of errors. */
-  readonly name: "get" | "batchGet" | "scan"
   /** Undefined if the ordinary command is still needed. */
   readonly resultOf: (found: LookedUp) => { readonly value: A } | undefined
 }
 
 export const firstGet = (key: Uint8Array): FirstRead<Uint8Array | undefined> => ({
-  name: "get",
   keys: [key],
   resultOf: ({ values }) => (values.length === 1 ? { value: values[0] && own(values[0]) } : undefined)
 })
@@ -45,7 +42,6 @@ export const firstBatchGet = (
   if (items.length === 0 || items.length > firstReadKeysMax) return undefined
   const keys = items.map(({ key }) => key)
   return {
-    name: "batchGet",
     keys,
     resultOf: ({ values }) => {
       for (const [i, value] of values.entries()) if (value !== undefined) found.set(mapKey(keys[i]!), own(value))
@@ -59,7 +55,6 @@ export const firstPage = (range: Range, { keysOnly, limit, reverse }: PageOption
   // KvRead always returns values.
   if (keysOnly || limit > firstReadKeysMax) return undefined
   return {
-    name: "scan",
     keys: [],
     page: { range, limit, reverse },
     resultOf: ({ isFull, page, rest }) => ({
@@ -72,7 +67,6 @@ interface Listener<A> {
   readonly onResult: (result: A) => void
   /** The caller goes on with the ordinary command. The timestamp may be known by now. */
   readonly onDeclined: () => void
-  readonly onFail: (error: KvError) => void
 }
 
 const withoutTimestamp = plainRead(0n)
@@ -90,23 +84,24 @@ export const sendFirstRead = <A>(
   ts: ReadTimestamp,
   read: FirstRead<A>,
   deadlineMs: number,
-  { onDeclined, onFail, onResult }: Listener<A>
+  { onDeclined, onResult }: Listener<A>
 ): (() => void) => {
-  const { codec, runner } = routing
-  const command = { ...lookupCommand(codec, read, withoutTimestamp, pageLimitOf(routing)), name: read.name, extension }
+  const { codec, pd, runner } = routing
+  const command = { ...lookupCommand(codec, read, withoutTimestamp, pageLimitOf(routing)), extension }
   ts.beginFirstRead()
-  const cancel = runner.sendCancellable(command, deadlineMs, {
+  const cancel = runner.sendCancellable(command, (runner.nowMs() + deadlineMs) / 2, {
     onReply: ({ value }, region) => {
       ts.setFrom(value)
+      pd.onStoreTimestamp?.()
       ts.endFirstRead()
       const found = value.version === ts.known ? lookedUpIn(codec, read, value, region) : undefined
       const result = found && read.resultOf(found)
       if (result === undefined) onDeclined()
       else onResult(result.value)
     },
-    onFail: (error) => {
-      onFail(error)
+    onFail: () => {
       ts.endFirstRead()
+      onDeclined()
     }
   })
   return () => {

@@ -47,3 +47,10 @@ export const stopPresumingIn = (txn: Transaction): void => {
 /** True if the store is in another process, so that each read costs a round trip. */
 export const isRemoteIn = (txn: Transaction): boolean =>
   (txn as OpenTransaction).parts.routing.stores.readNow === undefined
+
+/** Adds a key that was read with the isolation "snapshot" to the read set of a serializable transaction, as `get` would. */
+export const recordReadIn = (txn: Transaction, key: Uint8Array, value: Uint8Array | undefined): void => {
+  const open = txn as OpenTransaction
+  if (open.isolation === "serializable" && open.writes.find(key) === undefined)
+    open.recordedReads().readSet.addKey(key, value)
+}
