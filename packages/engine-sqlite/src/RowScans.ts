@@ -25,20 +25,13 @@ const nothing = new Uint8Array(0)
 const firstRowsMax = 128
 const pieceRowsMax = 512
 
-/**
- * Reads a range in growing pieces. `read` returns the last key of its piece, or undefined if the scan has stopped or the range has ended.
- * `needsAll`: the scan will probably reach its limit, so one piece is best if the rows fit.
- */
-export const scanInPieces = (
-  options: ScanOptions,
-  read: (piece: ScanOptions) => Uint8Array | undefined,
-  needsAll = false
-): void => {
+/** Reads a range in growing pieces. `read` returns the last key of its piece, or undefined if the scan has stopped or the range has ended. */
+export const scanInPieces = (options: ScanOptions, read: (piece: ScanOptions) => Uint8Array | undefined): void => {
   let rest: ScanOptions | undefined = options
   // The number of expected rows that remain. A scan needs more if a memtable hides some.
   let left = options.limit
   for (
-    let limit = needsAll && left <= pieceRowsMax ? left : Math.min(left, firstRowsMax);
+    let limit = Math.min(options.limit, firstRowsMax);
     rest !== undefined;
     limit = Math.min(limit * 4, left > 0 ? left : firstRowsMax, pieceRowsMax)
   ) {

@@ -166,15 +166,13 @@ export class SqliteView implements FileView {
 
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
     const row = new RowCursor()
-    const read = (part: ScanOptions): Uint8Array | undefined => {
+    scanInPieces(options, (part) => {
       this.check()
       if (this.empty.has(cf) || (cf === "write" && this.gaps.lacksRange(part.start, part.end))) return undefined
       const isSeek = part.limit === 1 && part.reverse !== true && part.keyOnly !== true
       const goesOn = isSeek ? this.visitFirst(cf, part, row, visit) : this.visitPiece(cf, part, row, visit)
       return goesOn ? row.key() : undefined
-    }
-    // A short scan of the default family reads the values of keys that were found already.
-    scanInPieces(options, read, cf === "default")
+    })
   }
 
   /** Visits the first row of a range. Returns false if there is none, or if the scan has stopped. */

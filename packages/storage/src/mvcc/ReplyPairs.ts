@@ -16,8 +16,6 @@ export class ReplyPairs {
   readonly budget: ReplyBudget
   private readonly page: PairWriter
   private readonly longValues: ScanValues
-  /** No number of bytes ends the page or a slice of it, so each key that is found needs its value. */
-  private readonly isUncut: boolean
 
   constructor(
     budget: ReplyBudget,
@@ -27,7 +25,6 @@ export class ReplyPairs {
   ) {
     this.fill = new PageFill(limit)
     this.budget = budget
-    this.isUncut = limit === undefined && !budget.hasSlices
     this.page = new PairWriter(field)
     this.longValues = new ScanValues(direction === "reverse")
   }
@@ -59,11 +56,8 @@ export class ReplyPairs {
     return this.beginPair(row) && !this.fill.isFull
   }
 
-  /**
-   * Adds the key of a put in the write family, and the value that it wrote. `rowsRead` counts the rows of that family that the
-   * scan has read, with this one. Throws EngineError or WireError.
-   */
-  addPut(view: ReadView, put: RowCursor, rowsRead: number): boolean {
+  /** Adds the key of a put in the write family, and the value that it wrote. Throws EngineError or WireError. */
+  addPut(view: ReadView, put: RowCursor): boolean {
     if (!this.beginPair(put)) return false
     const pair = this.page.count - 1
     const start = shortValueStart(put)
@@ -71,7 +65,7 @@ export class ReplyPairs {
       const length = put.values[start - 1]!
       if (!this.take(length)) return false
       this.page.setValue(pair, put.values, start, start + length)
-    } else if (this.longValues.add(pair, put, this.isUncut && rowsRead === this.count)) {
+    } else if (this.longValues.add(pair, put)) {
       if (!this.longValues.read(view, this.takeValue)) return false
       this.page.copyIfLarge()
     }

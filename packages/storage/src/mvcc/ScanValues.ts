@@ -1,8 +1,4 @@
-/**
- * The values of a scan that are in the default family. They are noted as offsets, and read several at a time.
- *
- * However many values wait, one call of the engine reads a range up to `valueBytesMax`, or seeks up to `valuesMax` keys.
- */
+/** The values of a scan that are in the default family. They are noted as offsets, and read several at a time. */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { timestampOf } from "@reefkv/wire"
@@ -13,8 +9,6 @@ import { putStartTs } from "./WriteRecord.ts"
 /** Values that are read at once. Their sizes are known only afterwards, so the number follows those of the last ones. */
 export const firstValues = 32
 const valuesMax = 128
-/** The same for short values that are adjacent in the default family. */
-const adjacentValuesMax = 512
 const valueBytesMax = 2 ** 20
 /** A range of the default family is read only while the values are this short on average, because it has old versions too. */
 const rangeValueBytesMax = 2_048
@@ -53,19 +47,15 @@ export class ScanValues {
     this.reverse = reverse
   }
 
-  /**
-   * Notes the value of the put at the cursor, whose bytes must stay unchanged until `read`. Returns true if it is time to read.
-   * `mayWait`: no old versions lie between the values, and their sizes cannot end the page or the slice.
-   */
-  add(pair: number, put: RowCursor, mayWait = false): boolean {
+  /** Notes the value of the put at the cursor, whose bytes must stay unchanged until `read`. Returns true if it is time to read. */
+  add(pair: number, put: RowCursor): boolean {
     const { numbers } = this
     const at = (this.sources.length >> 1) * numbersPerValue
     numbers[at + pairAt] = pair
     numbers[at + keyStartAt] = put.keyStart
     numbers[at + keyLengthAt] = put.keyEnd - put.keyStart - versionBytes
     numbers[at + recordStartAt] = put.valueStart
-    const count = this.sources.push(put.keys, put.values) >> 1
-    return count >= (mayWait && this.isDense && this.hasShortValues ? adjacentValuesMax : this.atOnce)
+    return this.sources.push(put.keys, put.values) >= 2 * this.atOnce
   }
 
   /** Passes the waiting values to `take` in their order. Returns false if that has stopped. Throws EngineError. */
@@ -91,7 +81,7 @@ export class ScanValues {
       })
       this.isDense = taken * 2 >= count
     }
-    while (goesOn && taken < count) this.seek(view, taken, Math.min(count, taken + valuesMax), takeNext)
+    if (goesOn && taken < count) this.seek(view, taken, count, takeNext)
     this.sources = []
     this.atOnce = valuesAtOnce(this.atOnce, count, bytes)
     this.hasShortValues = bytes <= rangeValueBytesMax * count

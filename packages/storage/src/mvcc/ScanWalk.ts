@@ -325,7 +325,7 @@ export class ScanWalk implements Walk {
   private addPut(view: ReadView, put: RowCursor): boolean {
     const { count, keyOnly } = this.options
     if (count !== undefined) return this.goesOnIf(count.add(put.keys, put.keyStart, put.keyEnd - versionBytes))
-    return this.hasRoom(keyOnly ? this.reply.addKey(put) : this.reply.addPut(view, put, this.rowsRead))
+    return this.hasRoom(keyOnly ? this.reply.addKey(put) : this.reply.addPut(view, put))
   }
 
   /** Adds the locked keys before `until`, or all that are left. */

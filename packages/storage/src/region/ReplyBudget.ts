@@ -25,10 +25,6 @@ export class ReplyBudget {
     this.sliceBytes = max * sliceShare
     this.sliceEnd = this.max - max
   }
-  /** Whether `isSliceFull` can become true before the reply is too large. */
-  get hasSlices(): boolean {
-    return this.sliceEnd > 0
-  }
   /** The walk should end its step, so that a reply of a whole region does not hold up the store's other requests. */
   get isSliceFull(): boolean {
     return this.left < this.sliceEnd
