@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from "bun:test"
 import { inspect } from "node:util"
 import fc from "fast-check"
 import { decodePlain, longBytesMax, notPlain } from "../src/decodePlain.ts"
-import { firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../src/objectShapes.ts"
+import { addReader, firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../src/objectShapes.ts"
 import { encodeExactly } from "../src/values.ts"
 
 beforeEach(forgetShapes)
@@ -50,7 +50,7 @@ test("a reader answers as the general decoder, for other types, other names, dam
       expect(learnReader(row)).toBe(true)
       expect(inputs.map(printed)).toEqual(expected)
     }),
-    { numRuns: 80, seed: 1 }
+    { numRuns: 80 }
   )
 })
 
@@ -85,4 +85,25 @@ test("the number of readers has a bound, and starts again when the shapes are fo
   for (let size = 1; size <= readersMax + 1; size++) expect(learnReader(rowOf(size))).toBe(size <= readersMax)
   forgetShapes()
   expect(learnReader(rowOf(1))).toBe(true)
+})
+
+test("a shape gets its reader although a newer shape begins with the same name", () => {
+  const row = { a: 1, b: 2 }
+  const other = { a: 3, c: 4 }
+  const last = learnShape(row)
+  for (let i = 0; i < 5_000 && firstFieldOf(2).next === last; i++) decode(encoded(other))
+  expect(firstFieldOf(2).next.alternative).toBe(last)
+  last.objectsUntilReader = 1
+  decode(encoded(row))
+  expect(hasReader(row)).toBe(true)
+  expect([row, other].map(encoded).map(decode)).toStrictEqual([row, other])
+})
+
+test("a forgotten shape gives no reader to the shape that has taken its place", () => {
+  const forgotten = learnShape({ a: 1, b: 2 })
+  forgetShapes()
+  const row = { a: 1, c: 2 }
+  learnShape(row)
+  addReader({}, forgotten, [1, 2])
+  expect(hasReader(row)).toBe(false)
 })
