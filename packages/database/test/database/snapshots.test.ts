@@ -31,6 +31,14 @@ test.each([0, 20])("a snapshot whose timestamp takes %d ms sees no later write",
   expect(await Promise.all(reads)).toEqual([1, 2, 0n, undefined])
 })
 
+test("a read waits for the timestamp of its snapshot only as long as the snapshot does", () => {
+  const deadlines = [5_000, 8_000]
+  const asked = []
+  const ts = new MomentTimestamp({ timestamp: (ms) => asked.push(ms) && Effect.never }, () => deadlines.shift())
+  for (const fiber of [Effect.runFork(ts.take), Effect.runFork(ts.take)]) fiber.interruptUnsafe()
+  expect(asked).toEqual([5_000, 5_000])
+})
+
 test("a snapshot that got no timestamp does not take a later one", () => {
   const error = new KvError({ reason: "unavailable", message: "no scheduler answers" })
   const answers = [Effect.fail(error), Effect.succeed(7n)]
