@@ -33,7 +33,7 @@ const expected = {
   search: { statements: 3, syncs: 0, requests: "read", network: "read" },
   insert: { statements: 2, syncs: 1, requests: "prewrite", network: "ts prewrite" },
   update: { statements: 2, syncs: 1, requests: "read prewrite", network: "read prewrite" },
-  transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "read batchget prewrite" },
+  transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "read get get prewrite" },
   send: { statements: 0, syncs: 1, requests: "prewrite", network: "ts prewrite" },
   job: { statements: 5, syncs: 1, requests: "read read prewrite", network: "read prewrite" }
 }

@@ -297,6 +297,22 @@ describe("an insert in a transaction", () => {
     expect(await requestsOf(() => insert([2, { mail: 2, name: 2 }]))).toBe("read prewrite")
   })
 
+  test("sends these reads together after an earlier read too", async () => {
+    let sentBeforeAnswer: string
+    once("get", async (ticket, pass) => {
+      await world.clock.pause(1)
+      sentBeforeAnswer = sent.join(" ")
+      pass(ticket)
+    })
+    const body = (tx) =>
+      tx
+        .in(users)
+        .get(9)
+        .then(() => tx.in(users).insert(2, { mail: 2, name: 1 }))
+    await expect(requestsOf(() => db.transaction(body))).rejects.toMatchObject({ reason: "taken", field: "name" })
+    expect(sentBeforeAnswer).toBe("read get get get")
+  })
+
   test("reports the row first, and then the first index that is taken", async () => {
     await expect(insert([1, { mail: 1, name: 1 }])).rejects.toMatchObject({ reason: "exists" })
     await expect(insert([2, { mail: 1, name: 1 }])).rejects.toMatchObject({ reason: "taken", field: "mail" })

@@ -83,7 +83,7 @@ export const inRoundTrips: MutantsByName = {
     what: "an insert that reads its keys together takes its unique entries for absent",
     workload: "rows",
     in: "withKeysRead",
-    from: "getMany(keys)",
-    to: "getMany(keys.slice(0, 1))"
+    from: "values[i]",
+    to: "i === 0 ? values[0] : undefined"
   }
 }
