@@ -21,8 +21,8 @@ const objectsPerSample = 64
 const samplesToCompile = 8
 /** At this number the counts start again, so names that keep changing are never compiled. */
 const candidatesMax = 256
-/** A new reader is slower than the shared loop until the runtime has optimized it, so only many objects pay for it. */
-export const objectsPerReader = 16_384
+/** The runtime must optimize each new reader, and a reader saves under a microsecond per object. So only many pay for it. */
+export const objectsPerReader = 65_536
 /** Further shapes use the shared loop. Readers are forgotten together with the shapes. */
 export const readersMax = 32
 
