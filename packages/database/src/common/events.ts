@@ -142,6 +142,16 @@ export type DatabaseEvent =
       readonly ms: number
       readonly advice?: string
     }
+  /**
+   * `reefkv/sql` has begun to copy a collection. The cause is `first-use`, or what has ended the previous copy: a lost
+   * connection to a store, an error of the change feed, or a failure of a build, a row, the file or the thread.
+   */
+  | {
+      readonly type: "sql-build"
+      readonly collection: string
+      readonly cause: "first-use" | "store-lost" | "feed-failed" | "copy-failed"
+      readonly message: string
+    }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 

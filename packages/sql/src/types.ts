@@ -1,0 +1,56 @@
+/** The public types of `reefkv/sql`. */
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+
+/** `json` is JSON text. With `any`, each value is converted by its own type. */
+export type ColumnType = "string" | "number" | "integer" | "bigint" | "boolean" | "date" | "json" | "any"
+
+export interface SqlCollection {
+  readonly name: string
+  readonly schema: StandardSchemaV1
+}
+
+export interface SqlTable {
+  readonly collection: SqlCollection
+  /** Types that the schema does not state, or false to leave a field out. Without any field, the column `value` has the whole value. */
+  readonly columns?: Readonly<Record<string, ColumnType | false>>
+  /** Indexes that only the copy has, beside those of the collection. */
+  readonly index?: ReadonlyArray<string | ReadonlyArray<string>>
+  /** The columns of the FTS5 table `NAME_search`, which shares the `rowid` of the table. */
+  readonly search?: ReadonlyArray<string>
+}
+
+export interface SqlStatement {
+  readonly sql: string
+  readonly params?: ReadonlyArray<unknown>
+}
+
+export interface SqlResult {
+  readonly columns: ReadonlyArray<string>
+  readonly rows: Array<Array<unknown>>
+}
+
+export interface SqlOptions {
+  /** The timeout of a query in milliseconds, including its wait for a build. The default is the database's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface SqlCallOptions {
+  /** The call fails with `deadline` after this many milliseconds. A build or a running statement continues. */
+  readonly timeoutMs?: number | undefined
+  /** The call fails with `closed` when this signal is aborted. A build or a running statement continues. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface Sql extends AsyncDisposable {
+  /** Runs one SELECT. The values in `${}` are bound as parameters. */
+  <Row = Record<string, unknown>>(text: TemplateStringsArray, ...params: ReadonlyArray<unknown>): Promise<Array<Row>>
+  /** Runs all statements on one snapshot, whose `timestamp` also fits `db.snapshot`. */
+  batch(
+    statements: ReadonlyArray<SqlStatement>,
+    options?: SqlCallOptions
+  ): Promise<{ results: Array<SqlResult>; timestamp: bigint }>
+  /** Builds all tables ahead of the first query. It has no timeout unless `options` sets one. */
+  ready(options?: SqlCallOptions): Promise<void>
+  /** Frees the copy, and fails waiting queries with `closed`. Closing the database does this too. */
+  close(): Promise<void>
+}
