@@ -42,6 +42,11 @@ export interface OpenOptions extends CommonOptions {
    */
   readonly directory?: string
   /**
+   * Reject, and create nothing, if the directory has no database. Use it in scripts, where a mistyped path would give an
+   * empty database. It also prevents the first start of a node, and `restoreIfEmpty` into a new directory.
+   */
+  readonly mustExist?: boolean | undefined
+  /**
    * The storage engine: a built-in one, the path or package name of a module that exports `engineFactory`, or that factory.
    * The default is `"sqlite"` with a directory. A directory opens only with the engine that has written it.
    */
@@ -131,6 +136,7 @@ const openOptionNames = [
   "historyMs",
   "isolation",
   "memory",
+  "mustExist",
   "onEvent",
   "slowMs",
   "timeoutMs"
@@ -163,7 +169,7 @@ const optionsOf = (args: OpenArguments): OpenOptions => {
 export const open = async (...args: OpenArguments): Promise<Database> => {
   checkSurplus("open", 2, args.slice(2))
   const [given] = args
-  const { backup, cluster, engine, slowMs, ...options } = optionsOf(args)
+  const { backup, cluster, engine, mustExist, slowMs, ...options } = optionsOf(args)
   checkSlowMs("open", slowMs)
   const simulated = simulatedOpenOf.get(localProcess)
   if (simulated !== undefined) {
@@ -172,6 +178,11 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   }
   const { directory, onEvent: listener = makeWarn(), ...others } = options
   const onEvent = guarded(listener)
+  // A node and a restore write files before the store opens.
+  if (mustExist !== undefined) {
+    const { checkMustExist } = await import("@reefkv/client/internal/embedded")
+    await runCall(checkMustExist(mustExist, directory))
+  }
   if (cluster !== undefined) {
     refuseOldNode("open")
     const { openNode } = await import("./cluster/openNode.ts")

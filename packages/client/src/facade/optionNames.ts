@@ -51,6 +51,7 @@ export const optionNames = {
     engine: true,
     historyMs: true,
     memory: true,
+    mustExist: true,
     onDamage: true,
     onClockWarning: true,
     ...client

@@ -1,4 +1,5 @@
 export {
+  checkMustExist,
   type EngineChoice,
   engineOfDirectory,
   gateOf,

@@ -17,6 +17,7 @@ import {
 } from "@reefkv/network-client/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer, type Scope } from "effect"
+import { checkMustExist } from "../directory/checkMustExist.ts"
 import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
@@ -29,6 +30,8 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
   readonly engine?: EngineChoice
   /** The directory of the store, created if absent. Several processes of one machine can open it at the same time. */
   readonly directory?: string
+  /** Fail, and create nothing, if the directory has no store. */
+  readonly mustExist?: boolean | undefined
   /**
    * How long old versions of transactional data are kept for snapshots, in milliseconds. Default 10 minutes, or the longer time that the
    * directory was last opened with.
@@ -95,6 +98,7 @@ const openClient = Effect.fnUntraced(function* (
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
     return yield* invalidArgument(`historyMs must be a non-negative integer, got ${historyMs}`)
   }
+  yield* checkMustExist(options.mustExist, directory)
   const { timeoutMs } = yield* settingsOf(options)
   const engine = yield* loadEngine(options.engine ?? (directory === undefined ? "memory" : "sqlite"))
   let holds = 0

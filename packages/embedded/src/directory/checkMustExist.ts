@@ -1,0 +1,40 @@
+/** The option `mustExist`. The check takes no lock and opens no engine, because both create files. */
+import { statSync } from "node:fs"
+import { join, resolve } from "node:path"
+import { codeOf } from "@reefkv/disk/internal"
+import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
+import { shown } from "@reefkv/wire/internal"
+import { Effect } from "effect"
+import { cannotOpen } from "./fileErrors.ts"
+
+/** Every engine writes the marker. A store that has lost it still opens, and has one of the other files. */
+const storeFiles = ["engine", "data.db", "raft/raft.db"]
+
+const isFile = (path: string): boolean => {
+  try {
+    return statSync(path).isFile()
+  } catch (cause) {
+    if (["ENOENT", "ENOTDIR"].includes(codeOf(cause))) return false
+    throw cause
+  }
+}
+
+/** Accepts the directory of an embedded store or of a node. */
+export const checkMustExist = Effect.fnUntraced(function* (
+  mustExist: boolean | undefined,
+  directory: string | undefined
+): Effect.fn.Return<void, KvError> {
+  if (mustExist === undefined || mustExist === false) return
+  if (mustExist !== true)
+    return yield* invalidArgument(`open: mustExist must be true or false, got ${shown(mustExist)}`)
+  if (typeof directory !== "string" || directory === "") {
+    return yield* invalidArgument(`open: mustExist needs a directory, got ${shown(directory)}`)
+  }
+  const path = resolve(directory)
+  const exists = yield* Effect.try({
+    try: () => storeFiles.some((name) => isFile(join(path, "store", name))),
+    catch: (cause) => cannotOpen(path, String(cause), cause)
+  })
+  if (!exists)
+    return yield* cannotOpen(path, "there is no database, and mustExist forbids creating one. Check the path")
+})
