@@ -151,6 +151,11 @@ const playground = Command.make("playground", flags, (input) =>
         const replicas = Math.min(replicasMax, input.stores)
         if (dataSet !== "none") yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet)), replicas, terminal)
         if (input.exit) return
+        if (dataSet === "cities" && (version === "V2" || version === "DUAL")) {
+          // Loading the library at the start would delay the first write.
+          const { addCollections } = yield* Effect.promise(() => import("./collections.ts"))
+          yield* addCollections(terminal.line)
+        }
         const isUp = yield* awaitReplicas(yield* RawClient, replicas)
         if (terminal.isLive) terminal.hints(liveHints(cluster.endpoints.join(), url))
         else {
