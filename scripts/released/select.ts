@@ -8,7 +8,7 @@ import { renamed } from "./renamed.ts"
 import { testHashes } from "./singleTests.ts"
 
 export const publicEntry =
-  /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|engine|engineTesting|keyv|kvConnect|testing|unstorage)\.ts$/
+  /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|drizzle|engine|engineTesting|keyv|kvConnect|sql|testing|unstorage)\.ts$/
 
 /** They test the data of releases, which today's tests open too. */
 const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)

@@ -8,4 +8,5 @@ export const findThreadProgram = (): URL | undefined =>
   programs.map((name) => new URL(name, import.meta.url)).find((url) => existsSync(url))
 
 /** Ends the error of a thread that cannot start. */
-export const threadAdvice = "If the program is bundled, mark the package reefkv as external"
+export const threadAdvice =
+  'In a bundled program, keep the package reefkv out of the bundle, as an external (in Next.js: serverExternalPackages: ["reefkv"]). SQL also needs the package better-sqlite3, and Node 22.14 or later, Bun or Deno'

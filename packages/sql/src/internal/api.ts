@@ -1,0 +1,14 @@
+/** What `reefkv/sql` exports. These declarations go into the package for npm, so they name no internal types. */
+
+export { openSql } from "../openSql.ts"
+export { searchWords } from "../searchWords.ts"
+export type {
+  ColumnType,
+  Sql,
+  SqlCallOptions,
+  SqlCollection,
+  SqlOptions,
+  SqlResult,
+  SqlStatement,
+  SqlTable
+} from "../types.ts"
