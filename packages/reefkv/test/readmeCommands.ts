@@ -21,5 +21,8 @@ export const gitInstalls = {
   bun: "bun add --trust git+file:///path/to/reefkv"
 } as const
 
+/** package.system.test.ts runs this. */
+export const runExample = "node app.mts"
+
 export const wordsOf = (command: string): Array<string> =>
   command.split(" ").map((word) => (word === "bun" ? process.execPath : word))

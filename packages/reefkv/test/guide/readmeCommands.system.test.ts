@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
 import { packageManager } from "../../../../package.json"
-import { gitInstalls, readmeCommands, wordsOf } from "../readmeCommands.ts"
+import { gitInstalls, readmeCommands, runExample, wordsOf } from "../readmeCommands.ts"
 
 type Start = (flags?: string, env?: Record<string, string>) => RealProcess
 
@@ -50,7 +50,7 @@ const stdoutOf = async (child: RealProcess): Promise<string> => {
 
 test("the tested commands are those of the README", () => {
   // mainReadme.system.test.ts runs `npx reefkv start` with the example, and `.ci/run` is what runs this file.
-  const elsewhere = [...Object.values(gitInstalls), "npx reefkv start", ".ci/run"]
+  const elsewhere = [...Object.values(gitInstalls), runExample, "npx reefkv start", ".ci/run"]
   expect([...readmeCommands].sort()).toEqual([...tested, ...elsewhere].sort())
 })
 

@@ -12,16 +12,18 @@ import {
   appendFileSync,
   cpSync,
   existsSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync
 } from "node:fs"
 import { tmpdir } from "node:os"
-import { delimiter, join } from "node:path"
+import { delimiter, dirname, join } from "node:path"
 import { decode } from "@jridgewell/sourcemap-codec"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
@@ -30,6 +32,7 @@ import { makeRealCluster } from "../../../client/test/RealCluster.ts"
 import { scaled } from "../../../process/src/testing/deadlines.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
+import { runExample } from "../readmeCommands.ts"
 
 const oldestNode = 22
 const answerTimeoutMs = scaled(30_000)
@@ -176,6 +179,24 @@ for (const { path, version } of nodes) {
       )
     })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)
+}
+for (const { path, version } of nodes.filter((node) => Bun.semver.satisfies(node.version, "^22.18.0 || >=23.6.0"))) {
+  test(
+    `Node ${version} runs the README's example in a project without "type": "module"`,
+    () => {
+      const readme = readFileSync(join(import.meta.dir, "../../../../README.md"), "utf8")
+      const [, example] = /^```ts\n(.*?)^```$/ms.exec(readme)
+      const [, file] = runExample.split(" ")
+      const cwd = mkdtempSync(join(user, "readme-"))
+      mkdirSync(join(cwd, "node_modules"))
+      symlinkSync(dirname(Bun.resolveSync("zod/package.json", import.meta.dir)), join(cwd, "node_modules/zod"))
+      writeFileSync(join(cwd, "package.json"), '{ "type": "commonjs" }')
+      writeFileSync(join(cwd, file), example)
+      const { stderr, stdout } = Bun.spawnSync([path, file], { cwd, timeout: answerTimeoutMs })
+      expect(`${stdout}`, `${stderr}`).toBe(`${/^\/\/ → (.*)$/m.exec(example)[1]}\n`)
+    },
+    installTimeoutMs
+  )
 }
 if (nodes.length === 0) test.skip("there is no Node: none on PATH, TEST_NODES and CI are not set", () => {})
 
