@@ -4,8 +4,8 @@
  */
 import { mkdir } from "node:fs/promises"
 import type { Browser, BrowserContextOptions, Page } from "playwright-core"
-import { laptop, launch, phone, visit } from "../test/browser.ts"
-import { type Scenario, worldOf } from "../test/fake/scenarios.ts"
+import { laptop, launch, visit } from "../test/browser.ts"
+import { worldOf } from "../test/fake/scenarios.ts"
 import { type Served, serve } from "../test/fake/serve.ts"
 import { animate, type Frame } from "./animate.ts"
 
@@ -16,18 +16,17 @@ const HISTORY_STEPS = 230
 
 const take = async (
   browser: Browser,
-  scenario: Scenario,
-  options: BrowserContextOptions & { readonly hash?: string },
+  options: BrowserContextOptions,
   picture: (page: Page, served: Served) => Promise<void>
 ): Promise<void> => {
-  const world = worldOf(scenario)
+  const world = worldOf("small")
   for (let i = 0; i < HISTORY_STEPS; i++) world.play()
   const served = serve(world)
   const context = await browser.newContext({ viewport: laptop, timezoneId: "UTC", ...options })
   const page = await context.newPage()
   // The page's own time stands still until a picture lets it run.
   await page.clock.install({ time: world.nowMs })
-  await visit(page, served, options.hash)
+  await visit(page, served)
   await page.evaluate(() => document.fonts.ready)
   await picture(page, served)
   await context.close()
@@ -60,13 +59,6 @@ const moving =
 
 await mkdir(folder, { recursive: true })
 const browser = await launch()
-const quiet = { reducedMotion: "reduce" } as const
-for (const colorScheme of ["light", "dark"] as const) {
-  await take(browser, "small", { colorScheme, ...quiet }, still(`dashboard-${colorScheme}`))
-}
-for (const colorScheme of ["light", "dark"] as const) {
-  await take(browser, "broken", { colorScheme, viewport: phone, ...quiet }, still(`dashboard-phone-${colorScheme}`))
-}
-await take(browser, "huge", { hash: "#traffic", ...quiet }, still("dashboard-traffic"))
-await take(browser, "small", { viewport: { width: 1000, height: 700 } }, moving("dashboard-moving"))
+await take(browser, { colorScheme: "light", reducedMotion: "reduce" }, still("dashboard-light"))
+await take(browser, { viewport: { width: 1000, height: 700 } }, moving("dashboard-moving"))
 await browser.close()

@@ -9,7 +9,6 @@ import { launch } from "../test/browser.ts"
 
 const folder = `${import.meta.dir}/../../../docs/pictures`
 const laptop = { width: 1366, height: 768 }
-const phone = { width: 390, height: 844 }
 /** A store is down, and the others have elected leaders for its regions. */
 const link = linkOf(
   {
@@ -36,30 +35,28 @@ const pausedAtMs = 3_600_000
 
 const served = await serve(0)
 const browser = await launch()
-for (const [name, viewport] of Object.entries({ laptop, phone })) {
-  for (const colorScheme of ["light", "dark"] as const) {
-    const page = await browser.newPage({ viewport, colorScheme, timezoneId: "UTC" })
-    page.setDefaultTimeout(waitMaxMs)
-    // The page's time stands still for the picture, and its messages leave at the same moments each time.
-    await page.clock.install({ time: 0 })
-    await page.addInitScript(() => {
-      let last = 1
-      Math.random = () => {
-        last = (last * 16_807) % 2_147_483_647
-        return last / 2_147_483_647
-      }
-    })
-    await page.goto(served.url + link)
-    await page.locator("output[data-hash]:not([data-hash=''])").waitFor()
-    await page.clock.pauseAt(pausedAtMs)
-    const moment = page.getByRole("slider", { name: "Moment" })
-    await moment.fill(lookAtMs)
-    await moment.blur()
-    await page.clock.runFor(flyMs)
-    const screenshot = await page.screenshot()
-    await Bun.write(`${folder}/tab-${name}-${colorScheme}.png`, animate([{ screenshot, shownMs: 1_000 }]))
-    await page.close()
-  }
+for (const colorScheme of ["light", "dark"] as const) {
+  const page = await browser.newPage({ viewport: laptop, colorScheme, timezoneId: "UTC" })
+  page.setDefaultTimeout(waitMaxMs)
+  // The page's time stands still for the picture, and its messages leave at the same moments each time.
+  await page.clock.install({ time: 0 })
+  await page.addInitScript(() => {
+    let last = 1
+    Math.random = () => {
+      last = (last * 16_807) % 2_147_483_647
+      return last / 2_147_483_647
+    }
+  })
+  await page.goto(served.url + link)
+  await page.locator("output[data-hash]:not([data-hash=''])").waitFor()
+  await page.clock.pauseAt(pausedAtMs)
+  const moment = page.getByRole("slider", { name: "Moment" })
+  await moment.fill(lookAtMs)
+  await moment.blur()
+  await page.clock.runFor(flyMs)
+  const screenshot = await page.screenshot()
+  await Bun.write(`${folder}/tab-laptop-${colorScheme}.png`, animate([{ screenshot, shownMs: 1_000 }]))
+  await page.close()
 }
 await browser.close()
 await served.stop()
