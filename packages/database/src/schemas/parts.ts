@@ -43,7 +43,16 @@ export const mayTransform: (schema: Schema) => boolean = memoized(
     mayHave(partOf(schema), ({ isDefault, isMade }) => isDefault === undefined || isMade === true)
 )
 
-/** Whether a function of the program may get the whole input, in the schema itself or in a part that it wraps or has as a member. */
+/**
+ * Whether a function of the program may get the whole input, in the schema itself or in a part that it wraps or has as a
+ * member. These schemas can:
+ *
+ * - one that transforms or pipes the whole value, or has a `catch` or a `fallback` for it, and valibot's `lazy`;
+ * - one of arktype that has a `filter`, a `narrow` or a morph at any depth, or is recursive;
+ * - a union in which another member's check sees the object, such as zod's `refine` with `when` or valibot's `rawCheck`;
+ * - a `Schema.Class`, and a schema of Effect with a check of the encoded value;
+ * - one of Effect 3, or of a library other than zod, valibot, arktype and Effect.
+ */
 export const mayReadWholeInput = (schema: Schema): boolean =>
   mayHave(
     partOf(schema),
