@@ -111,6 +111,17 @@ describe("ResolveLock without keys", () => {
     expect(locks.map(({ key }) => text(key))).toEqual([foreign])
   })
 
+  storeTest("is refused while the transaction has only locks that the client may not remove", function* (s) {
+    yield* s.prewrite(["bill/1", "bill/2", "shop/a"])
+    yield* s.commit("bill/1")
+    const errorOf = (who, startVersion = 10n) =>
+      Effect.map(s.call(who, "KvResolveLock", { startVersion, commitVersion: 20n }), ({ error }) => error)
+    expect(yield* errorOf(shop)).toBeUndefined()
+    expect((yield* errorOf(shop))?.abort).toStartWith(PERMISSION_DENIED)
+    expect([yield* errorOf(shop, 11n), yield* s.locked]).toEqual([undefined, ["bill/2"]])
+    expect([yield* errorOf(admin), yield* errorOf(shop)]).toEqual([undefined, undefined])
+  })
+
   storeTest("is refused for a client that may only read", function* (s) {
     const { message } = yield* Effect.flip(s.call(header({ read: ["shop/"] }), "KvResolveLock", { startVersion: 10n }))
     expect(message).toStartWith(PERMISSION_DENIED)
