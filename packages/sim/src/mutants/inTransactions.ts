@@ -111,6 +111,13 @@ export const inTransactions: MutantsByName = {
     from: "isGiven ? -sequence : sequence",
     to: "sequence"
   },
+  "waiting-read-loses-its-mark": {
+    what: "a read that has waited for a commit is registered again as if its timestamp came from the scheduler",
+    workload: "scenario/txn/read-a-minute-ahead",
+    in: "Reads.readAt",
+    from: "this.readAt(request, at, refuse, use)",
+    to: "this.readAt({ ...request, isGiven: false }, at, refuse, use)"
+  },
   "commit-pushed-into-the-future": {
     what: "a reader in the future forces a transaction whose lock it meets to commit after it",
     workload: "scenario/txn/lock-met-in-the-future",

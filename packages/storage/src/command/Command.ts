@@ -27,8 +27,6 @@ import type { WaitForEntry } from "./WaitGraph.ts"
 
 export interface CommandRequest {
   readonly context: kvrpcpb.Context | undefined
-  /** The timestamp of a transactional read. */
-  readonly version?: bigint
 }
 
 export interface Command<Request extends CommandRequest, Response> {

@@ -226,8 +226,7 @@ export class CommitTimestamps implements RegionObserver {
   }
 
   readonly onReplicaRead = (regionId: RegionId, ts: bigint, askAgain: () => void, isGiven = false): boolean => {
-    if (isGiven) this.memory.onGivenRead(ts)
-    this.memory.onRead(ts)
+    this.memory.onRead(ts, isGiven)
     const commit = this.blocking(regionId, { ts, keys: [], ranges: wholeRegion })
     commit?.waiting.push(askAgain)
     return commit === undefined

@@ -23,13 +23,16 @@ interface Walks {
 
 export class LeaseReads {
   private readonly parts: LeaseReadsParts
+  /** Whether a program has passed in the timestamp of the read that is running. */
+  private isGiven = false
 
   constructor(parts: LeaseReadsParts) {
     this.parts = parts
   }
 
   /** Undefined if the engine has failed. The read that the client sends next reports that, with its region (readFailure.ts). */
-  run<Response>(read: (store: LeaseReads) => Response): Response | undefined {
+  run<Response>(read: (store: LeaseReads) => Response, isGiven: boolean): Response | undefined {
+    this.isGiven = isGiven
     try {
       return read(this)
     } catch (error) {
@@ -46,7 +49,7 @@ export class LeaseReads {
   /** How many of the first keys can be read at `ts` now. There is no view if none can. */
   readable(keys: ReadonlyArray<MvccKey>, ts: bigint): { readonly count: number; readonly view: ReadView | undefined } {
     const { commits, router, txnMemory } = this.parts
-    txnMemory.onRead(ts)
+    txnMemory.onRead(ts, this.isGiven)
     let view: ReadView | undefined
     let count = 0
     while (count < keys.length) {
@@ -69,7 +72,7 @@ export class LeaseReads {
   /** True if each range lies in one region, and its walk has ended within a slice. */
   walk({ ranges, walk }: Walks, ts: bigint): boolean {
     const { commits, router, sliceEntries, txnMemory } = this.parts
-    txnMemory.onRead(ts)
+    txnMemory.onRead(ts, this.isGiven)
     return ranges.every((range) => {
       const leased = router.readNow(range.start)
       if (leased === undefined || compareEnds(range.end, leased.region.endKey) > 0) return false

@@ -47,7 +47,7 @@ export class Reads {
 
   /** As `read`, and the view has every commit that a transactional read must see. */
   readAt(request: ReadRequest, at: ReadAt | undefined, refuse: Refuse, use: (readable: ReadDone) => void): void {
-    if (at !== undefined) this.parts.txnMemory.onRead(at.ts)
+    if (at !== undefined) this.parts.txnMemory.onRead(at.ts, request.isGiven)
     this.read(request, refuse, (readable) => {
       const commit = at && this.parts.commits.blocking(readable.region.id, at)
       if (commit === undefined) use(readable)

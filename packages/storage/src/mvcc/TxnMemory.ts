@@ -70,14 +70,16 @@ export class TxnMemory {
     return this.reads.spans + this.givenReads.spans > 0
   }
 
-  /** Call it before `onRead`, if the timestamp may not be from the scheduler. */
-  onGivenRead(ts: bigint): void {
-    if (ts > this.nearTs && ts !== TIMESTAMP_MAX && this.givenReads.add(ts, this.nearMax)) this.onPending?.()
-  }
-
-  onRead(ts: bigint): void {
+  /**
+   * `isGiven`: the timestamp may not be from the scheduler. Pass it each time that a read is registered, because a
+   * timestamp that was forgotten as far can be near after a wait.
+   */
+  onRead(ts: bigint, isGiven = false): void {
     // The highest timestamp is not a moment. It stands for "the newest version".
-    if (ts !== TIMESTAMP_MAX && this.reads.add(ts, this.nearMax)) this.onPending?.()
+    if (ts === TIMESTAMP_MAX) return
+    // Both are added before the scheduler is asked. Otherwise one answer could drop the mark, and the next keep the read.
+    if (isGiven && ts > this.nearTs) this.givenReads.add(ts, this.nearMax)
+    if (this.reads.add(ts, this.nearMax)) this.onPending?.()
   }
 
   /** The scheduler has issued `ts` at some time in the past. */

@@ -371,3 +371,43 @@ test("pending timestamps take bounded memory, and a flood of far ones displaces 
   highest.onAnswered(ordinary + farDistance)
   expect([highest.spans, highest.value]).toEqual([0, ordinary])
 })
+
+describe.each([
+  ["KvGet", { key }],
+  ["KvBatchGet", { keys: [key] }],
+  ["KvScan", { limit: 1 }],
+  ["KvRead", { keys: [key] }]
+])("a marked %s that is 61 s ahead hides no commit", (name, fields) => {
+  const read = (s) => {
+    s.world.clock.seconds = s.scheduler.ms / 1_000
+    return s.send(name, { ...fields, version: s.ahead(61_000), context: given })
+  }
+  const passTime = (s) => {
+    s.scheduler.ms += 2_000
+    s.world.clock.seconds += 2
+  }
+  const expectNoFutureCommit = async (s) => {
+    await s.answerAll()
+    const { reply } = await s.prewrite("other", s.now(), { tryOnePc: true, minCommitTs: 1n })
+    expect(reply.errors).toEqual([])
+    expect(reply.onePcCommitTs).toBeLessThanOrEqual(s.now())
+  }
+
+  stageTest("if it becomes near while it waits for a commit", async (s) => {
+    s.world.clock.seconds = s.scheduler.ms / 1_000
+    s.world.router.hold()
+    await s.prewrite("k", s.now())
+    await read(s)
+    await s.answerAll()
+    passTime(s)
+    s.world.router.release()
+    await settle()
+    await expectNoFutureCommit(s)
+  })
+
+  stageTest("if it becomes near while the scheduler answers", async (s) => {
+    await read(s)
+    passTime(s)
+    await expectNoFutureCommit(s)
+  })
+})

@@ -282,6 +282,39 @@ export const transactions: Scenarios = {
       s.assert(s.sumOf("readsByReplica") > 0, "no follower has served a read")
     }
   },
+  "txn/read-a-minute-ahead": {
+    what: "a read about a minute ahead hides no later commit, even if its timestamp becomes near while it waits",
+    options: { store: { electionTicks: 100, leaseMs: 800 } },
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      // The distances fall, because the first timestamp that is near makes all later commits use two phases.
+      for (let aheadMs = 60_500; aheadMs > 59_800; aheadMs -= s.rng.between(50, 150)) {
+        const key = `k${aheadMs}`
+        const followers = s.followers(key).map(({ host }) => host)
+        const leader = s.leader(key).store.host
+        const now = t.do("a timestamp", (client) => client.snapshot().timestamp)
+        const options = { timestamp: now + composeTimestamp(aheadMs, 0), fromReplicas: s.rng.chance(0.2) }
+        s.hand(({ from, to }) => (from === leader && followers.includes(to) ? "hold" : "pass"))
+        const slow = t.begin("a slow write", (client) => client.transaction(writeAll([key])))
+        s.forMs(40)
+        const isScan = s.rng.chance(0.5)
+        const read = t.begin("a read", (client) => {
+          const future = client.snapshot(options)
+          return isScan ? Stream.runDrain(future.scan({ prefix: key })) : Effect.asVoid(future.get(key))
+        })
+        s.forMs(s.rng.between(250, 400))
+        s.hand(undefined)
+        s.cluster.network.release()
+        t.end("the slow write", slow)
+        t.end("the read", read)
+        // A store's limit for calculated timestamps rises once a second.
+        s.forMs(1_100)
+        t.do("a write", (client) => client.transaction(writeAll([`${key} later`])))
+        s.assert(t.read(key, `${key} later`).join() === "new,new", "an acknowledged commit is invisible")
+      }
+    }
+  },
   "txn/lock-met-in-the-future": {
     what: "a read in the future that meets a lock does not move that transaction's commit there",
     plot: (s) => {
