@@ -7,6 +7,7 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { callingTransaction, contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
+import type { OnLateWrite } from "./lateWrites.ts"
 
 interface Part {
   /** Unset when the part has ended, because a timer that it has started keeps its context. */
@@ -26,6 +27,8 @@ const otherCallsMax = 1_024
 /** Without a sign of a task, they get only these ticks and calls, so that a loop hardly delays an ordinary commit. */
 const withoutTask = { ticks: 2, otherCalls: 32 }
 
+const resolved: Promise<void> = Promise.resolve()
+
 let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
 
@@ -43,6 +46,13 @@ export class CallOrder {
   private hasFunctionEnded = false
   /** A call has ended after the function, so the function has left a task running. */
   private hasTask = false
+  /** The asynchronous schemas of queues that are running. They are not parts, so their calls look like the program's. */
+  private messageChecks = 0
+  private readonly onLateWrite: OnLateWrite | undefined
+
+  constructor(onLateWrite?: OnLateWrite) {
+    this.onLateWrite = onLateWrite
+  }
 
   /** True if a call that is made now has to wait. */
   get hasEarlier(): boolean {
@@ -56,6 +66,21 @@ export class CallOrder {
   /** Call it for each read of the transaction. */
   onRead(): void {
     this.onActivity()
+  }
+
+  /** Call it when the program starts a write, and not for the further writes that this one consists of. */
+  onWrite(collection: string | undefined): void {
+    if (this.onLateWrite === undefined || this.isInPart || this.messageChecks > 0) return
+    // The function's return is noticed in a microtask. That one runs before this one exactly if the return came first.
+    void resolved.then(() => {
+      if (this.hasFunctionEnded) this.onLateWrite?.(collection)
+    })
+  }
+
+  onMessageCheck(checking: Promise<unknown>): void {
+    const end = (): void => void this.messageChecks--
+    this.messageChecks++
+    checking.then(end, end)
   }
 
   /** Runs `call` after the earlier calls, and before the later ones. */

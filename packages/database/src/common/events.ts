@@ -59,6 +59,11 @@ export type DatabaseEvent =
       readonly field: string
       readonly message: string
     }
+  /**
+   * The program has started a write on `tx` after the transaction's function returned, so the transaction may commit
+   * without it. `collection` names the collection or queue, and is empty for a counter. Each `db` sends the event once.
+   */
+  | { readonly type: "task-not-awaited"; readonly collection: string; readonly message: string }
   /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
@@ -189,6 +194,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "field-missing") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(event.message)
+  if (event.type === "task-not-awaited") print(event.message)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)

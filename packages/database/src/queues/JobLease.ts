@@ -26,7 +26,7 @@ import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
 import { makeSequence } from "../common/sequence.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { holderOf, QueueRows, type Stored, slotOf, without } from "./QueueRows.ts"
-import type { Messages, QueueTransaction, Transact } from "./queue.ts"
+import { callsOf, type Messages, type QueueTransaction, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
 /** How many of its latest keys a message is looked for under. */
@@ -189,7 +189,9 @@ export class JobLease {
       const begun = (await tx.timestamp?.()) ?? counted
       return begun > counted ? begun : counted
     }
-    return new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
+    const rows = new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
+    callsOf(rows.messages)?.onWrite(messages.name)
+    return rows
   }
 
   async succeed(acknowledge: Acknowledge): Promise<void> {

@@ -97,6 +97,7 @@ export class Queues {
     { calls, intendWrite }: TransactionAccess
   ): QueueWriter<Input> {
     return makeWriter(queue, {
+      calls,
       nextNumber: this.host.nextNumber,
       processed: this.host.processed,
       shapes: this.host.shapes,

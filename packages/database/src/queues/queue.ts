@@ -15,6 +15,7 @@ import { type Collection, collection, unchecked } from "../collections/definitio
 import { type CopySource, copySource } from "../collections/rows/ReadAccess.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { noteDropped } from "../collections/writes/droppedFieldEvents.ts"
+import type { CallOrder } from "../common/CallOrder.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../common/errors.ts"
 import { attachBases } from "../schemas/bases.ts"
 import type { DroppedField } from "../schemas/droppedFields.ts"
@@ -25,6 +26,8 @@ import { messageForm } from "./messageForm.ts"
 import { type Origin, sentValue } from "./sentValue.ts"
 
 export type Messages = Collection<QueueKey, Message, Message, never> & {
+  /** Tells the rows of a queue from a collection of the program. */
+  readonly isOfQueue?: true
   /** Set by `groupOrder: "none"`. */
   readonly isUnordered?: boolean
 }
@@ -77,6 +80,7 @@ export const queue = <Schema extends StandardSchemaV1>(
     migrations,
     messages: {
       ...messages,
+      isOfQueue: true,
       limits: { ...valueLimits, depthMax: noLimits.depthMax },
       ...(groupOrder === "none" && { isUnordered: true })
     }
@@ -123,9 +127,19 @@ export const innerTransaction = (tx: QueueTransaction, queue: Queue<unknown, unk
   return access.reader()
 }
 
+/** Undefined if the program has wrapped the table of its transaction. */
+export const callsOf = (table: object): CallOrder | undefined => {
+  const source: CopySource | undefined = Reflect.get(table, copySource)?.()
+  return source?.access.calls
+}
+
 /** Checks a value of the program, and returns what a message or a schedule stores of it. Adds to `dropped` what it loses. */
 export const storedValue = async (
-  { shapes, write }: { readonly shapes: Shapes; readonly write: Transact },
+  {
+    calls,
+    shapes,
+    write
+  }: { readonly calls?: CallOrder | undefined; readonly shapes: Shapes; readonly write: Transact },
   queue: Queue<unknown, unknown>,
   given: unknown,
   dropped: Array<DroppedField>,
@@ -133,7 +147,10 @@ export const storedValue = async (
 ): Promise<Pick<Message, "value" | "version">> => {
   const details = { collection: queue.name }
   const copy = (output: unknown) => decodeValue(encoded(output, details, messageLimits))
-  const wait: Wait = (checking) => inTime(write, checking)
+  const wait: Wait = (checking) => {
+    calls?.onMessageCheck(checking)
+    return inTime(write, checking)
+  }
   const value = await (isFresh
     ? validated(queue.schema, given, details, copy, wait)
     : sentValue(queue.schema, given, details, copy, wait, (found) => dropped.push(...found)))

@@ -17,6 +17,7 @@ import {
 } from "@reefkv/format/internal"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { sendAfterCommit } from "../collections/writes/droppedFieldEvents.ts"
+import type { CallOrder } from "../common/CallOrder.ts"
 import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
@@ -72,6 +73,8 @@ export interface SenderHost {
   readonly shapes: Shapes
   readonly write: Transact
   readonly inOrder: InOrder
+  /** Only a transaction has it. */
+  readonly calls?: CallOrder
   /** Gives the messages of one transaction their order. It counts from `firstNumber`. */
   readonly nextNumber: () => number
   /** See `TakerOptions`. */
@@ -83,16 +86,17 @@ const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(
   queue: Queue<Input, Output>,
-  { inOrder, nextNumber, processed, shapes, store, write }: SenderHost
+  { calls, inOrder, nextNumber, processed, shapes, store, write }: SenderHost
 ): QueueWriter<Input> => ({
   send: async (value, options = {}) => {
     const { atMs, delayMs, fields } = checked(queue.name, options)
+    calls?.onWrite(queue.name)
     const { id } = fields
     const number = nextNumber()
     const caller: Serial | undefined =
       id === undefined ? undefined : (Reflect.get(options, sentBy) ?? callingJobSerial())
     const dropped: Array<DroppedField> = []
-    const storing = storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
+    const storing = storedValue({ calls, shapes, write }, queue, value, dropped, freshIn(queue.name, options))
     // The call reports the rejection when the calls before it have ended.
     storing.catch(() => {})
     const send = (message: Message) =>
@@ -128,6 +132,7 @@ export const makeWriter = <Input, Output>(
   },
   cancel: async (id) => {
     checkName(queue.name, "the id", id)
+    calls?.onWrite(queue.name)
     return inOrder(id, () =>
       write(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)

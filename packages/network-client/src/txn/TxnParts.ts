@@ -111,7 +111,10 @@ export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
 const shownError = (error: kvrpcpb.KeyError): string =>
   JSON.stringify(error, (_, part) => (typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part))
 
-export const hasEnded = (): KvError => invalidArgument("the transaction has ended; is an `await` missing in its body?")
+export const hasEnded = (): KvError =>
+  invalidArgument(
+    "the transaction has ended; is an `await` missing in its body? This call came too late, and the transaction went on without it"
+  )
 
 export const existsAlready = (key: Uint8Array): KvError => {
   const message = `transaction: ${printable(key)} already exists, so it cannot be inserted`

@@ -3,6 +3,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
 import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
 import { CallOrder } from "../../common/CallOrder.ts"
+import type { OnLateWrite } from "../../common/lateWrites.ts"
 import { tryReadIn } from "../../common/read.ts"
 import { makeSequence } from "../../common/sequence.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -21,10 +22,11 @@ export const transactionAccess = (
   shapes: Shapes,
   txn: KvTransaction,
   intendWrite = (): void => {},
-  meter?: CallMeter
+  meter?: CallMeter,
+  onLateWrite?: OnLateWrite
 ): TransactionAccess => {
   attachMeter(txn, meter)
-  const calls = new CallOrder()
+  const calls = new CallOrder(onLateWrite)
   // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
   // which reads the row and its index entries first.
   const alone = makeSequence()
@@ -51,6 +53,15 @@ export const transactionAccess = (
         intendWrite()
         return slices.before(1)?.then(() => change(txn)) ?? change(txn)
       }),
-    inOrder: (_space, _claim, start) => calls.run(() => start(permit))
+    inOrder: (space, _claim, start) => {
+      calls.onWrite(String(space))
+      return calls.run(() => start(permit))
+    }
   }
 }
+
+/** For the rows of a queue. Their writes are steps of a call such as `send`, which the program has started earlier. */
+export const forQueueRows = (access: TransactionAccess): TransactionAccess => ({
+  ...access,
+  inOrder: (_space, _claim, start) => access.calls.run(() => start(permit))
+})
