@@ -39,7 +39,7 @@ const roomRules = [
     ["backup"],
     ["cluster"],
     ["open"],
-    ["betterAuth", "keyValueAdapters", "kvConnect", "simulation"],
+    ["betterAuth", "drizzle", "keyValueAdapters", "kvConnect", "simulation"],
     ["cli"],
     ["internal"]
   ]),

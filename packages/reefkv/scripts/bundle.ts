@@ -116,8 +116,30 @@ const withSqliteLoader: BunPlugin = {
   }
 }
 
+/** `reefkv/drizzle` must use the program's drizzle-orm. The SQLite engine keeps its bundled copy, so that no other entry needs one. */
+const withDrizzleOfProgram: BunPlugin = {
+  name: "the program's drizzle-orm",
+  setup: (build) => {
+    const adapter = onAnySystem(/\/packages\/reefkv\/src\/drizzle\//)
+    build.onResolve({ filter: /^drizzle-orm($|\/)/ }, ({ importer, path }) =>
+      adapter.test(importer) ? { path, external: true } : undefined
+    )
+  }
+}
+
 /** Node needs as long to find and link a module as to compile several kilobytes, so Bun joins smaller chunks where it can. */
 const chunkBytesMin = 30_000
+
+/** Bun would join SQL's chunk with one that other entries load. It joins no chunk whose modules may have side effects. */
+const withSqlApart: BunPlugin = {
+  name: "SQL in its own chunks",
+  setup: (build) => {
+    build.onLoad({ filter: onAnySystem(/\/packages\/sql\/src\/.*\.ts$/) }, ({ path }) => ({
+      contents: `${readFileSync(path, "utf8")};globalThis.reefkvSql`,
+      loader: "ts"
+    }))
+  }
+}
 
 const startModules: StartModules = {
   entries: ["index.js", "keyv.js", "unstorage.js", "checkpointWorker.js"],
@@ -179,10 +201,12 @@ export const bundle = async ({ entries, external, target, version, workers }: Bu
     external: [...external],
     plugins: [
       withVersion(version),
+      withSqlApart,
       withoutNamespaceObjects,
       withoutAssert,
       withoutGrpcServer,
       withSqliteLoader,
+      withDrizzleOfProgram,
       withAwsSdkLoader
     ]
   })

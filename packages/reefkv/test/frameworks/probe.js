@@ -1,7 +1,8 @@
 /** Runs in the server of a recipe, and tries the parts of the package that the recipe does not use. It imports each entry. */
-import { open, queue, unchecked } from "reefkv"
+import { collection, open, queue, unchecked } from "reefkv"
 import { keyvStore } from "reefkv/keyv"
 import { serveKvConnect } from "reefkv/kv-connect"
+import { openSql } from "reefkv/sql"
 import { advanceClock } from "reefkv/testing"
 import driver from "reefkv/unstorage"
 import { database } from "./database"
@@ -28,6 +29,15 @@ const answers = {
     await db.close()
     process.off("worker", observe)
     return Promise.race([outcome.promise, "none was started"])
+  },
+
+  sql: async () => {
+    const db = await database()
+    const notes = collection("notes", { key: [Number], value: unchecked() })
+    await db.in(notes).put(1, "selected")
+    const sql = openSql(db, [notes])
+    const [{ value }] = await sql`select value from notes`.finally(() => sql.close())
+    return value
   },
 
   node: async ({ directory, host }) => {

@@ -124,11 +124,13 @@ export const partsOf = async (workshop: Workshop, server: Server) => ({
   entries: await ask(workshop, server, "entries"),
   hasLocks: readFileSync(`/proc/${server.process.pid}/maps`, "utf8").includes("fs-native-extensions.node"),
   thread: await ask(workshop, server, "thread"),
+  sql: await ask(workshop, server, "sql"),
   node: await ask(workshop, server, "node")
 })
 
 export const allParts = {
   entries: "function function function function",
+  sql: "selected",
   hasLocks: true,
   thread: "answered",
   node: "dashboard"

@@ -1,6 +1,6 @@
 /** Installs the repository by its git URL into an empty folder, with npm and with Bun, as the README says. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { build } from "esbuild"
@@ -68,13 +68,18 @@ const installAndUse = async (name, hasSqlite, command) => {
   expect(await run(user, ...app)).toEqual({ out: `${hasSqlite ? "1n 2n" : "0n 1n"} function function\n`, err: "" })
   expect(await bundleAndRun(user, "node")).toBe("0n 1n function function\n")
 
+  if (hasSqlite) {
+    copyFileSync(join(import.meta.dir, "../runtimes/sql.mjs"), join(user, "sql.mjs"))
+    expect((await run(user, process.execPath, "sql.mjs")).out).toBe("2 9007199254740993\n")
+  }
+
   const page = 'console.log((await fetch("http://" + process.env.REEFKV_PD + "/dashboard/")).status)'
   const start = [process.execPath, "node_modules/.bin/reefkv", "start", "--port", "0"]
   expect((await run(user, ...start, "--", process.execPath, "-e", page)).out).toContain("200\n")
 
   const installed = join(user, "node_modules/reefkv")
   expect(existsSync(join(installed, "dist/types/reefkv/src/index.d.ts"))).toBe(true)
-  expect(readdirSync(join(user, "node_modules"))).not.toContain("effect")
+  expect(readdirSync(join(user, "node_modules"))).not.toContainAnyValues(["effect", "drizzle-orm"])
   expect(readdirSync(installed).filter((one) => /^(node_modules|dist-)/.test(one))).toEqual([])
   const pages = new Bun.Glob("docs/{guide,reference}/*.md").scanSync(installed)
   expect(deadLinks(installed, ["README.md", "llms.txt", "docs/README.md", ...pages])).toEqual([])

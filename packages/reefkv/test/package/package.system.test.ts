@@ -153,12 +153,17 @@ const backsUp = async (runtime: Runtime): Promise<void> => {
   }
 }
 
+/** The program ends by itself, although it does not close its last database. */
+const answersSql = async (runtime: Runtime, program = "sql.mjs"): Promise<void> =>
+  expect(await outputOf(runtime, program, mkdtempSync(join(root, "store-")))).toBe("2 9007199254740993\n".repeat(2))
+
 const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> => {
   await reopens(runtime, program)
   await connects(runtime, program)
   if (program === "program.mjs") await runsNode(runtime)
   if (program === "program.mjs") await keepsLock(runtime)
   if (program === "program.mjs") await backsUp(runtime)
+  if (program === "program.mjs") await answersSql(runtime)
 }
 
 test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)
@@ -493,6 +498,19 @@ withTools("a bundle cannot be a node of a cluster, and the error says what to do
   expect(() => run(command, user)).toThrow(/^KvError: open: .* keep the package reefkv out of the bundle/m)
 })
 
+withTools("SQL works in a bundle that leaves the package out, and otherwise the error says so", async () => {
+  esbuild("sql.mjs", "--format=cjs", "--external:reefkv", "--outfile=bundle/sql.cjs")
+  await answersSql([node22], "bundle/sql.cjs")
+  esbuild("sql.mjs", "--format=esm", "--outfile=bundle/sql.mjs")
+  expect(() => run([node22, "bundle/sql.mjs"], user)).toThrow(/^KvError: .* keep the package reefkv out of the bundle/m)
+})
+
+withTools("reefkv/drizzle and its declarations work with the oldest drizzle-orm that the guide names", () => {
+  checkTypes(tools, "drizzle.ts", { skipLibCheck: true })
+  for (const runtime of [[node22], [tool("deno/deno"), "run", "--allow-all"]])
+    expect(run([...runtime, "drizzle.ts"], tools)).toBe("9007199254740993 0,255 5\n")
+})
+
 withTools("each entry can be bundled for a browser or an edge runtime, and says there that it needs a server", () => {
   const { exports } = JSON.parse(readFileSync(join(built, "package.json"), "utf8"))
   for (const entry of Object.keys(exports)) {
@@ -540,6 +558,30 @@ for (const { path, version } of [...nodes.filter((node) => !isOld(node.version))
   )
 }
 
+/** The sources and packages that these modules can load, also with `import()`. */
+const reachedFrom = (modules: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const names = new Set(modules)
+  const isOwn = (name: string): boolean => /^\.\/.*\.js$/.test(name)
+  for (const name of names.values().filter(isOwn)) {
+    const code = readFileSync(join(built, name), "utf8").replace(/^#!.*/, "")
+    for (const { path } of new Bun.Transpiler().scanImports(code)) names.add(path)
+  }
+  return [...names].flatMap((name) => (isOwn(name) ? sourcesOf(join(built, name)) : name))
+}
+
+test("no other entry loads any of SQL, and only reefkv/drizzle needs drizzle-orm", () => {
+  const { exports, peerDependencies } = JSON.parse(readFileSync(join(built, "package.json"), "utf8"))
+  const { "./drizzle": drizzle, "./sql": sql, ...rest } = exports
+  const others = [...Object.values(rest).map((entry) => entry.default), "./nodeWorker.js", "./checkpointWorker.js"]
+  const reached = (modules: ReadonlyArray<string>, start: string) =>
+    reachedFrom(modules).filter((name) => name.startsWith(start))
+  expect(reached([sql.default], "packages/sql/")).not.toEqual([])
+  expect(reached(others, "packages/sql/")).toEqual([])
+  expect(reached([drizzle.default], "drizzle-orm")).not.toEqual([])
+  expect(reached([...others, sql.default, "./sqlWorker.js", "./reefkv.js"], "drizzle-orm")).toEqual([])
+  expect([peerDependencies["drizzle-orm"], existsSync(join(built, "../drizzle-orm"))]).toEqual(["*", false])
+})
+
 test("the simulator is loaded only by a call of simulate", () => {
   const loadedBy = (entry: string, found = new Set<string>()): Set<string> => {
     const code = readFileSync(join(built, entry), "utf8")
@@ -571,24 +613,22 @@ test("bun --hot: the saved module opens its directory again", async () => {
   await child.exited
 })
 
-test(
-  "the declarations need no package that users do not have",
-  () => {
-    const compilerOptions = {
-      module: "NodeNext",
-      target: "ESNext",
-      strict: true,
-      noEmit: true,
-      declaration: true,
-      skipLibCheck: false,
-      types: []
-    }
-    writeFileSync(join(user, "tsconfig.json"), JSON.stringify({ compilerOptions, files: ["typed.ts"] }))
-    const compiler = Bun.resolveSync("typescript/package.json", import.meta.dir)
-    run([process.execPath, join(compiler, "../bin/tsc"), "-p", user], user)
-  },
-  installTimeoutMs
-)
+const checkTypes = (folder: string, file: string, { skipLibCheck = false } = {}): void => {
+  const compilerOptions = {
+    module: "NodeNext",
+    target: "ESNext",
+    strict: true,
+    noEmit: true,
+    declaration: true,
+    skipLibCheck,
+    types: []
+  }
+  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: [file] }))
+  const compiler = Bun.resolveSync("typescript/package.json", import.meta.dir)
+  run([process.execPath, join(compiler, "../bin/tsc"), "-p", folder], folder)
+}
+
+test("the declarations need no package that users do not have", () => checkTypes(user, "typed.ts"), installTimeoutMs)
 
 const bytesOf = (directory: string): number =>
   readdirSync(directory, { recursive: true })

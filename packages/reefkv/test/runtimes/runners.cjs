@@ -3,7 +3,7 @@ const { mkdtempSync, rmSync, statSync } = require("node:fs")
 const { tmpdir } = require("node:os")
 const { join } = require("node:path")
 
-module.exports = ({ reefkv, testing, timers, test, expect, beforeEach, afterEach }) => {
+module.exports = ({ reefkv, sql, testing, timers, test, expect, beforeEach, afterEach }) => {
   const { CollectionError, collection, open, queue, unchecked } = reefkv
   const rows = collection("rows", { key: [String], value: unchecked(), unique: ["email"] })
   const files = collection("files", { key: [Uint8Array], value: unchecked() })
@@ -21,6 +21,15 @@ module.exports = ({ reefkv, testing, timers, test, expect, beforeEach, afterEach
     expect([[...key], found.mtime.getTime(), String(found.content)]).toEqual([[107, 101, 121], mtime.getTime(), "text"])
     await db.raw.put(Buffer.from("raw"), Buffer.from("bytes"))
     expect(await db.raw.getString("raw")).toBe("bytes")
+  })
+
+  test("SQL answers, also with fake timers", async () => {
+    timers.useFakeTimers()
+    await db.in(files).put([Uint8Array.of(1)], new Date(5))
+    const query = sql.openSql(db, [files])
+    const found =
+      await query`select hex(_key) as hex from files where value = ${new Date(5)} and _key = ${Buffer.of(1)}`
+    expect(found).toStrictEqual([{ hex: "01" }])
   })
 
   test("errors have their classes", async () => {

@@ -4,6 +4,7 @@ import { defineEngine, type PlainEngine } from "reefkv/engine"
 import { testEngine } from "reefkv/engine/testing"
 import { keyvStore } from "reefkv/keyv"
 import { serveKvConnect } from "reefkv/kv-connect"
+import { openSql } from "reefkv/sql"
 import { databaseForEachTest, simulate } from "reefkv/testing"
 import driver from "reefkv/unstorage"
 
@@ -12,6 +13,9 @@ interface User {
   age?: number
 }
 const users = collection("users", { key: [Number], value: unchecked<User>(), index: ["age"] })
+
+export const names = (db: Database): Promise<Array<User>> =>
+  openSql(db, [{ collection: users, columns: { name: "string" } }])<User>`select name from users`
 
 export const use = async (db: Database): Promise<string | undefined> => {
   const shape: Collection<[number], User, User, "age"> = users

@@ -1,0 +1,53 @@
+/** Connects Drizzle's proxy driver for SQLite to `reefkv/sql`. */
+import { checkOptions } from "@reefkv/client/internal"
+import { errorIn } from "@reefkv/database/internal"
+import type { Sql, SqlResult, SqlStatement } from "@reefkv/sql/internal/api"
+import type { Logger } from "drizzle-orm"
+import { drizzle, type SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy"
+import { exactQuery, parseNested } from "./nestedRows.ts"
+
+/** The options of `drizzleOf`. */
+export interface DrizzleOptions<Schema> {
+  /** The tables and their relations, for relational queries. */
+  readonly schema?: Schema
+  /** Drizzle's logger of queries. */
+  readonly logger?: boolean | Logger
+}
+
+/** A Drizzle database without the methods that write. Its `batch` runs all queries on one snapshot. */
+export type DrizzleReader<Schema extends Record<string, unknown>> = Omit<
+  SqliteRemoteDatabase<Schema>,
+  "insert" | "update" | "delete" | "transaction" | "run"
+>
+
+interface Query extends SqlStatement {
+  readonly method: string
+}
+
+interface Answer {
+  readonly rows: Array<unknown>
+}
+
+const answerOf = ({ columns, rows }: SqlResult, relations: ReadonlyArray<string>, method: string): Answer => {
+  for (const at of relations.map((name) => columns.lastIndexOf(name))) {
+    for (const row of rows) if (typeof row[at] === "string") row[at] = parseNested(row[at])
+  }
+  // For `get` Drizzle expects the row itself, or undefined, although its type says otherwise.
+  return { rows: method === "get" ? (rows[0] as Array<unknown>) : rows }
+}
+
+/** Returns a Drizzle database that runs `select` and relational queries on the result of `openSql`. */
+export const drizzleOf = <Schema extends Record<string, unknown> = Record<string, never>>(
+  sql: Sql,
+  options: DrizzleOptions<Schema> = {}
+): DrizzleReader<Schema> => {
+  if (typeof sql !== "function" || typeof sql.batch !== "function")
+    throw errorIn("drizzleOf", "the first argument must be the result of openSql")
+  checkOptions("drizzleOf", options, ["schema", "logger"])
+  const batch = async (queries: ReadonlyArray<Query>): Promise<Array<Answer>> => {
+    const exact = queries.map((query) => ({ ...query, ...exactQuery(query.sql) }))
+    const { results } = await sql.batch(exact.map(({ params = [], sql }) => ({ sql, params })))
+    return exact.map(({ method, relations }, at) => answerOf(results[at]!, relations, method))
+  }
+  return drizzle(async (text, params, method) => (await batch([{ sql: text, params, method }]))[0]!, batch, options)
+}

@@ -1,0 +1,66 @@
+/** Makes Drizzle's tables from collections, and converts the values of their columns. */
+import { errorIn } from "@reefkv/database/internal"
+import { shown } from "@reefkv/format"
+import { type Cell, type Column, cellOf, layoutOf } from "@reefkv/sql/internal"
+import type { ColumnType, SqlCollection, SqlTable } from "@reefkv/sql/internal/api"
+import { customType, type SQLiteColumnBuilderBase, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
+import type { DrizzleTable } from "./DrizzleTable.ts"
+
+type Decoder = (cell: Cell, column: string) => unknown
+
+const refuseRounding = (cell: Cell, column: string): never => {
+  throw errorIn("drizzle", `${shown(cell)} cannot be converted exactly to the type of ${column}`, "invalid-argument")
+}
+
+const asNumber: Decoder = (cell, column) => {
+  if (typeof cell !== "bigint") return cell
+  return BigInt(Number(cell)) === cell ? Number(cell) : refuseRounding(cell, column)
+}
+
+/** Drizzle calls no decoder for NULL. With `mapWith`, one also gets computed values, such as a sum. */
+const decoders: Readonly<Record<ColumnType, Decoder>> = {
+  string: (cell) => cell,
+  any: (cell) => cell,
+  number: asNumber,
+  integer: asNumber,
+  bigint: (cell, column) =>
+    typeof cell === "number" && !Number.isSafeInteger(cell) ? refuseRounding(cell, column) : BigInt(String(cell)),
+  boolean: (cell) => Boolean(cell),
+  date: (cell) => new Date(String(cell)),
+  json: (cell) => JSON.parse(String(cell))
+}
+
+const columnOf = (table: string, { name, type }: Column): SQLiteColumnBuilderBase => {
+  const label = `${table}.${name}`
+  return customType<{ data: unknown; driverData: unknown }>({
+    dataType: () => type,
+    fromDriver: (cell) => decoders[type](cell as Cell, label),
+    // The query checks and converts all other parameters, and refuses `undefined`.
+    toDriver: (value) => (type === "json" && value !== undefined ? cellOf(value, type) : value)
+  })(name)
+}
+
+const tableOf = (given: SqlCollection | SqlTable): SQLiteTable => {
+  const { fields, keys, name } = layoutOf(given).layout
+  const declared = ("collection" in given && given.columns) || {}
+  // The compiler could promise a Date where the query returns text.
+  const unstated = fields.find((field) => field.type === "any" && !Object.hasOwn(declared, field.name))
+  if (unstated !== undefined) {
+    const advice = "Pass { collection, columns } with the types of such fields to both tablesOf and openSql"
+    throw errorIn("tablesOf", `the schema of ${name} states no single type for ${shown(unstated.name)}. ${advice}`)
+  }
+  return sqliteTable(name, Object.fromEntries([...keys, ...fields].map((one) => [one.name, columnOf(name, one)])))
+}
+
+/**
+ * Returns a Drizzle table for each property: `tablesOf({ users, orders })`. The values are those that `openSql` got.
+ * A field whose schema states no single type needs an entry in the option `columns`.
+ */
+export const tablesOf = <const All extends Record<string, SqlCollection | SqlTable>>(
+  all: All
+): { [Name in keyof All & string]: DrizzleTable<Name, All[Name]> } => {
+  // The types of joins need each table's name as a literal, which a collection's type lacks.
+  if (typeof all !== "object" || all === null || Array.isArray(all) || Array.isArray(all["keyTypes"]))
+    throw errorIn("tablesOf", "pass an object of collections, as in tablesOf({ users, orders })")
+  return Object.fromEntries(Object.entries(all).map(([name, given]) => [name, tableOf(given)])) as never
+}

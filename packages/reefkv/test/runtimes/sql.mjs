@@ -1,0 +1,21 @@
+/** Runs SQL in the directory that the argument names, if any. Then it does so in memory, and closes nothing. */
+import { collection, open, unchecked } from "reefkv"
+import { openSql, searchWords } from "reefkv/sql"
+
+const notes = collection("notes", { key: [Number], value: unchecked() })
+
+const main = async () => {
+  for (const directory of [...process.argv.slice(2), ":memory:"]) {
+    const db = await open(directory)
+    const sql = openSql(db, [{ collection: notes, columns: { text: "string", cents: "bigint" }, search: ["text"] }])
+    await db.in(notes).put(1, { text: "green tea", cents: 2n ** 53n })
+    await sql.ready()
+    await db.in(notes).put(2, { text: "black tea", cents: 1n })
+    const [{ cents, count }] = await sql`select count(*) as count, sum(cents) as cents
+      from notes_search(${searchWords("tea")}) found join notes on notes.rowid = found.rowid`
+    console.log(`${count} ${cents}`)
+    if (directory !== ":memory:") await db.close()
+  }
+}
+// A bundle as CommonJS has no top-level await.
+void main()
