@@ -44,7 +44,7 @@ export const message = (fields: ReadonlyArray<Field>): Uint8Array => {
 export const smallNumber = (number: number, value: number): Uint8Array => Uint8Array.of(number * 8, value)
 
 /** Calls `onField` for each field with a length. Fields that are numbers are passed over. */
-export const eachField = (bytes: Uint8Array, onField: (number: number, content: Uint8Array) => void): void => {
+const eachField = (bytes: Uint8Array, onField: (number: number, content: Uint8Array) => void): void => {
   for (let at = 0; at < bytes.length; ) {
     const tag = readVarint(bytes, at)
     const next = readVarint(bytes, tag.end)

@@ -32,7 +32,7 @@ export class ConfigProblems extends Schema.TaggedError<ConfigProblems>()("Config
   }
 }
 
-export const envPrefix = "REEFKV_"
+const envPrefix = "REEFKV_"
 
 export const kebab = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 /** The unit is part of the name in code, and part of the value in a file: `raftTickMs` is `raft-tick = "100ms"`. */

@@ -5,7 +5,7 @@ import { Argument, Flag } from "effect/cli"
 import { messageOf } from "./CtlError.ts"
 
 /** Throws an Error with a message for the user. */
-export const parseBytes = (text: string): Uint8Array => {
+const parseBytes = (text: string): Uint8Array => {
   try {
     return parseKeyText(text)
   } catch (error) {

@@ -38,7 +38,7 @@ type NativeIteratorClass = new (
   transactionId: number | undefined
 ) => NativeIterator
 
-export const stampBytes = 6
+const stampBytes = 6
 /** The initial size of the key buffer. It is replaced if a key or a scan's two bounds do not fit. */
 const keyBufferBytes = 16 * 1024
 const valueBufferBytes = 256 * 1024

@@ -26,7 +26,7 @@ import { listen, type OnePort, parseAddress, reachable } from "./port/OnePort.ts
 import { routesHandler } from "./port/Routes.ts"
 
 /** How long open calls may take when the server closes. */
-export const PD_CLOSE_GRACE_MS = 1_000
+const PD_CLOSE_GRACE_MS = 1_000
 const PORT_POLL_MS = 20
 
 export interface PdServerOptions {

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import protobuf from "protobufjs"
 import { bigintFields } from "./bigints.ts"
 
-export const PROTO_DIR = join(import.meta.dir, "..", "proto")
+const PROTO_DIR = join(import.meta.dir, "..", "proto")
 
 const SUPPORTED_SCALARS = new Set(["bool", "bytes", "double", "int32", "int64", "string", "uint32", "uint64"])
 const MAP_KEYS = new Set(["string", "uint64", "int64", "uint32", "int32"])

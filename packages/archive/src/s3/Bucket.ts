@@ -17,7 +17,7 @@ import { rootOf, textOf, type XmlElement } from "./xml.ts"
 
 export const attemptsMax = 4
 /** A request to a server that never answers fails after this time, plus the pauses and the time for its body. */
-export const unansweredMsMax = attemptsMax * silenceMsMax
+const unansweredMsMax = attemptsMax * silenceMsMax
 /** Parallel requests become silent together, and one message is enough for them. */
 const tellEveryMs = 10_000
 /** The longest pause before the second attempt. It doubles for each further one. */

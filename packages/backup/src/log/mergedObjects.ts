@@ -11,7 +11,7 @@ import { Effect, Result, Stream } from "effect"
 import { checksumBytes, objectError, readSealed, seal } from "./envelope.ts"
 import { decodeContent, encodeContent, type LogObject } from "./LogObject.ts"
 
-export const mergedPrefix = "merged/"
+const mergedPrefix = "merged/"
 /** A day of the busiest log then has 576 merged objects, and a restore reads about this many single ones after them. */
 export const mergedObjectsMax = 200
 const entryHeadBytes = checksumBytes + 4

@@ -13,7 +13,7 @@ import { listMerged, mergedName, type NumberRange, readMerged } from "../log/mer
 import { checkSuccessor, logName, readSingleObject } from "../log/readLog.ts"
 
 /** A quiet database writes many small objects, and then the latency of a request decides the speed. */
-export const objectsAheadMax = 16
+const objectsAheadMax = 16
 /** After large objects, only so many bytes of further ones are expected at a time. */
 const bytesAheadMax = 16 * 1024 * 1024
 /** One page of an S3 list. After these merged objects a single one is missing, and the reader lists again. */

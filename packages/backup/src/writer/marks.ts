@@ -45,7 +45,7 @@ const idOf = ({ name }: Pick<Archive, "name">): string => createHash("sha256").u
 export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(log) + run, text: String(number) })
 
 export const holdOf = (log: string, ts: bigint) => ({ id: log, ts, ttlSeconds: BigInt(holdMs / 1_000) })
-export const noHoldOf = (log: string) => ({ id: log, ts: 0n, ttlSeconds: 0n })
+const noHoldOf = (log: string) => ({ id: log, ts: 0n, ttlSeconds: 0n })
 
 /** Records that the log is complete up to `untilTs` with the object `last`, and moves the hold to `heldTs`. */
 export const positionAt = (

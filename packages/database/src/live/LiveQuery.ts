@@ -15,7 +15,7 @@ import type { Subscriber } from "./Feed.ts"
 import { isTransient, retryMs } from "./isTransient.ts"
 import type { Query, Runs } from "./Runs.ts"
 
-export const resultLimits = { depthMax: 512, bytesMax: 64 * 2 ** 20 }
+const resultLimits = { depthMax: 512, bytesMax: 64 * 2 ** 20 }
 /** A wait for an expiry asks for the cluster's time at least this often, because this machine may have been suspended. */
 const expiryCheckMsMax = 60_000
 /** The cluster's time moves in steps, so it can be a little behind the timer. */

@@ -4,7 +4,7 @@ import type { Certificates } from "./Tls.ts"
 
 const dayMs = 86_400_000
 /** Less than 30 days, because tools that renew certificates by themselves do so 30 days ahead. */
-export const endWarningMsDefault = 28 * dayMs
+const endWarningMsDefault = 28 * dayMs
 /**
  * The last part of the time of warnings is urgent: four days of four weeks. An own certificate with a shorter life is usually renewed by a
  * tool, so it is urgent only in that share of its life.

@@ -15,7 +15,7 @@ import { timeForWrites } from "./TimeLimit.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 /** Each lock at a lost key costs a request. Beyond this number, the oldest losses are forgotten. */
-export const lostKeysMax = smallRerunKeysMax
+const lostKeysMax = smallRerunKeysMax
 /** If the runs have more keys in common, the rerun lock covers only the lost keys. Other writers would wait too long for so many locks. */
 export const repeatedKeysMax = 65_536
 /**

@@ -7,7 +7,7 @@ import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboar
 import { fromHex } from "@reefkv/wire"
 import { Effect, Option, Schema, Stream } from "effect"
 
-export class QueueRefusal extends Schema.TaggedError<QueueRefusal>()("QueueRefusal", {
+class QueueRefusal extends Schema.TaggedError<QueueRefusal>()("QueueRefusal", {
   /** `not-found`, `in-use`, or the reason of the library's error. */
   reason: Schema.String,
   message: Schema.String

@@ -13,7 +13,7 @@ const linesMax = 20_000
 /** SIGKILL follows SIGTERM or SIGINT after this time. */
 export const stopTimeoutMs = 15_000
 /** The default timeout for a line or for the end of the process. */
-export const waitTimeoutMs = 60_000
+const waitTimeoutMs = 60_000
 
 export interface Line {
   readonly from: "stdout" | "stderr"

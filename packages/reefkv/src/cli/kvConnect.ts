@@ -29,7 +29,7 @@ const flags = {
   token: tokenFlag
 }
 
-export const tokenVariable = "REEFKV_KV_CONNECT_TOKEN"
+const tokenVariable = "REEFKV_KV_CONNECT_TOKEN"
 
 /** Errors of starting are for the user, without a stack trace. */
 const attempt = <A>(start: () => Promise<A>) =>

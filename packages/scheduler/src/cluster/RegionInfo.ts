@@ -62,7 +62,7 @@ export const downSecondsOf = (region: RegionInfo, peerId: number): number | unde
   region.downPeers.find((stats) => stats.peer?.id === peerId)?.downSeconds
 
 /** Balance counts smaller regions as this size. Otherwise it would never spread few and small regions. */
-export const regionScoreFloorBytes = 1024 * 1024
+const regionScoreFloorBytes = 1024 * 1024
 export const regionScoreOf = (region: RegionInfo): number => Math.max(region.approximateBytes, regionScoreFloorBytes)
 
 /** True if `outer` has all keys of `inner`. */

@@ -23,15 +23,15 @@ import { type SendWatchResponse, WatchStream } from "./WatchStream.ts"
 /** The maximum size of all keys and values, with an overhead for each key. Above it, only deletes are accepted. */
 export const liveBytesMax = 256 * 1024 * 1024
 /** The maximum number of requests that wait for the write before them. As in etcd. */
-export const waitingWritesMax = 5_000
+const waitingWritesMax = 5_000
 /** The maximum total size of the waiting requests. */
 export const waitingBytesMax = 256 * 1024 * 1024
 /** The maximum number of requests whose changes are written with one sync. */
-export const batchWritesMax = 256
+const batchWritesMax = 256
 /** A batch ends with the request that reaches this size. */
 export const batchBytesMax = 8 * 1024 * 1024
 /** Interval of the timer that deletes expired leases. It runs only while there are leases. As in etcd. */
-export const leaseCheckMs = 500
+const leaseCheckMs = 500
 
 type Answer<A> = Effect.Effect<A, EtcdRefusal | SchedulerError>
 

@@ -20,7 +20,7 @@ import { includes, type KeyRange, nameOf } from "./KeyRange.ts"
 /** How many revisions are kept for watches that resume, and for reads of the past. PD keeps those of the last hour. */
 export const historyRevisionsMax = 10_000
 /** The maximum memory for versions that were replaced or deleted. Above it, older revisions are compacted earlier. */
-export const historyBytesMax = 64 * 1024 * 1024
+const historyBytesMax = 64 * 1024 * 1024
 /** What a version costs beside its key and value. So the limits in bytes also limit the number of keys. */
 const versionOverheadBytes = 256
 

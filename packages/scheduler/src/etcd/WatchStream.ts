@@ -11,10 +11,10 @@ import { isTombstone } from "../records/changesRecord.ts"
 import { includes, type KeyRange, nameOf, rangeOf } from "./KeyRange.ts"
 import type { KeyVersions } from "./KeyVersions.ts"
 
-export const watchesPerStreamMax = 10_000
+const watchesPerStreamMax = 10_000
 /** A response ends with the revision that reaches one of these limits. */
 export const watchResponseEvents = 1_000
-export const watchResponseBytes = 1024 * 1024
+const watchResponseBytes = 1024 * 1024
 /** How long a watch with `progressNotify` stays without a response. As in etcd. */
 export const watchProgressMs = 600_000
 

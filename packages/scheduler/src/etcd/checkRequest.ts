@@ -4,7 +4,7 @@ import { type EtcdRefusal, refuse } from "./EtcdRefusal.ts"
 import { includes, type KeyRange, nameOf, rangeOf } from "./KeyRange.ts"
 
 /** The maximum number of comparisons in one transaction, and of operations in each of its branches. As in etcd. */
-export const txnOpsMax = 128
+const txnOpsMax = 128
 /** The maximum size of the keys and values in one request. As in etcd, which counts the encoded request. */
 export const requestBytesMax = 1.5 * 1024 * 1024
 

@@ -30,7 +30,7 @@ export const gcWorker = "gc_worker"
 /** Backups, by TiDB's tool or by `ctl backup`. Their service safe point is a global barrier: it holds all keyspaces. */
 const isBackup = (serviceId: string): boolean => serviceId === "native_br" || serviceId.startsWith("reefkv-backup-")
 /** The maximum number of barriers of each kind. */
-export const gcHoldsMax = 1_024
+const gcHoldsMax = 1_024
 const ttlForever = 2n ** 63n - 1n
 
 /** The oldest running transaction, as TiDB servers report it. */

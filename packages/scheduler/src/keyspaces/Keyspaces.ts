@@ -12,10 +12,10 @@ import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts
 import type { Command } from "../records/persist.ts"
 import { checkRecord, type Records } from "../records/Records.ts"
 
-export const DEFAULT_KEYSPACE = "DEFAULT"
+const DEFAULT_KEYSPACE = "DEFAULT"
 /** The keyspace id of requests without a keyspace. Source: PD `constant.NullKeyspaceID`. */
 export const nullKeyspaceId = KEYSPACE_ID_NONE
-export const KEYSPACES_MAX = 10_000
+const KEYSPACES_MAX = 10_000
 const NAME_PATTERN = /^[-A-Za-z0-9_]{1,64}$/
 const RECORD_PREFIX = "keyspace/"
 

@@ -18,7 +18,7 @@ import type { Records } from "../records/Records.ts"
 import { nullKeyspaceId } from "./Keyspaces.ts"
 import { TokenBucket } from "./TokenBucket.ts"
 
-export const DEFAULT_GROUP = "default"
+const DEFAULT_GROUP = "default"
 const NAME_BYTES_MAX = 32
 const PRIORITY_MAX = 16
 const USAGE_WRITTEN_EVERY_MS = 60_000

@@ -23,7 +23,7 @@ export const whyNoMerges = (view: ClusterView): string | undefined =>
   view.hasMerged ? undefined : whyStoresCannotMerge(view.stores)
 
 /** A merge needs all replicas of both regions. */
-export const whyNotReadyToMerge = (view: ClusterView, region: RegionInfo): string | undefined => {
+const whyNotReadyToMerge = (view: ClusterView, region: RegionInfo): string | undefined => {
   const { id, peers } = region.meta
   const running = view.operatorOf(id)
   if (running !== undefined) return `region ${id} is in the middle of another change: ${running}`

@@ -9,7 +9,7 @@ import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts
 import type { CommandLog } from "./persist.ts"
 
 /** The maximum number of ids per request. */
-export const idBatchMax = 100_000
+const idBatchMax = 100_000
 /** The highest id that `skipPast` accepts. Ids must stay below 2^53, so this leaves enough for later allocations. */
 const skippedIdMax = 2 ** 52
 

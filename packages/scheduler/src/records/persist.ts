@@ -33,7 +33,7 @@ export interface GcHold {
   /** Unix milliseconds; `Infinity` never expires. */
   readonly expiresUnixMs: number
 }
-export const gcHoldKinds = ["barrier", "global-barrier"] as const
+const gcHoldKinds = ["barrier", "global-barrier"] as const
 export type GcHoldKind = (typeof gcHoldKinds)[number]
 
 /** The scheduler's time when it wrote the limit of timestamps. */

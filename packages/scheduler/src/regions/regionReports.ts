@@ -13,7 +13,7 @@ import { allocSplitIds } from "../records/IdAllocator.ts"
 import { checkBootstrapped, type Parts, whenBootstrapped } from "../state/Parts.ts"
 
 /** The maximum number of new regions per ask-split request. */
-export const splitCountMax = 1_000
+const splitCountMax = 1_000
 
 /** True if `right` starts where `left` ends. */
 const touch = (left: metapb.Region, right: metapb.Region): boolean =>

@@ -18,7 +18,7 @@ import { checkBootstrapped, type Parts } from "../state/Parts.ts"
 import { makeScatterRequests } from "./scatterRequests.ts"
 
 /** The maximum number of keys per `splitRegions` request. */
-export const requestItemsMax = 10_000
+const requestItemsMax = 10_000
 const splitPollMs = 50
 const splitDesc = "split-region"
 

@@ -11,7 +11,7 @@ import type { Persisted } from "../records/persist.ts"
 import { notableGapMs } from "./gap.ts"
 
 /** Enough for a restart of a program, or a change of a group's leader. */
-export const restartMsMax = 60_000
+const restartMsMax = 60_000
 
 export interface Resumed {
   /** How far the time is ahead of the wall clock. */

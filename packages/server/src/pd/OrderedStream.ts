@@ -14,7 +14,7 @@ import { type Effect, Exit, type Fiber } from "effect"
 import { clusterMismatch, type PdContext, type Refusal, refusalOf } from "./pdCall.ts"
 
 /** The most waiting requests of one stream; above it the stream is paused. client-rust has up to 65,536 in flight. */
-export const STREAM_QUEUE_MAX = 4_096
+const STREAM_QUEUE_MAX = 4_096
 
 export interface OrderedStreamHandler<Request, Response> {
   /** Returns a status if the request must end the stream. Earlier requests are answered first. */

@@ -104,7 +104,7 @@ type UnaryMethod<Request, Response> = Method<Request, Response> & {
 }
 
 /** Runs `effect` and replies with its response, with `header.error`, or with a gRPC status. */
-export const answerWith = <Response extends WithResponseHeader>(
+const answerWith = <Response extends WithResponseHeader>(
   pd: PdContext,
   make: (partial: Partial<Response>) => Response,
   reply: { send(response: Response): void; fail(code: number, message: string): void },

@@ -16,7 +16,7 @@ import { lookupsFor } from "./regionLookups.ts"
 /** The most requests that are answered in one batch. */
 const QUERY_BATCH_MAX = 16
 /** The most ids and keys in one message; client-go sends at most ten thousand. */
-export const QUERY_ITEMS_MAX = 65_536
+const QUERY_ITEMS_MAX = 65_536
 
 export const queryRegionBinding = (pd: PdContext): Binding => {
   const answerOne = (request: pdpb.QueryRegionRequest, call: Call) =>

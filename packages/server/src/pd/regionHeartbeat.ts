@@ -13,7 +13,7 @@ import { Effect, Exit, type Fiber, Stream } from "effect"
 import { clusterMismatch, errorHeader, okHeader, type PdContext, refusalOf } from "./pdCall.ts"
 
 /** The most waiting heartbeats of one stream; above it the stream is paused. */
-export const HEARTBEAT_QUEUE_MAX = 4_096
+const HEARTBEAT_QUEUE_MAX = 4_096
 
 export const regionHeartbeatBinding = (pd: PdContext): Binding =>
   bidi(services.PD.methods.RegionHeartbeat, (sink, flow) => {

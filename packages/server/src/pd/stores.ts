@@ -12,7 +12,7 @@ import { CLUSTER_VERSION } from "../contract/clusterVersion.ts"
 import { type PdContext, pdUnary, required } from "./pdCall.ts"
 
 /** The most ids of one AllocID call. */
-export const ALLOC_ID_COUNT_MAX = 10_000
+const ALLOC_ID_COUNT_MAX = 10_000
 
 export const storeBindings = (pd: PdContext, tokenTime?: TokenTime): ReadonlyArray<Binding> => {
   const { scheduler } = pd

@@ -15,7 +15,7 @@ import { checkPdRequest, orderedStream } from "./OrderedStream.ts"
 import { okHeader, type PdContext } from "./pdCall.ts"
 
 /** The most timestamps of one request, and of one allocation. Source: pd `client` maxMergeTSORequests. */
-export const TSO_COUNT_MAX = 10_000
+const TSO_COUNT_MAX = 10_000
 
 /** New clients send an empty name for the global allocator, old ones `global`. */
 const isGlobal = (dcLocation: string): boolean => dcLocation === "" || dcLocation === "global"

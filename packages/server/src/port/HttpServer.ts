@@ -33,14 +33,14 @@ import { HttpReplies } from "./HttpReplies.ts"
 import { parseTarget } from "./requestTarget.ts"
 
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024
-export const HTTP_REQUEST_DEADLINE_MS = 60_000
+const HTTP_REQUEST_DEADLINE_MS = 60_000
 /**
  * A stream is closed if its client has left more than this unread when the next text is written, besides the longest text so far:
  * a slow connection needs time for the first one, which can have the state of a large cluster.
  */
 export const HTTP_STREAM_UNREAD_BYTES_MAX = 4 * 1024 * 1024
 /** A connection without a complete request head is closed after this time, even if it sends a byte now and then. */
-export const HTTP_IDLE_MS = 120_000
+const HTTP_IDLE_MS = 120_000
 /** Where clients can be refused, a connection without a certificate is closed if it has no accepted request by then. */
 const HTTP_GREETING_MS = 10_000
 /** The most bytes of bodies of incomplete requests, of all connections together. Above it, requests with a body get status 503. */

@@ -10,7 +10,7 @@ const SILENT_MS_MAX = 40_000
 const MESSAGE_CHARS_MAX = 64 * 1024 * 1024
 
 /** Calls `onData` with the data of each message. */
-export const messageReader = (onData: (data: string) => void): ((text: string) => void) => {
+const messageReader = (onData: (data: string) => void): ((text: string) => void) => {
   let held = ""
   return (text) => {
     const messages = (held + text).split("\n\n")

@@ -8,7 +8,7 @@ import { Rng } from "@reefkv/sim-world/internal"
 import { type FaultName, faultNames } from "./faults.ts"
 import { type GroupFaultName, groupFaultNames } from "./group/faults.ts"
 
-export const adminNames = [
+const adminNames = [
   "split",
   "splitAtStore",
   "transferLeader",

@@ -59,7 +59,7 @@ export const errorText = ({ error, errors, regionError }: TxnResponse): string =
   return first.abort || first.retryable || "failed"
 }
 
-export const stepKeysMax = 16
+const stepKeysMax = 16
 /** A person cannot follow more, and each costs this store and the scheduler about as much as a small request. */
 export const stepsPerSecondMax = 50
 /** At most one transaction of 2^16 is shown. */

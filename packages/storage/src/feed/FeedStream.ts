@@ -21,7 +21,7 @@ import { bytesOf, type RowForm } from "./changes.ts"
 /** Bytes of rows that wait for one client. */
 export const waitingBytesMax = 8 * 1_048_576
 /** A scan pauses above it, so that the rest is left for new changes. */
-export const scanBytesMax = 2 * 1_048_576
+const scanBytesMax = 2 * 1_048_576
 const messageBytesMax = 1_048_576
 /** Rows are not held beyond this size. It is below `scanBytesMax`, so held rows cannot stop a scan. */
 export const heldBytesMax = 128 * 1_024

@@ -43,7 +43,7 @@ export const familyOf = (config: StorageConfig, cf: string): DataFamily | undefi
   return apiVersion === "DUAL" ? `raw_${cf}` : cf
 }
 
-export const unknownFamily = (config: StorageConfig, cf: string): string =>
+const unknownFamily = (config: StorageConfig, cf: string): string =>
   config.apiVersion === "V2"
     ? `invalid cf name: ${JSON.stringify(cf)}; API V2 has only the unnamed one`
     : `invalid cf name: ${JSON.stringify(cf)}; expected default, lock or write`

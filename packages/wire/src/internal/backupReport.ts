@@ -33,7 +33,7 @@ export const backupIntervalMs = { min: 100, default: 750, max: 3_600_000 } as co
 export const isBackupInterval = (ms: number): boolean => ms >= backupIntervalMs.min && ms <= backupIntervalMs.max
 export const backupIntervalText = "a duration between 100ms and 1h"
 /** A lag that exceeds the interval by more than this is a problem. */
-export const backupLagMsMax = 30_000
+const backupLagMsMax = 30_000
 /** A report has only the newest intervals. */
 export const backupIntervalsMax = 32
 

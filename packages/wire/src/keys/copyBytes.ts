@@ -11,13 +11,3 @@ export const copyBytes = (from: Uint8Array, start: number, length: number, to: U
   if (length <= loopBytesMax) for (let i = 0; i < length; i++) to[at + i] = from[start + i]!
   else to.set(length === from.length ? from : viewOf(from, start, start + length), at)
 }
-
-export const concatAll = (parts: ReadonlyArray<Uint8Array>): Uint8Array => {
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const part of parts) {
-    all.set(part, at)
-    at += part.length
-  }
-  return all
-}

@@ -17,7 +17,7 @@ export interface TextOptions {
 }
 
 /** Holds the largest request of 64 MiB in hex. */
-export const LINE_BYTES_MAX = 160 * 1024 * 1024
+const LINE_BYTES_MAX = 160 * 1024 * 1024
 
 type Encoding = "utf-8" | "utf-16le" | "utf-16be"
 

@@ -6,7 +6,7 @@ import type { ClusterChange, ClusterState, EventRow, LiveMessage, RegionRow, Sto
 import { compareKeys, holds } from "./keyText.ts"
 
 /** Kept apart, so that thousands of transactions do not displace the last split. */
-export const TRANSACTION_EVENTS_MAX = 600
+const TRANSACTION_EVENTS_MAX = 600
 export const OTHER_EVENTS_MAX = 1400
 
 /** A change before the first state is ignored: there is nothing that it could change. */

@@ -71,7 +71,7 @@ const toEraftEntry = (entry: Entry): eraftpb.Entry => ({
   syncLog: false
 })
 
-export const toEraftSnapshot = (snapshot: Snapshot): eraftpb.Snapshot => ({
+const toEraftSnapshot = (snapshot: Snapshot): eraftpb.Snapshot => ({
   data: snapshot.data,
   metadata: {
     confState: toEraftConfState(snapshot.metadata.confState),

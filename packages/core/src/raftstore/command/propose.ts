@@ -17,7 +17,7 @@ import type { HeldRequest } from "../state/storeMessage.ts"
 import { admit, deadlineOf } from "./admit.ts"
 
 /** Largest entry with several writes. A larger write is an entry of its own. */
-export const batchedEntryBytesMax = 256 * 1024
+const batchedEntryBytesMax = 256 * 1024
 
 // ---- writes
 

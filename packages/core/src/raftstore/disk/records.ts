@@ -56,8 +56,8 @@ const chunkDigits = 8
 const regionKey = (kind: "region" | "snapshot", regionId: RegionId, tail: string): Uint8Array =>
   ascii.encode(`${kind}/${String(regionId).padStart(idDigits, "0")}/${tail}`)
 
-export const storeIdentKey: Uint8Array = ascii.encode("store/ident")
-export const prepareBootstrapKey: Uint8Array = ascii.encode("store/bootstrap")
+const storeIdentKey: Uint8Array = ascii.encode("store/ident")
+const prepareBootstrapKey: Uint8Array = ascii.encode("store/bootstrap")
 export const regionStateKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "state")
 export const applyStateKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "apply")
 export const stagedManifestKey = (regionId: RegionId): Uint8Array => regionKey("snapshot", regionId, "manifest")
@@ -321,7 +321,7 @@ export interface ApplyState {
  * empty log needs entry 1, which never existed. Source: tikv RAFT_INIT_LOG_INDEX.
  */
 export const initialLogIndex = 5
-export const initialLogTerm = 5
+const initialLogTerm = 5
 export const initialApplyState: ApplyState = {
   appliedIndex: initialLogIndex,
   appliedTerm: initialLogTerm,

@@ -45,7 +45,7 @@ import { pendingOf } from "./pending.ts"
 export class StoreHandle extends Context.Service<StoreHandle, StoreState>()("@reefkv/core/StoreHandle") {}
 
 /** The part of the mailbox that client requests can fill. The rest is kept for Raft messages, or leaders would be deposed. */
-export const clientShare = 0.75
+const clientShare = 0.75
 
 const busy = (store: StoreState): RegionError => ({
   _tag: "ServerIsBusy",

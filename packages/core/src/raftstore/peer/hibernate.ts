@@ -38,7 +38,7 @@ const { ExtraMessageType } = raft_serverpb
  * The slow check is due after this many ticks: ten minutes by default. Up to `slowCheckSpreadTicks` are added, so that
  * the regions are not all checked at once.
  */
-export const slowCheckTicks = 6_000
+const slowCheckTicks = 6_000
 const slowCheckSpreadTicks = 1_024
 /** A store counts as silent after this many election timeouts without a message. */
 const silentElectionTimeouts = 1.5

@@ -168,7 +168,7 @@ const removedPeerId = (store: StoreState, state: RegionState): PeerId =>
   state.removedPeerId !== 0 ? state.removedPeerId : (findPeer(state.region, store.storeId)?.id ?? 0)
 
 /** Creates an empty peer. It votes, and waits for a snapshot or for the split of its parent. */
-export const createUninitialized = (
+const createUninitialized = (
   store: StoreState,
   regionId: number,
   meta: metapb.Peer,

@@ -42,7 +42,7 @@ export interface Needs {
   readonly whileFrozen?: boolean
 }
 export const needsOfWrite: Needs = { leader: true, version: true, confVer: false }
-export const needsOfReplicaRead: Needs = { leader: false, version: true, confVer: false }
+const needsOfReplicaRead: Needs = { leader: false, version: true, confVer: false }
 export const needsOfSplit: Needs = { leader: true, version: true, confVer: true }
 export const needsOfConfChange: Needs = { leader: true, version: false, confVer: true }
 export const needsOfTransfer: Needs = { leader: true, version: true, confVer: true, whileFrozen: true }

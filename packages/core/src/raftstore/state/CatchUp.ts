@@ -17,7 +17,7 @@ const freeFailures = 3
 /** The pause between attempts that have kept failing for `slowTransferMs`. Earlier failures are retried at once. */
 const retryPauseMs = 2_000
 /** The longest pause after an attempt that the writes have outrun. */
-export const outrunPauseMsMax = 10 * 60_000
+const outrunPauseMsMax = 10 * 60_000
 
 export class CatchUp {
   readonly regionId: RegionId

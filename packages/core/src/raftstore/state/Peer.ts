@@ -351,7 +351,7 @@ export class Peer {
   }
 }
 
-export const peerCacheMax = 16
+const peerCacheMax = 16
 
 /** For `lastHeardMs`. */
 export const heardFrom = (peer: Peer, atMs: (other: metapb.Peer) => number): Map<PeerId, number> =>

@@ -131,7 +131,7 @@ const scanInSlices = Effect.fnUntraced(function* (
  * Receives entries in key order. When the current piece is full, the next new user key becomes a split key: all versions of a
  * user key stay in one region.
  */
-export class SplitKeyFinder {
+class SplitKeyFinder {
   private readonly task: SplitCheckTask
   private readonly limits: FinderLimits
   private readonly splitKeys: Array<Uint8Array> = []

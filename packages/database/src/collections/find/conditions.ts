@@ -28,7 +28,7 @@ export const operators = ["from", "to", "startsWith", "optional", "anyOf"] as co
 type Operator = (typeof operators)[number]
 
 /** The most values of one field in `anyOf`. */
-export const anyOfMax = 100_000
+const anyOfMax = 100_000
 /** Field names can come from a request, so the cache of their types is emptied at this size. */
 const typedFieldsMax = 256
 

@@ -33,7 +33,7 @@ const refusals: Readonly<Record<EtcdRefusalReason, readonly [code: number, text:
 
 export const refusalTextOf = (reason: EtcdRefusalReason): string => `etcdserver: ${refusals[reason][1]}`
 
-export const etcdRefusalOf = (cause: Cause.Cause<EtcdRefusal | SchedulerError>): Refusal => {
+const etcdRefusalOf = (cause: Cause.Cause<EtcdRefusal | SchedulerError>): Refusal => {
   const error = Cause.squash(cause)
   if (!(error instanceof EtcdRefusal)) return refusalOf(cause as Cause.Cause<SchedulerError>)
   return { code: refusals[error.reason][0], message: refusalTextOf(error.reason) }

@@ -22,7 +22,7 @@ const OperatorBody = Schema.Union([
 ])
 type OperatorBody = typeof OperatorBody.Type
 
-export const operatorNames = OperatorBody.members.map((member) => member.fields.name.literal)
+const operatorNames = OperatorBody.members.map((member) => member.fields.name.literal)
 
 const decodeBody = Schema.decodeUnknownResult(OperatorBody)
 

@@ -6,7 +6,7 @@ import { diskOf } from "../../monitoring/diskOf.ts"
 const MIB = 1024 * 1024
 
 /** Keys are upper-case hex, because JSON text cannot hold all bytes. */
-export const hexKey = (key: Uint8Array): string => Buffer.from(key).toString("hex").toUpperCase()
+const hexKey = (key: Uint8Array): string => Buffer.from(key).toString("hex").toUpperCase()
 
 const roleNames: { readonly [role: number]: string } = {
   [metapb.PeerRole.Voter]: "Voter",
@@ -79,7 +79,7 @@ export const durationText = (ms: number): string => {
 }
 
 /** The state of a store as one word. Source: pd `server/api` StoreInfo state_name. */
-export const storeStateName = (status: StoreStatus): string => {
+const storeStateName = (status: StoreStatus): string => {
   switch (status.store.state) {
     case metapb.StoreState.Offline:
       return "Offline"

@@ -14,7 +14,7 @@ import { type pdpb, type RegionId, services } from "@reefkv/wire"
 import { Clock, Deferred, Duration, Effect, Latch, Queue, Schedule, type Scope, Stream } from "effect"
 
 /** The most unread steps of one subscriber. Above it the oldest are dropped; the scheduler sends steps again. */
-export const STEPS_UNREAD_MAX = 1_024
+const STEPS_UNREAD_MAX = 1_024
 
 /** The pause between two streams is this part of the timeout of a call: 100 ms of 3 s. */
 const PAUSE_SHARE = 1 / 30

@@ -30,7 +30,7 @@ import { Data } from "effect"
 import { commonFamilies, type DataFamily, dualFamilies } from "../../contract/DataFamily.ts"
 import { type Freeze, freezeOf, mergedRecordOf, mergeStateOf } from "../../disk/records.ts"
 
-export const formatVersion = 1
+const formatVersion = 1
 const mergeManifestVersion = 2
 const magic = 0x524b5343 // "RKSC"
 const headerBytes = 14
@@ -38,7 +38,7 @@ const checksumBytes = 4
 const entryHeaderBytes = 9
 
 /** Larger chunks are rejected. A chunk can exceed `snapshotChunkBytes` only by its last entry. */
-export const chunkBytesMax = 32 * 1024 * 1024
+const chunkBytesMax = 32 * 1024 * 1024
 
 /** A manifest or chunk is invalid. The receiver deletes what it has of the snapshot. */
 export class SnapshotFormatError extends Data.TaggedError("SnapshotFormatError")<{
