@@ -8,6 +8,7 @@ import { readDurableBatch } from "./durableBatch.ts"
 import { defaults } from "./options.ts"
 import { readLastBatch } from "./RocksdbJournal.ts"
 import { Rows } from "./Rows.ts"
+import { isLostData } from "./rocksdbError.ts"
 import { spaceOf } from "./spaces.ts"
 import { openStandIn } from "./standIn.ts"
 import { dataFolder } from "./storeDirectory.ts"
@@ -21,7 +22,7 @@ const unlessDamaged = <A>(read: () => A): A | undefined => {
   try {
     return read()
   } catch (error) {
-    if (error instanceof EngineError && (error.reason === "corrupt" || error.reason === "io")) return undefined
+    if (isLostData(error)) return undefined
     throw error
   }
 }

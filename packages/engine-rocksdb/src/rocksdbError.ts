@@ -6,6 +6,7 @@
 import { join } from "node:path"
 import { isSyncError } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
+import { isShortage } from "@reefkv/engine/internal"
 
 const reasons: ReadonlyArray<readonly [words: RegExp, reason: EngineErrorReason]> = [
   // First, because RocksDB reports a full disk as an IO error, and each error after it as a copy of that one.
@@ -38,9 +39,15 @@ const closeAdvice = ". Call shutdown() to retry close, or destroy() to delete th
 const hintOf = (reason: EngineErrorReason, detail: string): string | undefined => {
   if (reason === "read-only" && mayNeedRestart.test(detail)) return `${advice[reason]}, ${restartHint}`
   if (reason !== "io") return advice[reason]
+  if (isShortage(detail))
+    return mayNeedRestart.test(detail) ? `check the limits of the process, ${restartHint}` : undefined
   if (mayBeDamage.test(detail)) return `if a restart does not help, ${rejoinAdvice}`
   return mayNeedRestart.test(detail) ? `check the disk, ${restartHint}` : undefined
 }
+
+/** True if a salvage must go on without the data that has caused this error. */
+export const isLostData = (error: unknown): boolean =>
+  error instanceof EngineError && (error.reason === "corrupt" || (error.reason === "io" && !isShortage(error)))
 
 /** True for programming errors, such as a TypeError. RocksDB, its binding and the file system do not throw those. */
 export const isDefect = (cause: unknown): boolean =>
@@ -80,7 +87,8 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   if (cause instanceof EngineError) return cause
   if (isDefect(cause)) throw cause
   const detail = (cause as Error).message.replace(closeAdvice, "; restart the process before you open the store again")
-  const reason = reasons.find(([words]) => words.test(detail))?.[1] ?? "io"
+  // RocksDB can wrap a failure to open a table in a status of corruption.
+  const reason = isShortage(cause) ? "io" : (reasons.find(([words]) => words.test(detail))?.[1] ?? "io")
   const hint = hintOf(reason, detail)
   return new EngineError({
     reason,

@@ -5,10 +5,10 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
-import { EngineError } from "@reefkv/engine"
 import { readFileSectors } from "@reefkv/engine-sqlite/internal/salvage"
 import { useEarlierManifest } from "./earlierManifest.ts"
 import { manifestOf } from "./manifestOf.ts"
+import { isLostData } from "./rocksdbError.ts"
 
 /** The binding needs such a file. Tables name their own compression, so a reader needs no option. */
 const noOptions = '[Version]\nrocksdb_version=9.0.0\noptions_file_version=1.1\n[DBOptions]\n[CFOptions "default"]\n'
@@ -34,7 +34,7 @@ export const openStandIn = <A extends { close(): void }>(source: string, open: (
     try {
       return open(folder)
     } catch (error) {
-      if (error instanceof EngineError && (error.reason === "corrupt" || error.reason === "io")) return undefined
+      if (isLostData(error)) return undefined
       throw error
     }
   }

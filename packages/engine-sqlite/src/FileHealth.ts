@@ -1,6 +1,6 @@
 /** What is known to be wrong with `data.db`: its damage, the failures of work on it, and the check of its pages. */
 import { EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
-import { closedError } from "@reefkv/engine/internal"
+import { closedError, isShortage } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { checkPages, isUnreadableInCheck } from "./checkPages.ts"
 import type { DataFile } from "./DataFile.ts"
@@ -109,7 +109,7 @@ export class FileHealth {
   /** No caller waits for this check, so the listener gets its failure. */
   checkPagesBeforeCopy(): Effect.Effect<void, EngineError> {
     return Effect.mapError(this.checkPages(), (error) => {
-      if (error.reason === "corrupt" || error.reason === "io") this.onBackgroundCheckFailed()
+      if (error.reason === "corrupt" || (error.reason === "io" && !isShortage(error))) this.onBackgroundCheckFailed()
       return error
     })
   }

@@ -1,5 +1,7 @@
 /** Runs the steps of `Digests.verify` over a key range. */
-import { Clock, Effect } from "effect"
+
+import { isShortage } from "@reefkv/disk/internal"
+import { Clock, Effect, Schedule } from "effect"
 import { allFamilies, type ColumnFamily } from "./ColumnFamily.ts"
 import type { EngineService, KeyRange, VerifiedStep } from "./Engine.ts"
 import type { EngineError } from "./EngineError.ts"
@@ -26,7 +28,14 @@ const pauseMsMin = 500
 /** A step can seem to take very long if the process is suspended meanwhile. */
 const pauseMsMax = 2_000
 
+/** A step in the background that cannot open its file is repeated for ten minutes. Then the check fails. */
+const shortagePauseMs = 5_000
+const shortageRetriesMax = 120
+
 const allKeys: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
+
+const outlastingShortage = (step: Effect.Effect<VerifiedStep, EngineError>): Effect.Effect<VerifiedStep, EngineError> =>
+  Effect.retry(step, { while: isShortage, schedule: Schedule.spaced(shortagePauseMs), times: shortageRetriesMax })
 
 /** Returns everything that the steps have found. An engine without digests has nothing to report. */
 export const verifyRows = Effect.fnUntraced(function* (
@@ -40,7 +49,9 @@ export const verifyRows = Effect.fnUntraced(function* (
   for (const cf of families) {
     for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
       const startNanos = clock.monotonicTimeNanosUnsafe()
-      const step: VerifiedStep = yield* digests.verify(cf, { start, end: range.end })
+      const rest: KeyRange = { start, end: range.end }
+      const verify = Effect.suspend(() => digests.verify(cf, rest))
+      const step: VerifiedStep = yield* inBackground ? outlastingShortage(verify) : verify
       onStep?.(step)
       for (const error of step.found) {
         found.push(error)

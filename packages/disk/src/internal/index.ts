@@ -17,5 +17,6 @@ export {
   openNoFollow,
   refuseForeignLinks
 } from "../ownership.ts"
+export { isShortage } from "../shortage.ts"
 export { syncDirectoryLater, syncFileLater } from "../sync.ts"
 export { isBehindBrokenLink, vanishedAdvice, vanishedText } from "../vanished.ts"

@@ -7,7 +7,7 @@
  * `data.db`, a memtable is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
  */
 import { rmSync } from "node:fs"
-import { fileIdentity } from "@reefkv/disk/internal"
+import { fileIdentity, isShortage } from "@reefkv/disk/internal"
 import type { ColumnFamily } from "@reefkv/engine"
 import { isSumOfKey } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
@@ -110,7 +110,8 @@ export class Draft {
     try {
       const draft = repeatingFailedReads(attempt)
       if (draft !== undefined) return draft
-    } catch {
+    } catch (cause) {
+      if (isShortage(cause)) throw cause
       // Treat it like a draft that does not fit.
     }
     removeDraft(path)

@@ -7,14 +7,14 @@
  * Both end when a step copies rows. A draft that fails is deleted, which says nothing about `data.db`.
  */
 import { dirname } from "node:path"
-import { isPresent, syncDirectoryLater } from "@reefkv/disk/internal"
+import { isPresent, isShortage, syncDirectoryLater } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
 import type { FamilyRange } from "../digest/RangeDigest.ts"
-import { withFileErrors } from "../sqliteError.ts"
+import { toEngineError, withFileErrors } from "../sqliteError.ts"
 import { createFile, createFileLater, dataRole } from "../storeFile.ts"
-import type { Done, Work, WorkerAnswer } from "../workerProtocol.ts"
+import { type Done, failureOf, type Work, type WorkerAnswer } from "../workerProtocol.ts"
 import { pagesPosition } from "./checkDraft.ts"
 import { draftPath } from "./Draft.ts"
 import { checkedHereBytesMax, sizeWithLog } from "./fileSpace.ts"
@@ -107,6 +107,9 @@ export class DraftSteps {
           file().copier[send]({ type: "checkDraft" }, (given) => resume(Effect.succeed(given)))
         )
       )
+      const failure = failureOf(answer)
+      // The draft stays, and a later step repeats this part of the check.
+      if (isShortage(failure)) return yield* toEngineError(failure, "checking the copy of data.db", path)
       if (answer.type === "failed") return yield* this.discard(answer.message)
       this.checkFrom = answer.checkFrom
       if (answer.checkFrom !== undefined) return "checking" as const
@@ -126,7 +129,7 @@ export class DraftSteps {
     const report = ({ draftFailure = problem }: Partial<Done>) =>
       Effect.logWarning(
         `the copy ${draftPath(this.parts.path)} is discarded, and data.db is unchanged: ${draftFailure}. ` +
-          "The copy is made again later. If this repeats, check the disk"
+          `The copy is made again later${isShortage(draftFailure) ? "" : ". If this repeats, check the disk"}`
       )
     return this.drop.pipe(
       Effect.tapError(() => report({})),

@@ -1,4 +1,4 @@
-export { mayBeFailedRead } from "@reefkv/disk/internal"
+export { isShortage, mayBeFailedRead } from "@reefkv/disk/internal"
 export { BlockingSyncs } from "../BlockingSyncs.ts"
 export { hashOf } from "../cache/hashOf.ts"
 export { areVersionsBelow, type FilterSource, VersionFilter } from "../cache/VersionFilter.ts"

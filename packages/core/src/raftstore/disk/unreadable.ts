@@ -1,6 +1,6 @@
 /** Tells a failed read from proven damage, and says when to read again. */
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
-import { isCorruption, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
+import { isCorruption, isShortage, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
 
 /** A page could not be read. A passing fault of a healthy disk looks the same, so this proves no damage. */
 export const isUnreadable = (error: unknown): error is EngineError & { readonly isUnreadable: true } =>
@@ -14,6 +14,9 @@ const failedReadReasons: ReadonlyArray<EngineError["reason"]> = ["io", "locked",
  */
 export const isFailedRead = (error: unknown): error is EngineError =>
   isUnreadable(error) || (error instanceof EngineError && failedReadReasons.includes(error.reason))
+
+/** A failed read that counts as damage if it lasts. A check that could not open its file has read nothing. */
+export const isSuspectRead = (error: unknown): error is EngineError => isFailedRead(error) && !isShortage(error)
 
 /** For work that has changed nothing yet, and is repeated. Returns the error of a failed read, and throws any other. */
 export const orFailedRead = <A>(read: () => A): A | EngineError => {

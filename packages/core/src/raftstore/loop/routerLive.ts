@@ -6,6 +6,7 @@
  * requests until the store runs and after it has stopped.
  */
 import type { EngineError } from "@reefkv/engine"
+import { isShortage } from "@reefkv/engine/internal"
 import { Clock, Context, Effect, Layer } from "effect"
 import { refusalWhileStopping } from "../command/gracefulStop.ts"
 import { readDone } from "../command/readFlow.ts"
@@ -149,6 +150,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       if (store.phase === "running") store.mailbox.putOnce(name, { type: "unreachable", storeId, isClosed })
     },
     onDamage: (error, regionId) => {
+      if (isFailedRead(error) && isShortage(error)) return
       if (error.range !== undefined) return onMismatch(store, error)
       if (error.isOfPageCheck === true) schedulePageRecheck(store)
       const peer = store.peers.get(regionId ?? 0)

@@ -12,7 +12,7 @@
  */
 
 import { EngineError, type RaftLogService, type WriteBatch } from "@reefkv/engine"
-import { adviceForEngine, isCorruption, withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { adviceForEngine, isCorruption, isShortage, withOnlyCopyAdvice } from "@reefkv/engine/internal"
 import { metapb, type RegionId } from "@reefkv/wire"
 import { formatDamage, type HaltKind } from "../disk/damageRecord.ts"
 import { parseRegionKey, putDamage, putRegionState } from "../disk/records.ts"
@@ -98,6 +98,7 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
   // SQLite needs space to open a connection. The store reports a full disk by itself.
   if (error instanceof EngineError && error.reason === "disk-full") return true
   if (isFailedRead(error)) {
+    if (isShortage(error)) return true
     const peer = store.peers.get(regionId ?? 0)
     // If the peer was destroyed since the read, its rows need no check.
     return (peer === undefined && regionId !== undefined) || contain(store, peer, "failed read", error)

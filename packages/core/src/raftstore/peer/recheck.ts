@@ -6,7 +6,14 @@
 import { EngineError } from "@reefkv/engine"
 import type { metapb } from "@reefkv/wire"
 import { Cause, Effect } from "effect"
-import { asUnreadable, failedChecksMax, isFailedRead, retryDelayMs, retryMsMax } from "../disk/unreadable.ts"
+import {
+  asUnreadable,
+  failedChecksMax,
+  isFailedRead,
+  isSuspectRead,
+  retryDelayMs,
+  retryMsMax
+} from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { Recheck, StoreState } from "../state/StoreState.ts"
 import { type ScrubTask, scrub } from "../workers/scrub.ts"
@@ -70,9 +77,9 @@ const endRecheck = (store: StoreState, peer: Peer | undefined, { region }: Reche
   }
 }
 
-/** True for an error, such as a full disk, that prevents the check but says nothing about the rows. */
+/** True for an error, such as a full disk or a lack of file descriptors, that says nothing about the rows. */
 const isInconclusive = (error: unknown): boolean =>
-  error instanceof EngineError && error.reason !== "corrupt" && !isFailedRead(error)
+  error instanceof EngineError && error.reason !== "corrupt" && !isSuspectRead(error)
 
 const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, error: EngineError): void => {
   recheck.dueMs = store.nowMs + retryDelayMs(++recheck.failures)
@@ -101,7 +108,7 @@ export const checkAtStop = (store: StoreState): Effect.Effect<void> => {
   return Effect.map(
     Effect.catch(check, (error) => Effect.succeed([error])),
     (found) => {
-      const failure = found.find(isFailedRead)
+      const failure = found.find(isSuspectRead)
       if (failure !== undefined) contain(store, peer, "unreadable page", asUnreadable(failure, "default"))
     }
   )

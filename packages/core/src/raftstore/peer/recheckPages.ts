@@ -8,7 +8,7 @@
  */
 import { EngineError } from "@reefkv/engine"
 import { Cause, Effect } from "effect"
-import { asUnreadable, failedChecksMax, isFailedRead, isProvenDamage, retryDelayMs } from "../disk/unreadable.ts"
+import { asUnreadable, failedChecksMax, isProvenDamage, isSuspectRead, retryDelayMs } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { hasFailedPageCheck, pageCheck, savePageCheck } from "../workers/pageCheck.ts"
@@ -32,9 +32,9 @@ export const watchPageChecks = (store: StoreState): void => {
 /** For a check whose caller may end the program when it learns of the failure. Ends when the finding is saved. */
 export const onFailedPageCheck = (store: StoreState, error: EngineError): Effect.Effect<void> =>
   Effect.suspend(() => {
-    if (!isFailedRead(error) && !isProvenDamage(error)) return Effect.void
+    if (!isSuspectRead(error) && !isProvenDamage(error)) return Effect.void
     schedulePageRecheck(store)
-    const isRepeated = store.pageRecheck?.isFromEarlierRun === true && isFailedRead(error)
+    const isRepeated = store.pageRecheck?.isFromEarlierRun === true && isSuspectRead(error)
     return isRepeated ? reportIfFailsAgain(store) : savePageCheck(store.engine, "failed")
   })
 
@@ -47,7 +47,7 @@ const reportIfFailsAgain = (store: StoreState): Effect.Effect<void> => {
   // The scheduled recheck handles any other error.
   return Effect.catch(pageCheck(store.engine), (error) =>
     Effect.sync(() => {
-      if (isFailedRead(error)) report(store, onlyCopiesOf(store), error)
+      if (isSuspectRead(error)) report(store, onlyCopiesOf(store), error)
     })
   )
 }
@@ -65,11 +65,11 @@ export const startPageRecheck = (store: StoreState): void => {
     const error = answer._tag === "Failed" ? Cause.squash(answer.cause) : undefined
     if (isProvenDamage(error)) return containCorruptPage(store, error)
     if (error !== undefined && !(error instanceof EngineError)) throw error
-    if (isFailedRead(error)) recheck.failures++
+    if (isSuspectRead(error)) recheck.failures++
     const isLasting = recheck.failures >= failedChecksMax
     const pauseMs = isLasting ? pauseFactor * (store.nowMs - nowMs) : 0
     recheck.dueMs = store.nowMs + Math.max(pauseMs, retryDelayMs(recheck.failures))
-    if (!isFailedRead(error)) return
+    if (!isSuspectRead(error)) return
     if (isLasting) return report(store, [...store.peers.values()], error)
     if (recheck.isFromEarlierRun !== true) return
     // The rule of `reportIfFailsAgain`.
@@ -105,10 +105,10 @@ export const checkPagesAtStop = (store: StoreState): Effect.Effect<void> => {
   const check = pageCheck(store.engine)
   // The finding of an earlier run may not have been checked in this one yet.
   const isFirst = store.pageRecheck.isFromEarlierRun === true && store.pageRecheck.failures === 0
-  const confirmed = Effect.catch(check, (error) => (isFirst && isFailedRead(error) ? check : Effect.fail(error)))
+  const confirmed = Effect.catch(check, (error) => (isFirst && isSuspectRead(error) ? check : Effect.fail(error)))
   return Effect.catch(confirmed, (error) =>
     Effect.sync(() => {
-      if (isFailedRead(error)) report(store, peers, error)
+      if (isSuspectRead(error)) report(store, peers, error)
       else if (isProvenDamage(error)) containCorruptPage(store, error)
     })
   )
