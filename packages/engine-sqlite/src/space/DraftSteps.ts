@@ -38,7 +38,7 @@ export interface DraftStepsParts {
   readonly afterReplacing: () => void
 }
 
-/** `unchecked`: the draft is complete, and `check` is due. `discarded`: it has failed, which was reported. */
+/** `unchecked`: the draft is complete, and `check` is due. `discarded`: it was outdated, or has failed with a warning. */
 export type CopyResult = "copied" | "unchecked" | "in-use" | "replaced" | "discarded"
 
 /** `checking`: more steps are due. */
@@ -67,7 +67,9 @@ export class DraftSteps {
   copy(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<CopyResult, EngineError> {
     const { afterReplacing, mayBlock, pairId, path } = this.parts
     const step = Effect.gen({ self: this }, function* () {
-      if (!isPresent(draftPath(path))) {
+      const hasDraft = isPresent(draftPath(path))
+      const isInherited = hasDraft && this.state === "none"
+      if (!hasDraft) {
         if (this.state !== "none") return yield* this.discard("it was deleted, or did not fit data.db")
         // The worker may still have a deleted draft open. It would complete that one, and the new file would stay empty.
         yield* this.drop
@@ -81,6 +83,8 @@ export class DraftSteps {
       // The worker deletes the draft if the request fails.
       this.state = "none"
       const { hasCopied, hasMore, checkFrom: saved } = yield* this.request({ type: "copyNext", deleted, checkFrom })
+      // The worker deletes an earlier process's draft if it is outdated. That is no fault, so it needs no warning.
+      if (isInherited && !isPresent(draftPath(path))) return "discarded" as const
       this.checkFrom = saved
       this.state = wasChecked && hasCopied !== true ? "checked" : "begun"
       if (hasMore === true) return "copied" as const

@@ -357,6 +357,43 @@ test("a partly checked copy that an older release has continued is deleted", () 
     expect([inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([inode, false])
   }))
 
+test.each(["commit_counter", "last_batch"])(
+  "an earlier process's copy with an outdated %s is made again silently",
+  (name) =>
+    run(function* (directory, warnings) {
+      const inode = inodeOf(directory)
+      yield* runBriefly(directory)
+      const value = name === "last_batch" ? "1" : infoIn(dataPath(directory), name)
+      withSql(draftOf(directory), `UPDATE store_info SET value = '${value}' WHERE name = '${name}'`)
+      yield* withEngine(directory, (engine) => Effect.andThen(reclaimAll(engine), reclaimAll(engine)))
+      expect(warnings).toEqual([])
+      expect(inodeOf(directory)).not.toBe(inode)
+      yield* withEngine(directory, expectIntact)
+    })
+)
+
+test.each(["data.db", ".next"])("a check that cannot open %s is no finding, and runs later", (file) =>
+  run(function* (directory, warnings) {
+    const inode = inodeOf(directory)
+    spyOn(Backoff.prototype, "skipsStep").mockReturnValue(false)
+    yield* withEngine(directory, function* (engine) {
+      const onFinding = mock()
+      engine.onFailedPageCheck(onFinding)
+      const { pragma } = Database.prototype
+      const opening = spyOn(Database.prototype, "pragma").mockImplementation(function (...parameters) {
+        if (!this.readonly || !this.name.endsWith(file)) return pragma.apply(this, parameters)
+        throw Object.assign(new Error("unable to open database file"), { code: "SQLITE_CANTOPEN" })
+      })
+      expect((yield* Effect.flip(engine.reclaim)).message).toContain("SQLITE_CANTOPEN")
+      expect(fs.existsSync(draftOf(directory))).toBe(file === ".next")
+      opening.mockRestore()
+      yield* reclaimAll(engine)
+      expect([onFinding.mock.calls, warnings]).toEqual([[], []])
+      expect(inodeOf(directory)).not.toBe(inode)
+    })
+  })
+)
+
 test("a checked copy is checked again after a step has copied rows", () =>
   run(function* (directory, warnings) {
     const inode = inodeOf(directory)
