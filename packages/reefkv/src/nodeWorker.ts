@@ -4,7 +4,7 @@ import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
 import { BackupSecrets, explainingVanished, OnBackupIncomplete, type Watch } from "@reefkv/process/internal"
-import { Cause, Effect, Exit, Predicate } from "effect"
+import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./cluster/messages.ts"
@@ -87,7 +87,9 @@ const messageOf = (error: unknown): string => {
   return Predicate.hasProperty(error, "message") ? String(error.message) : String(error)
 }
 
-const fiber = Effect.runFork(run(withFunction(workerData, port)))
+const fiber = Effect.runFork(
+  run(withFunction(workerData, port)).pipe(Effect.provideService(References.LogToStderr, true))
+)
 port.on("message", (message: ToNode) => {
   if (message === "stop") fiber.interruptUnsafe()
 })

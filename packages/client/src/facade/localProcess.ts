@@ -3,7 +3,7 @@
  * gives each of them its own.
  */
 import { realNextTick, realTimers } from "@reefkv/network-client/internal"
-import { Context, Scheduler } from "effect"
+import { Context, References, Scheduler } from "effect"
 import { makePaced, type Paced } from "./admission.ts"
 import { CallBudget } from "./CallBudget.ts"
 
@@ -54,6 +54,9 @@ const realProcess: LocalProcess = {
       const immediate = realTimers.setImmediate(task)
       return () => realTimers.clearImmediate(immediate)
     })
+  ).pipe(
+    // Effect's default logger would write to stdout, which belongs to the program.
+    Context.add(References.LogToStderr, true)
   ),
   budget: new CallBudget(
     (task) => realTimers.setImmediate(task),

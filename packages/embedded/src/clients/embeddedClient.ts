@@ -16,7 +16,7 @@ import {
   withRawMembers
 } from "@reefkv/network-client/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
-import { Effect, Layer, type Scope } from "effect"
+import { Effect, Layer, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
 import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
@@ -112,9 +112,12 @@ const openClient = Effect.fnUntraced(function* (
       guardedListener("onClockWarning", options.onClockWarning) ??
       ((message) => process.emitWarning(`reefkv: ${message}`))
   }
-  const { access, gate, onHistory, parts } = yield* directory && engine.durable
-    ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)
-    : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
+  const opening =
+    directory && engine.durable
+      ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)
+      : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
+  // A program that uses Effect keeps its loggers, but the default one must not write the store's warnings to stdout.
+  const { access, gate, onHistory, parts } = yield* Effect.provideService(opening, References.LogToStderr, true)
   const changeHolds = (by: number) =>
     Effect.sync(() => {
       holds += by

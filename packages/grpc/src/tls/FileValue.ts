@@ -3,7 +3,7 @@
  * only one of several has been replaced or one is half written, the last good value stays.
  */
 import { statSync } from "node:fs"
-import { Effect } from "effect"
+import { Effect, References } from "effect"
 
 export interface FileValue<A> {
   /** The same object as long as no file has changed. Never throws. */
@@ -57,11 +57,13 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
       try {
         value = load()
         problems = []
-        Effect.runForkWith(context)(Effect.logInfo(changed))
+        Effect.runForkWith(context)(Effect.logInfo(changed).pipe(Effect.provideService(References.LogToStderr, true)))
       } catch (error) {
         const why = error instanceof Error ? error.message : String(error)
         problems = [`${unusable}: ${why}`]
-        Effect.runForkWith(context)(Effect.logError(`${unusable}: ${why}`))
+        Effect.runForkWith(context)(
+          Effect.logError(`${unusable}: ${why}`).pipe(Effect.provideService(References.LogToStderr, true))
+        )
       }
       return value
     }

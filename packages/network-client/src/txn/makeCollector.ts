@@ -1,5 +1,5 @@
 /** `collectGarbage`, and the background work of the option `tikvHistoryMs`. */
-import { Context, Deferred, Effect, type Scope } from "effect"
+import { Context, Deferred, Effect, References, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { serversOf } from "../contract/Servers.ts"
 import { collectGarbage } from "./collectGarbage.ts"
@@ -33,6 +33,7 @@ export const makeCollector = Effect.fnUntraced(function* (
     }).pipe(
       Effect.tapError((error) => Effect.sync(() => onFailure("collecting old versions on TiKV", error))),
       Effect.tapDefect(Effect.logError),
+      Effect.provideService(References.LogToStderr, true),
       Effect.orElseSucceed(() => againMs),
       Effect.catchDefect(() => Effect.succeed(againMs))
     )

@@ -1,6 +1,6 @@
 /** `TxnClient.watch`: a reader of SharedWatchers.ts as a stream. */
 import { isOverLimit, kvrpcpb, printable } from "@reefkv/wire"
-import { Cause, Effect, Exit, Fiber, Option, Random, Schedule, type Scope, Stream } from "effect"
+import { Cause, Effect, Exit, Fiber, Option, Random, References, Schedule, type Scope, Stream } from "effect"
 import { rangeOf, sinceOf } from "../contract/arguments.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { type Range, usualKeyBytesMax } from "../contract/keys.ts"
@@ -89,7 +89,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       Effect.tapDefect(
         Effect.sync(() => (settings.onWatchWarning ?? printWarning)(message)),
         Effect.logError
-      )
+      ).pipe(Effect.provideService(References.LogToStderr, true))
     )
   }
   const monitor = new FeedMonitor(routing)

@@ -1,7 +1,7 @@
 /** The work behind `CatchUp`, which is loaded only for a directory that has a continuous backup. */
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { CatchUp } from "@reefkv/database/internal"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, References } from "effect"
 
 /** A transaction on a standby repeats a failed catch-up at this interval, so that it outlasts a short outage. */
 const catchUpPauseMs = 500
@@ -18,7 +18,7 @@ export const catchUpUntilDone =
           onProblem(why)
           yield* Effect.sleep(catchUpPauseMs)
         }
-      }),
+      }).pipe(Effect.provideService(References.LogToStderr, true)),
       { signal }
     )
 

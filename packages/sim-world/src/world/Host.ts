@@ -7,7 +7,7 @@
  *
  * Hosts share no state. They communicate only by events that belong to the receiving host.
  */
-import { type Cause, Clock, Context, Duration, Effect, Exit, Random, Scheduler, Scope } from "effect"
+import { type Cause, Clock, Context, Duration, Effect, Exit, Random, References, Scheduler, Scope } from "effect"
 import type { Rng } from "./Rng.ts"
 import type { World } from "./World.ts"
 
@@ -252,6 +252,7 @@ export class Host {
         Math.floor(random.double() * (Number.MAX_SAFE_INTEGER - Number.MIN_SAFE_INTEGER + 1)) + Number.MIN_SAFE_INTEGER
     }
     this.context = Context.empty().pipe(
+      Context.add(References.LogToStderr, true),
       Context.add(Scheduler.Scheduler, scheduler),
       Context.add(Clock.Clock, clock),
       Context.add(Random.Random, chance)
