@@ -1,6 +1,6 @@
 /** What can still be read of a damaged RocksDB directory. */
 import { join } from "node:path"
-import { type ColumnFamily, EngineError } from "@reefkv/engine"
+import type { ColumnFamily } from "@reefkv/engine"
 import { hasJournalMark } from "@reefkv/engine/internal"
 import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
 import type { Binding } from "./binding.ts"

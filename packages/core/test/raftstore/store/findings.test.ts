@@ -56,6 +56,43 @@ test("a check of pages that fails once leaves no report and no record", () =>
     })
   ))
 
+const shortage = new EngineError({
+  reason: "io",
+  isOfPageCheck: true,
+  message: "a file cannot be opened",
+  cause: Object.assign(new Error("open"), { code: "EMFILE" })
+})
+
+test("a check of pages that cannot open its file leaves no report and no record", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore({ engine: withPages(shortage).engine, config })
+      yield* store.router.onFailedPageCheck(shortage)
+      store.router.onDamage(shortage, store.region("k").id)
+      yield* store.forMs(500)
+      expect([hasFailedPageCheck(store.engine), store.state.rechecks.size]).toEqual([false, 0])
+      yield* store.stop
+      expect(reportsOf(store)).toEqual([])
+    })
+  ))
+
+test.each(["pages", "rows"])("a lack of descriptors neither confirms nor clears a failed read of %s", (what) =>
+  runTest(
+    Effect.gen(function* () {
+      const pages = withPages(undefined)
+      const engine = what === "pages" ? pages.engine : withScans((cf) => (cf === "lock" ? pages.failure : undefined))
+      const store = yield* startOneStore({ engine, config })
+      const damage = what === "pages" ? ofPages(true) : unreadable
+      pages.failure = shortage
+      store.router.onDamage(damage, store.region("k").id)
+      yield* store.forMs(10_000)
+      expect(reportsOf(store)).toEqual([])
+      pages.failure = damage
+      yield* store.until("the damage is reported", () => reportsOf(store).length > 0, 20_000)
+    })
+  )
+)
+
 test("intact rows do not clear a failed check of pages, but that check does", () =>
   runTest(
     Effect.gen(function* () {
