@@ -44,13 +44,14 @@ export type CopyResult = "copied" | "unchecked" | "in-use" | "replaced" | "disca
 /** `checking`: more steps are due. */
 export type CheckResult = "checking" | "checked" | "discarded"
 
-/** No step may be interrupted, nor run beside another. */
+/** No step may be interrupted, nor run beside another. `alone` asserts that none overlap. */
 export class DraftSteps {
   reclaimedBytes = 0
   /** While this is true, nothing may be committed to the file. */
   isReplacing = false
   private readonly parts: DraftStepsParts
   private readonly request: (work: Work) => Effect.Effect<Done, EngineError>
+  private runningStep: string | undefined
   private state: "none" | "begun" | "checked" = "none"
   /** Where the check continues. After `check`, the next `copy` saves it, because until then a flush may write to the draft. */
   private checkFrom: string | undefined
@@ -72,7 +73,7 @@ export class DraftSteps {
       if (!hasDraft) {
         if (this.state !== "none") return yield* this.discard("it was deleted, or did not fit data.db")
         // The worker may still have a deleted draft open. It would complete that one, and the new file would stay empty.
-        yield* this.drop
+        yield* this.remove
         if (mayBlock) createFile(draftPath(path), dataRole, pairId)
         else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
       }
@@ -96,7 +97,7 @@ export class DraftSteps {
       afterReplacing()
       return yield* result
     })
-    return withFileErrors(step, "copying data.db", path)
+    return this.alone("copy", withFileErrors(step, "copying data.db", path))
   }
 
   /** One step of the read-back, after `copy` has returned `unchecked`. It does not use the thread that flushes. */
@@ -120,14 +121,31 @@ export class DraftSteps {
       this.state = "checked"
       return "checked" as const
     })
-    return withFileErrors(step, "checking the copy of data.db", path)
+    return this.alone("check", withFileErrors(step, "checking the copy of data.db", path))
   }
 
-  readonly drop: Effect.Effect<Done, EngineError> = Effect.suspend(() => {
+  private readonly remove: Effect.Effect<Done, EngineError> = Effect.suspend(() => {
     this.state = "none"
     this.checkFrom = undefined
     return this.request({ type: "dropDraft" })
   })
+
+  readonly drop: Effect.Effect<Done, EngineError> = this.alone("drop", this.remove)
+
+  /** An overlap is a bug in the engine's locking: a check could pass a draft that another step has replaced. */
+  private alone<A>(name: string, step: Effect.Effect<A, EngineError>): Effect.Effect<A, EngineError> {
+    return Effect.suspend(() => {
+      if (this.runningStep !== undefined)
+        return Effect.die(new Error(`the draft's step "${name}" began during "${this.runningStep}"`))
+      this.runningStep = name
+      return Effect.ensuring(
+        step,
+        Effect.sync(() => {
+          this.runningStep = undefined
+        })
+      )
+    })
+  }
 
   private discard(problem: string): Effect.Effect<"discarded", EngineError> {
     const report = ({ draftFailure = problem }: Partial<Done>) =>
@@ -135,7 +153,7 @@ export class DraftSteps {
         `the copy ${draftPath(this.parts.path)} is discarded, and data.db is unchanged: ${draftFailure}. ` +
           `The copy is made again later${isShortage(draftFailure) ? "" : ". If this repeats, check the disk"}`
       )
-    return this.drop.pipe(
+    return this.remove.pipe(
       Effect.tapError(() => report({})),
       Effect.flatMap(report),
       Effect.as("discarded" as const)

@@ -13,6 +13,7 @@ import { Backoff } from "../../src/space/Backoff.ts"
 import { checkLimits } from "../../src/space/checkDraft.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
 import { Draft } from "../../src/space/Draft.ts"
+import { DraftSteps } from "../../src/space/DraftSteps.ts"
 import { allKeys, check, dataPath, keyOf, pageBytes, putRows, reclaimAll, withEngine } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
@@ -203,6 +204,33 @@ test("flushes and checks of digests continue during the read-back, which they do
       expect(inodeOf(directory)).not.toBe(inode)
       yield* expectIntact(engine, 420)
     })
+  }))
+
+test("no step of a copy begins during its read-back, even if that is interrupted", () =>
+  run(function* (directory, warnings) {
+    const starts: Array<() => void> = []
+    onCheck((start) => starts.push(start))
+    const copy = spyOn(DraftSteps.prototype, "copy")
+    yield* withEngine(directory, function* (engine) {
+      const first = yield* Effect.forkChild(engine.reclaim)
+      while (starts.length === 0) yield* Effect.yieldNow
+      const others = yield* Effect.forEach([Fiber.interrupt(first), engine.reclaim, engine.close], (work) =>
+        Effect.forkChild(work, { startImmediately: true })
+      )
+      yield* Effect.yieldNow
+      const copies = copy.mock.calls.length
+      const [steps] = copy.mock.contexts
+      const refusals = yield* Effect.forEach([steps.copy([]), steps.check(), steps.drop], (step) =>
+        Effect.catchDefect(step, ({ message }) => Effect.succeed(message))
+      )
+      starts[0]()
+      yield* Fiber.joinAll(others)
+      expect([copies, warnings]).toEqual([1, []])
+      expect(refusals).toEqual(
+        ["copy", "check", "drop"].map((name) => `the draft's step "${name}" began during "check"`)
+      )
+    })
+    yield* withEngine(directory, expectIntact)
   }))
 
 test("a value that is corrupt in data.db does not prevent the copy", () =>
