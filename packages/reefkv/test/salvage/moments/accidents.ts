@@ -1,4 +1,4 @@
-/** The three accidents: the calls at which each can happen, and the verdict on what follows. */
+/** The accidents: the calls at which each can happen, and the verdict on what follows. */
 import { cpSync, existsSync } from "node:fs"
 import { directoryBytes } from "@reefkv/process/testing"
 import type { Call } from "./disk.ts"
@@ -28,6 +28,8 @@ export interface Accident {
   readonly canHappenAt: (moment: Moment) => boolean
   /** The call itself succeeds, and the directory is copied before it. */
   readonly copies?: true
+  /** The accident goes on for this long after the task has ended or given up. */
+  readonly lastsMs?: number
   /** Returns the outcome. Throws if that is wrong. */
   readonly judge: (aftermath: Aftermath) => Promise<string>
 }
@@ -71,6 +73,28 @@ const failedRead = async (aftermath: Aftermath): Promise<string> => {
   if (!subject.isRunning) refuse([await (hasStopped ? errorOf(subject.start(copy)) : restart(aftermath))])
   await expectHealth(subject)
   return hasStopped ? "restarted" : error === undefined ? "correct" : "repeated"
+}
+
+/** Longer than the six failed checks after which a failed read counts as damage. */
+const shortageMs = 10_000
+const blame = /restore|damage|corrupt|check the disk/i
+
+/** A write that cannot open a file may stop the store. Nothing else is reported, and a restart has all acknowledged writes. */
+const noDescriptors = async (aftermath: Aftermath): Promise<string> => {
+  const { error, runAgain, subject, task } = aftermath
+  const reports = subject.reports.splice(0)
+  const isStop = (report: string) => task.onlyReads !== true && report.includes("has stopped")
+  refuse([...reports.filter((one) => !isStop(one)), ...[...reports, error].filter((one) => blame.test(one ?? ""))])
+  const again = error !== undefined && reports.length === 0 ? await errorOf(runAgain()) : undefined
+  // A store notices a failed write of its background work at its next write.
+  if (again !== undefined) await errorOf(subject.write())
+  await errorOf(subject.stop())
+  reports.push(...subject.reports.splice(0))
+  refuse(reports.length > 0 ? reports.filter((one) => !isStop(one) || blame.test(one)) : [again])
+  refuse([await restart(aftermath)])
+  await awaitChecks(subject)
+  await expectHealth(subject)
+  return reports.length > 0 ? "restarted" : error === undefined ? "correct" : "repeated"
 }
 
 /** After a full check, the rows and a backup are right, or the damage is reported. A damaged draft must do no harm at all. */
@@ -125,5 +149,6 @@ const beginsState = ({ changes, file, page }: Moment): boolean =>
 export const accidents: ReadonlyArray<Accident> = [
   { name: "failed-read", canHappenAt: ({ type }) => type === "read", judge: failedRead },
   { name: "lost-write", canHappenAt: ({ changes, page }) => changes && page !== undefined, judge: lostWrite },
-  { name: "two-pass-copy", canHappenAt: beginsState, copies: true, judge: twoPassCopy }
+  { name: "two-pass-copy", canHappenAt: beginsState, copies: true, judge: twoPassCopy },
+  { name: "no-descriptors", canHappenAt: ({ type }) => type === "open", lastsMs: shortageMs, judge: noDescriptors }
 ]

@@ -28,6 +28,7 @@ const runTask = async (scratch: string, task: Task, engine: EngineName, one?: Ca
   stack.use(subject)
   const stopWatching = watch(root, one && { call: one.moment, copyTo: one.accident.copies && copy })
   const error = await errorOf(run())
+  if (one?.accident.lastsMs !== undefined) await subject.until(() => false, one.accident.lastsMs)
   const calls = stopWatching().filter(({ file }) => task.files.test(file))
   const owned = stack.move()
   return { root, copy, subject, runAgain: run, error, calls, [Symbol.asyncDispose]: () => owned.disposeAsync() }
@@ -46,7 +47,9 @@ export const casesOf = async (scratch: string, task: Task, engine: EngineName): 
     const row = `${task.name}/${engine}/${accident.name}`
     const own = moments.filter(accident.canHappenAt)
     const isExpected = accident.name === "failed-read" || task.onlyReads !== true
-    if (isExpected !== own.length > 0) throw new Error(`${row} has ${own.length} cases, contrary to tasks.ts`)
+    // Some tasks use only files that are open already.
+    if (accident.name !== "no-descriptors" && isExpected !== own.length > 0)
+      throw new Error(`${row} has ${own.length} cases, contrary to tasks.ts`)
     return own.map((moment, i) => ({ name: `${row}/${i + 1}`, task, engine, accident, moment }))
   })
 }

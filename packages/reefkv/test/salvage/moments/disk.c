@@ -3,11 +3,13 @@
  * them. strace cannot do this: it counts calls per thread, and cannot copy a directory while a call waits. See disk.ts.
  */
 #define _GNU_SOURCE
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
 #include <spawn.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +20,7 @@
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static _Atomic int is_watching;
+static _Atomic int is_watching, lacks_descriptors;
 static char root[PATH_MAX], target[PATH_MAX], copy[PATH_MAX];
 static int calls_before_target;
 static FILE *list;
@@ -36,7 +38,7 @@ void watch(const char *directory, const char *list_path, const char *call, int e
 
 void unwatch(void) {
   pthread_mutex_lock(&mutex);
-  is_watching = 0;
+  is_watching = lacks_descriptors = 0;
   fclose(list);
   pthread_mutex_unlock(&mutex);
 }
@@ -100,6 +102,27 @@ static int loses_write(int fd, const void *bytes, size_t size, off_t at) {
   if (fstat(fd, &file) != 0 || (file.st_size < end && syscall(SYS_ftruncate, fd, end) != 0)) abort();
   if (at < 0) lseek(fd, end, SEEK_SET);
   return 1;
+}
+
+/* From the chosen call until `unwatch`, no watched file or folder can be opened. */
+int fails_open(const char *path) {
+  if (!is_watched(path) || !(lacks_descriptors || note("open", path, 0, 0, 0, 0))) return 0;
+  lacks_descriptors = 1;
+  errno = EMFILE;
+  return 1;
+}
+
+int open(const char *path, int flags, ...) {
+  va_list rest;
+  va_start(rest, flags);
+  mode_t mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;
+  va_end(rest);
+  return fails_open(path) ? -1 : syscall(SYS_openat, AT_FDCWD, path, flags, mode);
+}
+int open64(const char *path, int flags, ...) __attribute__((alias("open")));
+DIR *opendir(const char *path) {
+  int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  return fd < 0 ? NULL : fdopendir(fd);
 }
 
 ssize_t read(int fd, void *bytes, size_t size) {
