@@ -50,7 +50,10 @@ export interface SingleStoreScheduler {
   /** Returns undefined if it would have to wait. The caller then uses `client.timestamp`. */
   readonly timestampUnsafe: () => bigint | undefined
   /** The clock of the timestamps. The owner calls `ready` first, `checkClock` at intervals, and `close` last. */
-  readonly time: Pick<Tso, "nowMs" | "aheadMs" | "ready" | "checkClock" | "close" | "raise">
+  readonly time: Pick<
+    Tso,
+    "nowMs" | "aheadMs" | "ready" | "checkClock" | "close" | "raise" | "startLimitMs" | "limitMs"
+  >
   /**
    * No transaction may read below the txn safe point, and versions that are only visible below the GC safe point may be
    * deleted. Neither ever falls. Both functions return their safe point after the call.

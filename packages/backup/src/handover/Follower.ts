@@ -141,16 +141,23 @@ export class Follower {
     yield* this.findReached(timeline)
     yield* this.save(timeline)
     if (this.parts.isDurable === true && this.hasUnsent === undefined) yield* this.dropUnsent(timeline)
-    this.hasUnsent ??=
-      (yield* mayHaveCommits(this.parts.endpoint, this.position.cleanTs)) && (yield* this.countOwn([])) > 0
+    this.hasUnsent ??= (yield* this.mayHaveUnsent()) && (yield* this.countOwn([])) > 0
   })
+
+  /** The search for commits reads all keys, and the first write waits for it. Directly after a restore, the gate knows. */
+  private mayHaveUnsent(): ReturnType<typeof mayHaveCommits> {
+    const { endpoint, gate } = this.parts
+    const { cleanTs } = this.position
+    const isAsRestored = gate.isRestored && !gate.hasWritten && cleanTs !== undefined && gate.newestCommitTs <= cleanTs
+    return isAsRestored ? Effect.succeed(false) : mayHaveCommits(endpoint, cleanTs)
+  }
 
   /** A durable database cannot show the keys of its unsent commits, so it does not keep them for a later takeover. */
   private readonly dropUnsent = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    const { endpoint, gate } = this.parts
+    const { gate } = this.parts
     // Commits from before this start may have been acknowledged without the option, so they get a copy.
     if (gate.barrier?.isConfirmed === true) yield* this.adopt(timeline)
-    else if (yield* mayHaveCommits(endpoint, this.position.cleanTs)) yield* this.setAside(timeline)
+    else if (yield* this.mayHaveUnsent()) yield* this.setAside(timeline)
     this.hasUnsent = false
   })
 
@@ -245,6 +252,7 @@ export class Follower {
       const { endpoint, gate, nowMs } = this.parts
       // Values contain timestamps of the other database, such as the tokens of locks.
       yield* endpoint.raiseTimestamps(last.to)
+      gate.hasWritten = true
       yield* write
       gate.staleBeforeTs = yield* endpoint.data.timestamp
       this.appliedAtMs = nowMs()

@@ -14,6 +14,8 @@ export interface StagedRestore<Plan, A, E> {
   /** Fails if the unfinished restore is another one, which is then discarded. No program has seen its data. */
   readonly resume: (target: BackupEndpoint, found: FoundJournal) => Effect.Effect<Plan, BackupError>
   readonly run: (plan: Plan, target: BackupEndpoint, found: FoundJournal) => Effect.Effect<A, E>
+  /** Gets the closed database's limit of timestamps. If a store starts with that limit, nothing was committed in between. */
+  readonly onLoaded?: ((limitMs: number) => void) | undefined
 }
 
 const openStore = Effect.fnUntraced(function* (directory: string) {
@@ -37,7 +39,7 @@ export const finishedFirst = (directory: string): BackupError =>
 
 export const inStage = Effect.fnUntraced(function* <Plan, A, E>(
   stage: Stage,
-  { begin, resume, run }: StagedRestore<Plan, A, E>
+  { begin, onLoaded, resume, run }: StagedRestore<Plan, A, E>
 ) {
   const { isNew, resumed } = yield* inspect(stage.path, resume)
   // The plan comes first, so that a wrong time does not destroy the work of an earlier attempt.
@@ -45,12 +47,12 @@ export const inStage = Effect.fnUntraced(function* <Plan, A, E>(
   if (resumed === undefined && !isNew) yield* Effect.andThen(stage.clear, Effect.scoped(openStore(stage.path)))
   // An earlier release has written transactions, whose versions and locks a loader would not replace.
   const hasTransactions = resumed !== undefined && resumed.loadedAt === undefined
-  const restored = yield* Effect.gen(function* () {
-    const target = hasTransactions
-      ? yield* openStore(stage.path)
-      : loaderEndpoint(yield* openLoader(stage.path, resumed?.loadedAt))
-    return yield* run(plan, target, yield* findJournal(target))
+  const { loader, restored } = yield* Effect.gen(function* () {
+    const loader = hasTransactions ? undefined : yield* openLoader(stage.path, resumed?.loadedAt)
+    const target = loader === undefined ? yield* openStore(stage.path) : loaderEndpoint(loader)
+    return { loader, restored: yield* run(plan, target, yield* findJournal(target)) }
   }).pipe(Effect.scoped)
   yield* stage.publish
+  if (loader !== undefined) onLoaded?.(loader.limitMs())
   return restored
 })

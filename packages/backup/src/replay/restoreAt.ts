@@ -46,6 +46,10 @@ const countKeys = Effect.fnUntraced(function* ({ data, loader }: BackupEndpoint,
 
 export interface SourceOptions extends ReplayOptions {
   readonly isAutomatic?: boolean
+  /** Called after the last write, and before the timestamp that marks the end of the restore. */
+  readonly onWritten?: () => void
+  /** See `StagedRestore.onLoaded`. */
+  readonly onLoaded?: (limitMs: number) => void
 }
 
 const rawAtIn = ({ base, rawAt }: Journal): bigint => rawAt ?? base
@@ -157,6 +161,7 @@ const write = Effect.fnUntraced(function* (
     // If the database continues the archive, its writer then begins with a new base (writer/BaseSchedule.ts).
     yield* endpoint.records.set(`log/${timeline.last.log}/damaged-base`, String(timeline.bases.at(-1)?.timestamp))
   }
+  options.onWritten?.()
   yield* endRestore(source, endpoint, journal, journal.current().asked !== undefined)
   const { otherKeys, replay } = journal.current()
   return restoredOf({ ...source, avoided: [...damaged] }, base, {

@@ -30,6 +30,7 @@ const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: A
   if (stage === undefined) return undefined
   const log = yield* requireLog(archive)
   return yield* inStage(stage, {
+    onLoaded: options.onLoaded,
     begin: newSource(archive, log, options.at),
     resume: (target, found) => resumedSource(archive, log, target, found, options),
     run: (source, target, found) => restoreSource(source, target, found, options)

@@ -8,14 +8,14 @@ import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { beforePlanMs, findAbandonedAtMs } from "../log/firstBase.ts"
 import { timeText } from "../log/Timeline.ts"
 import { hasMarks } from "../writer/marks.ts"
-import { findLog, isManualBackup, newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
+import { findLog, isManualBackup, newSource, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
 import { findJournal } from "./RestoreJournal.ts"
 import { waiting } from "./RestoreProgress.ts"
-import { restoreSource } from "./restoreAt.ts"
+import { restoreSource, type SourceOptions } from "./restoreAt.ts"
 import { DeletedSource, toBackupError } from "./Source.ts"
 
-export type IfEmptyOptions = Pick<ReplayOptions, "jobs" | "onProgress">
+export type IfEmptyOptions = Pick<SourceOptions, "jobs" | "onLoaded" | "onProgress" | "onWritten">
 
 const firstBasePollMs = 1_000
 /** A restore that always takes longer than a base is kept would never end. */

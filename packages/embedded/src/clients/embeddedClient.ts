@@ -63,6 +63,8 @@ export interface EmbeddedStore {
 
 export interface GateAccess {
   readonly gate: WriteGate
+  /** See `Tso.startLimitMs`. Undefined if this process did not own the directory when it opened the client. */
+  readonly startLimitMs: number | undefined
   /** In the owner of the directory, the writes of these clients do not pass the gate. */
   readonly ungatedClients: Effect.Effect<Clients, KvError, Scope.Scope>
 }
@@ -146,7 +148,9 @@ const openClient = Effect.fnUntraced(function* (
     const now = access()
     return clientsOf(now?.role === "owner" ? now.parts.map(({ ungated }) => ungated) : parts, {})
   })
-  gates.set(embedded, { gate, ungatedClients })
+  const first = access()
+  const startLimitMs = first?.role === "owner" ? first.parts.at(-1)?.startLimitMs : undefined
+  gates.set(embedded, { gate, startLimitMs, ungatedClients })
   return { ...withRawMembers(yield* clientsOf(parts, options)), embedded }
 })
 

@@ -73,6 +73,8 @@ export interface BackupSlot {
 export interface HostedPart extends StorePart {
   readonly backupSlot: BackupSlot
   readonly storeId: StoreId
+  /** See `Tso.startLimitMs`. */
+  readonly startLimitMs: number
   readonly storage: Storage
   /** The same part, for writes that do not pass the gate. */
   readonly ungated: StorePart
@@ -218,6 +220,7 @@ const start = Effect.fnUntraced(function* (
     storage: options.gate.wrap(storage),
     ungated: { apiVersion, pd, stores: makeInProcessStores(storeId, served, damage) },
     storeId,
+    startLimitMs: scheduler.time.startLimitMs,
     peekTime: () => {
       const timestamp = scheduler.client.savedTimestamp?.()
       return timestamp === undefined ? undefined : { timestamp, nowMs: scheduler.time.nowMs() }

@@ -47,6 +47,12 @@ export class WriteGate {
   running = 0
   /** Set by `makeDurable`. */
   barrier: CommitBarrier | undefined
+  /** This process has restored the data, and every transaction since then had to pass this gate. */
+  isRestored = false
+  /** A transaction has begun to write since the store's start or its restore. */
+  hasWritten = false
+  /** The highest timestamp of a second phase, which can follow a first phase from before the end of a restore. */
+  newestCommitTs = 0n
   private policy: WritePolicy | undefined
   private guards = 0
   /** The transactions between their two phases. They may finish while new writes wait. */
@@ -120,10 +126,17 @@ export class WriteGate {
       },
       runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
         if (this.guards > 0 && gated.has(request.case)) return this.write(storage, request, deadlineMs, done)
+        this.noteAdmitted(request)
         if (request.case === "batchRollback") this.committing.delete(request.value.startVersion)
         return storage.runBatched(request, deadlineMs, done, replyInstead, reservation)
       }
     }
+  }
+
+  private noteAdmitted(request: BatchRequest): void {
+    if (request.case === "prewrite") this.hasWritten = true
+    else if (request.case === "commit" && request.value.commitVersion > this.newestCommitTs)
+      this.newestCommitTs = request.value.commitVersion
   }
 
   private admit(): Obstacle | undefined {
@@ -154,6 +167,7 @@ export class WriteGate {
       done(conflictOf(request.value))
       return true
     }
+    this.noteAdmitted(request)
     const onReply = this.begin(done, () => {
       if (startTs !== undefined) remember(this.lost, startTs)
       answer(undetermined)

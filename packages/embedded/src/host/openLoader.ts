@@ -50,6 +50,7 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
     commitTs,
     timestamp,
     nowSeconds,
+    limitMs: time.limitMs,
     raiseTimestamps: (above: bigint) => Effect.asVoid(asked(time.raise(above))),
     /** A record may say that keys are restored, so all keys become durable first. */
     updateBackupState: (request: pdpb.UpdateBackupStateRequest) =>

@@ -97,12 +97,23 @@ export const openWithBackup = async (
     (message) => tell({ type: "backup-restoring", message: terminalLine(message) }),
     () => performance.now()
   )
+  let loadedLimitMs: number | undefined
+  const onLoaded = (limitMs: number): void => {
+    loadedLimitMs = limitMs
+  }
   // This writes the files of SQLite directly. Any other engine is filled through its open store, below.
   if (mayRestore && directory !== undefined && engine === "sqlite") {
-    tellRestored(await run(withPlan(restoreDirectoryIfEmpty(directory, archive, { onProgress }))))
+    tellRestored(await run(withPlan(restoreDirectoryIfEmpty(directory, archive, { onLoaded, onProgress }))))
   }
   const store = await openStore()
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, startLimitMs, ungatedClients } = gateOf(store.embedded)
+  // Another process can have used the directory between the restore and this start.
+  if (loadedLimitMs !== undefined && loadedLimitMs === startLimitMs) gate.isRestored = true
+  const onWritten = (): void => {
+    // The gate of a guest does not see the writes of other processes.
+    gate.isRestored = store.embedded.isOwner?.() === true
+    gate.hasWritten = false
+  }
   let endGuard: (() => void) | undefined
   const closeStore = () => store.close().finally(endGuard)
   try {
@@ -110,8 +121,8 @@ export const openWithBackup = async (
     if (mayRestore) {
       const restoring = Effect.flatMap(connect, (endpoint) =>
         directory === undefined
-          ? restoreIfEmpty(endpoint, archive, { onProgress })
-          : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress })
+          ? restoreIfEmpty(endpoint, archive, { onProgress, onWritten })
+          : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress, onWritten })
       )
       tellRestored(await run(withPlan(Effect.scoped(restoring))))
       if (isDurable) await run(checkDurableOwner(store.embedded, archive))

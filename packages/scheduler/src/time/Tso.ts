@@ -72,6 +72,10 @@ export interface Tso {
   aheadMs(): number
   /** The clock offset if it has grown within `settleMs`, and otherwise 0. An old clock offset is no problem. */
   newAheadMs(): number
+  /** The limit on disk at the start. Each run that allocates a timestamp leaves a higher one. */
+  readonly startLimitMs: number
+  /** The limit on disk. */
+  limitMs(): number
   /** Waits until the time has reached the limit of the last run. */
   readonly ready: Effect.Effect<void>
   /** Saves and reports a jump of the clock. `next` does that too. */
@@ -250,6 +254,8 @@ export const makeTso = Effect.fnUntraced(function* (
     physicalMs: () => Math.max(physical, nowMs()),
     aheadMs,
     newAheadMs: () => (hasOffsetGrown() || monotonicMsOf(clock) - warnedAtMs < settleMs ? aheadMs() : 0),
+    startLimitMs: startLimit,
+    limitMs: () => saved,
     ready,
     saveEarly,
     checkClock: Effect.suspend(() => {
@@ -259,7 +265,10 @@ export const makeTso = Effect.fnUntraced(function* (
     close: saving.withPermit(
       Effect.suspend(() => {
         isClosed = true
-        return log.write([limitAt(Math.max(logical > 0 ? physical + 1 : physical, nowMs()))], { sync: true })
+        const limit = limitAt(Math.max(logical > 0 ? physical + 1 : physical, nowMs()))
+        return Effect.map(log.write([limit], { sync: true }), () => {
+          saved = limit.untilMs
+        })
       }).pipe(
         Effect.catch((error) =>
           (log.logFailure ?? Effect.logWarning)(`the time of the stop was not saved: ${error.message}`)
