@@ -161,3 +161,28 @@ test("the story of an operator follows the values of its events, whatever their 
   ])
   expect(merged).toMatchObject([{ title: "region 7 merged into 9", outcome: "done" }])
 })
+
+const titlesOf = (events: Array<EventRow>) => storiesOf(events).map(({ outcome, title }) => `${outcome}: ${title}`)
+
+test.each([
+  ["SplitChecked", 7],
+  ["SplitChecked", 20],
+  ["SplitRefused", 7]
+])("a split is shown once if %s of region %d comes at any time after its ids", (type, regionId) => {
+  for (let atMs = 2.5; atMs < 10; atMs++) {
+    expect(titlesOf([...split(0), event(type, atMs, regionId, { storeId: 3 })])).toEqual([
+      "done: region 7 split off 20"
+    ])
+  }
+})
+
+test("a split that a new leader requests again is shown once, unless the first attempt has failed long ago", () => {
+  const first = [event("SplitAsked", 1, 7), event("SplitIdsGiven", 2, 7, { regionIds: [7, 19] })]
+  expect(titlesOf([...first, ...split(1000)])).toEqual(["done: region 7 split off 20"])
+  expect(storiesOf([...first, ...split(100_000)]).map(({ outcome }) => outcome)).toEqual(["done", "failed"])
+})
+
+test("the late events of a split do not go to the region's next split", () => {
+  const next = split(5.5).map((one) => ({ ...one, regionIds: one.regionIds && [7, 21] }))
+  expect(titlesOf([...split(0), ...next])).toEqual(["done: region 7 split off 21", "done: region 7 split off 20"])
+})

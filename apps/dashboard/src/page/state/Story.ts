@@ -24,3 +24,9 @@ export interface Story {
   readonly regionIds: ReadonlyArray<number>
   readonly level: EventRow["level"]
 }
+
+/** A story without news for this long has ended without a word, as when a store died. */
+const SILENT_MS = 60_000
+
+export const isSilent = (story: Story, nowMs: number): boolean =>
+  nowMs - Math.max(story.atMs, ...story.steps.map((step) => step.atMs ?? 0)) > SILENT_MS

@@ -1,6 +1,6 @@
 /** The split of a region, from its measurement to the heartbeats of what came out of it. */
 import type { EventRow } from "@reefkv/server/dashboard"
-import type { Story, StoryStep } from "./Story.ts"
+import { isSilent, type Story, type StoryStep } from "./Story.ts"
 
 const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray<string>; readonly meaning: string }> =
   [
@@ -41,27 +41,44 @@ export const isSplitEvent = (event: EventRow): boolean =>
 const untold = (): ReadonlyArray<StoryStep> =>
   plan.map(({ name, meaning }) => ({ name, meaning, atMs: undefined, details: [] }))
 
-/** `open` has the last split of each region. A new check or question after its end begins the next one. */
+/** The keys of stories: the newest one by a region's id, and each split by the joined ids of its resulting regions. */
+export type OpenSplits = Map<number | string, string>
+
+const isApplied = ({ outcome, steps }: Story): boolean =>
+  outcome === "done" || steps.some(({ atMs, name }) => name === "apply" && atMs !== undefined)
+
+/** Until a split is applied, further checks and requests belong to it, such as those of a former or a new leader. */
+const storyOfRegion = (event: EventRow, book: ReadonlyMap<string, Story>, open: OpenSplits): Story | undefined => {
+  const known = [event.regionId, ...(event.regionIds ?? [])].flatMap((id) => book.get(open.get(id) ?? "") ?? [])
+  const last = known.find((one) => one.outcome === "running") ?? known[0]
+  if (!["SplitChecked", "SplitAsked", "SplitIdsGiven"].includes(event.type)) return last
+  const isPending = last?.outcome === "running" && !isApplied(last) && !isSilent(last, event.atMs)
+  if (isPending && !(event.type === "SplitChecked" && isOnlyMeasured(last))) return last
+  const story = begin(event)
+  open.set(event.regionId, story.key)
+  return story
+}
+
 export const addSplitEvent = (
   event: EventRow,
   book: ReadonlyMap<string, Story>,
-  open: Map<number, string>
+  open: OpenSplits
 ): Story | undefined => {
   const at = plan.findIndex((step) => step.types.includes(event.type))
-  const known = [event.regionId, ...(event.regionIds ?? [])].flatMap((id) => book.get(open.get(id) ?? "") ?? [])
-  let story = known.find((one) => one.outcome === "running") ?? known[0]
-  const begins = at === 0 || event.type === "SplitAsked"
-  if (begins && (story === undefined || story.outcome !== "running" || story.steps[at]?.atMs !== undefined)) {
-    story = begin(event)
-    open.set(event.regionId, story.key)
-  }
+  // A slow store can apply a split after the region's next check or split, so the ids decide first.
+  const ids = event.regionIds?.toSorted((a, b) => a - b).join()
+  const ofIds = ids === undefined ? undefined : book.get(open.get(ids) ?? "")
+  const story = (event.type === "SplitIdsGiven" ? undefined : ofIds) ?? storyOfRegion(event, book, open)
   // The page was not there when this split began.
   if (story === undefined) return undefined
-  if (event.type === "SplitRefused") return { ...story, outcome: "failed", title: event.text }
+  if (ids !== undefined) open.set(ids, story.key)
+  if (event.type === "SplitRefused")
+    return isApplied(story) ? story : { ...story, outcome: "failed", title: event.text }
   const steps = story.steps.map((step, i) =>
     i === at ? { ...step, atMs: step.atMs ?? event.atMs, details: [...step.details, event.text] } : step
   )
-  const regionIds = [...new Set([...story.regionIds, ...(event.regionIds ?? [])])]
+  // A repeated request gets new ids, which replace the earlier ones.
+  const regionIds = [...new Set([...story.regionIds.slice(0, 1), ...(event.regionIds ?? story.regionIds)])]
   const others = regionIds.slice(1)
   const done = event.type === "SplitReported" || story.outcome === "done"
   const verb = done ? "split" : "splits"

@@ -6,14 +6,11 @@ import type { EventRow } from "@reefkv/server/dashboard"
 import { addLeader, type LeaderStory } from "./leaderStory.ts"
 import { addMergeEvent } from "./mergeStory.ts"
 import { addOperatorEvent } from "./operatorStory.ts"
-import type { Story } from "./Story.ts"
-import { addSplitEvent, isOnlyMeasured, isSplitEvent } from "./splitStory.ts"
+import { isSilent, type Story } from "./Story.ts"
+import { addSplitEvent, isOnlyMeasured, isSplitEvent, type OpenSplits } from "./splitStory.ts"
 import { addTransactionStep } from "./transactionStory.ts"
 
 const STORIES_MAX = 200
-
-/** A story without news for this long has ended without a word, as when a store died. */
-const SILENT_MS = 60_000
 
 const known = new WeakMap<ReadonlyArray<EventRow>, ReadonlyArray<Story>>()
 
@@ -39,19 +36,15 @@ const tellAll = (events: ReadonlyArray<EventRow>): ReadonlyArray<Story> => {
   return [...book.values()]
     .filter((story) => !isOnlyMeasured(story))
     .map((story) =>
-      story.outcome === "running" && nowMs - lastMs(story) > SILENT_MS
-        ? { ...story, outcome: "failed" as const }
-        : story
+      story.outcome === "running" && isSilent(story, nowMs) ? { ...story, outcome: "failed" as const } : story
     )
     .sort((a, b) => b.atMs - a.atMs)
     .slice(0, STORIES_MAX)
 }
 
-const lastMs = (story: Story): number => Math.max(story.atMs, ...story.steps.map((step) => step.atMs ?? 0))
-
 /** The key of the story that the next event of a region continues. */
 interface Open {
-  readonly splits: Map<number, string>
+  readonly splits: OpenSplits
   readonly merges: Map<number, string>
   readonly operators: Map<number, string>
   leader: LeaderStory | undefined
