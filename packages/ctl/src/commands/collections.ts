@@ -53,11 +53,12 @@ export const collections = Command.make(
   "collections",
   {},
   Effect.fnUntraced(function* () {
-    const found = yield* listCollections((yield* txnClient).snapshot())
+    const listed = yield* listCollections((yield* txnClient).snapshot())
+    const found = listed.map((one) => ({ ...one, isPartial: one.rows === countMax }))
     const hasQueues = found.some(({ queue }) => queue !== undefined)
-    const lines = found.map(({ key, name, queue, rows, ...shape }) => [
+    const lines = found.map(({ isPartial, key, name, queue, rows, ...shape }) => [
       name,
-      `${rows.toLocaleString("en")}${rows === countMax ? "+" : ""}`,
+      `${rows.toLocaleString("en")}${isPartial ? "+" : ""}`,
       key.join(", "),
       indexesText(shape),
       ...(hasQueues ? [queue === undefined ? "" : messagesText(queue)] : [])
@@ -69,7 +70,9 @@ export const collections = Command.make(
     )
   }, Effect.scoped)
 ).pipe(
-  Command.withDescription("List the collections, queues and counters, with their keys, indexes and messages"),
+  Command.withDescription(
+    "List the collections, queues and counters, with their keys, indexes and messages. A count that is only a lower bound has a + sign, or isPartial with --json"
+  ),
   Command.withExamples([
     {
       command: "ctl --data app.db collections",

@@ -168,3 +168,15 @@ test("the dashboard of a directory has the rows in pages, for its own origin onl
   expect(await postPause(url, { authorization })).toBe(400)
   expect((await dashboard.stop()).code).toBe(0)
 })
+
+test("ctl --json collections marks a count that is only a lower bound", async () => {
+  const path = join(root, "counts.db")
+  await using counted = await open(path)
+  for (const [name, length] of Object.entries({ few: 3, many: 10_001 })) {
+    await counted.in(collection(name, { key: [Number], value: unchecked() })).load(Array(length).fill(0).entries())
+  }
+  expect(JSON.parse((await ctl("--data", path, "--json", "collections")).replace(/^0 /, ""))).toMatchObject([
+    { name: "few", rows: 3, isPartial: false },
+    { name: "many", rows: 10_000, isPartial: true }
+  ])
+})
