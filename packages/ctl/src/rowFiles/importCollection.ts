@@ -10,6 +10,7 @@ import { messageOf, onFile } from "../CtlError.ts"
 import { countFlag, switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { print } from "../root.ts"
+import { BadInput } from "../transfer/FileRow.ts"
 import { type CellType, cellTypes, type DateOrder, dateOrders, type ImportProgress } from "../transfer/options.ts"
 import { type CollectionFlags, failureOf, formatOf, openRowStore, refuseGiven, usageError } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
@@ -92,6 +93,12 @@ const stateText = ({ nextLine, stored }: ImportProgress, how: string): string =>
     ? "No row was stored"
     : `${plural(stored, "row")} before line ${nextLine} ${stored === 1 ? "is" : "are"} stored. ${how} with --from-line ${nextLine}`
 
+const swappedText = ({ nextLine }: ImportProgress, order: DateOrder): string =>
+  `The stored rows before line ${nextLine} may have day and month swapped. ` +
+  `To start again, import the whole file with --date-order ${order} --overwrite. ` +
+  "Delete the imported rows first if their ids are generated, or if a date is in their key or a unique field. " +
+  `If only this date is wrong, correct it and continue with --from-line ${nextLine}`
+
 export const importCollection = Effect.fnUntraced(function* (collection: string, given: string, flags: ImportFlags) {
   const file = given === "-" || given === "/dev/stdin" ? undefined : given
   const format = yield* formatOf(file, flags)
@@ -144,10 +151,15 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
   const failure = (error: unknown) => {
     const line =
       Predicate.hasProperty(error, "fileLine") && error.fileLine !== undefined ? `, line ${error.fileLine}` : ""
+    // With --from-line, an earlier run may have stored rows.
+    const otherOrder =
+      error instanceof BadInput && (state.stored > 0 || fromLine > 1) ? error.otherDateOrder : undefined
     const done =
       error instanceof KvError && error.reason === "undetermined"
         ? `The rows before line ${state.nextLine} are stored, and later ones may be. Continue with --from-line ${state.nextLine} --overwrite`
-        : stateText(state, error instanceof KvError ? "Continue" : "Correct that, and continue")
+        : otherOrder !== undefined
+          ? swappedText(state, otherOrder)
+          : stateText(state, error instanceof KvError ? "Continue" : "Correct that, and continue")
     return failureOf(error, `${file ?? "standard input"}${line}: ${messageOf(error)}. ${done}`)
   }
   yield* Effect.tryPromise({ try: () => importing, catch: failure }).pipe(

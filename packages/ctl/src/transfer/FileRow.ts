@@ -2,14 +2,18 @@
 
 import type { AnyCollection } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
+import type { DateOrder } from "./options.ts"
 
 /** The file or a flag is wrong. The message is a sentence for the user. `fileLine` is undefined if no line is to blame. */
 export class BadInput extends Error {
   readonly fileLine: number | undefined
+  /** The order that fits a date which contradicts `--date-order`. Earlier dates may then have been misread. */
+  readonly otherDateOrder: DateOrder | undefined
 
-  constructor(message: string, fileLine?: number) {
+  constructor(message: string, fileLine?: number, otherDateOrder?: DateOrder) {
     super(message)
     this.fileLine = fileLine
+    this.otherDateOrder = otherDateOrder
   }
 }
 

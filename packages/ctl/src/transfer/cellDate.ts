@@ -76,10 +76,7 @@ const clockOf = (
   return { ...clock, hour: String((hours % 12) + (half === "p" ? 12 : 0)) }
 }
 
-export const cellDateOf = (
-  cell: string,
-  { dateOrder, timeZone }: Pick<ImportOptions, "dateOrder" | "timeZone">
-): Date => {
+const dateOf = (cell: string, dateOrder: DateOrder | undefined, timeZone: string | undefined): Date => {
   const iso = isoPartsOf(cell)
   if (iso !== undefined) return instantOf(cell, iso, timeZone)
   if (cell.length > dateCharsMax) throw notADate(cell)
@@ -95,4 +92,29 @@ export const cellDateOf = (
   // A weekday that does not fit reveals a typing error or a wrong --date-order.
   if (weekday === undefined || weekdays[new Date(day).getUTCDay()]?.startsWith(weekday)) return instant
   throw new BadInput(`${shown(cell)} is read as ${day}, which is another day of the week`)
+}
+
+/** Uses UTC, because a missing zone or a skipped hour says nothing about the order. */
+const fitsOrder = (cell: string, order: DateOrder): boolean => {
+  try {
+    dateOf(cell, order, "UTC")
+    return true
+  } catch (error) {
+    if (error instanceof BadInput) return false
+    throw error
+  }
+}
+
+export const cellDateOf = (
+  cell: string,
+  { dateOrder, timeZone }: Pick<ImportOptions, "dateOrder" | "timeZone">
+): Date => {
+  try {
+    return dateOf(cell, dateOrder, timeZone)
+  } catch (error) {
+    if (!(error instanceof BadInput) || dateOrder === undefined) throw error
+    const other = dateOrder === "dmy" ? "mdy" : "dmy"
+    if (fitsOrder(cell, dateOrder) || !fitsOrder(cell, other)) throw error
+    throw new BadInput(`${error.message}. It fits --date-order ${other}`, undefined, other)
+  }
 }

@@ -67,5 +67,9 @@ export const withTitleHint = async (
     options.headerLine === undefined
       ? `the file seems to have a title, because line ${line} has the expected columns. Add`
       : `line ${line} seems to be the header, because it has the expected columns. Use`
-  return new BadInput(`${hint} --header-line ${line}. Otherwise, ${error.message}`, error.fileLine)
+  return new BadInput(
+    `${hint} --header-line ${line}. Otherwise, ${error.message}`,
+    error.fileLine,
+    error.otherDateOrder
+  )
 }

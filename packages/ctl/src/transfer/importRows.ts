@@ -291,6 +291,7 @@ const isOfStore = (error: unknown): boolean =>
   error instanceof KvError && error.reason !== "invalid-argument" && error.code !== "too-large"
 
 const atLine = (error: unknown, line: number): BadInput => {
+  if (error instanceof BadInput) return new BadInput(error.message, line, error.otherDateOrder)
   const problem = error instanceof Error ? error.message : String(error)
   const exists = error instanceof CollectionError && error.reason === "exists"
   return new BadInput(exists ? `${problem}; --overwrite replaces such rows` : problem, line)

@@ -95,7 +95,9 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
     try {
       return read(textOf(record.cells[at] ?? ""))
     } catch (error) {
-      throw error instanceof BadInput ? new BadInput(`column ${shown(names[at])}: ${error.message}`) : error
+      throw error instanceof BadInput
+        ? new BadInput(`column ${shown(names[at])}: ${error.message}`, undefined, error.otherDateOrder)
+        : error
     }
   }
   const ownCell = <A>(name: string, read: (text: string) => A): A | undefined =>

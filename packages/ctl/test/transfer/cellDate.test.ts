@@ -83,3 +83,15 @@ test.each([
 ])("%s is refused", (cell, problem) => {
   expect(() => read(cell, "dmy")).toThrow(problem)
 })
+
+test.each([
+  ["03/13/2026", "dmy", "mdy"],
+  ["13.03.2026 10:00", "mdy", "dmy"],
+  ["Wed 3/4/2026", "dmy", "mdy"],
+  ["Mon 3/4/2026", "dmy", undefined],
+  ["02/30/2026", "dmy", undefined],
+  ["13/13/2026", "mdy", undefined],
+  ["3/4/2026 10:00", "dmy", undefined]
+])("%s is refused with %s, and the order that fits is %p", (cell, order, otherDateOrder) => {
+  expect(() => read(cell, order)).toThrow(expect.objectContaining({ otherDateOrder }))
+})

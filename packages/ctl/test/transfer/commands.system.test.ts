@@ -56,3 +56,14 @@ test("rows go into a cluster and come out unchanged", async () => {
   expect(await run(["start", "--stores", "1", "--", "sh", "-c", script])).toMatch(/^0 .*1 row stored/s)
   expect(readFileSync(join(root, "back.jsonl"), "utf8")).toBe(line)
 })
+
+test("a date that fits only the other order warns of the rows that this run or an earlier one has stored", async () => {
+  const imported = (rows: string, ...flags: Array<string>) =>
+    run(people("import", "-", "--format", "csv", "--definition", definition, ...flags), `id,name,joined\n${rows}`)
+  const [either, american] = ["21,Ida,03/12/2026\n", "22,Tom,03/13/2026\n"]
+  const advice = /^1 .*before line 3 may have day and month swapped.*--date-order mdy --overwrite/
+  expect(await imported(american, "--date-order=dmy")).toEndWith("It fits --date-order mdy. No row was stored")
+  expect(await imported(either + american, "--date-order=dmy")).toMatch(advice)
+  expect(await imported(either + american, "--date-order=dmy", "--from-line=3")).toMatch(advice)
+  expect(await imported(either + american, "--date-order=mdy", "--overwrite")).toBe("0 2 rows stored")
+})
