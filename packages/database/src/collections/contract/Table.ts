@@ -243,7 +243,7 @@ export interface Table<
   create(value: Given<New>, options?: PutOptions): Promise<Output>
   /**
    * Works like `create` for each value, and returns the stored values in the same order. Writes all rows or none, with
-   * the limits of `insertMany`.
+   * the limits of `insertMany`. The `position` of a CollectionError is the index of the bad value.
    */
   createMany(values: Iterable<Given<New>>, options?: PutOptions): Promise<Array<Output>>
   /**

@@ -1,7 +1,7 @@
 /** Reads the rows of a collection. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, yieldToEventLoop } from "@reefkv/client/internal"
-import { decodeRow, type KeyPart, msOf, sharedRowsOf, unpackKey } from "@reefkv/format/internal"
+import { decodeRow, join, type KeyPart, msOf, sharedRowsOf, unpackKey } from "@reefkv/format/internal"
 import { startingMeter } from "../../common/CallMeter.ts"
 import { read } from "../../common/read.ts"
 import { hasExpired, rowIn } from "../../common/storedRows.ts"
@@ -13,6 +13,7 @@ import type { TableReader } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import { findList } from "../find/findList.ts"
+import { packedKeyAt } from "../keys/badInput.ts"
 import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
 import { listOf } from "../lists/listOf.ts"
 import { type Selection, selectionOf } from "../lists/selectRows.ts"
@@ -85,8 +86,10 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
   const getMany: TableReader<K, O, F>["getMany"] = async (keys, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("getMany", 1, surplus)
     checkIterable(name, "getMany", keys, "keys")
-    const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
-    return withView(async (snapshot) => {
+    return getRows(Array.from(keys, (key, at) => join(rows, packedKeyAt(rows, definition, key, at))))
+  }
+  const getRows = (packed: ReadonlyArray<Uint8Array>): Promise<Array<O | undefined>> =>
+    withView(async (snapshot) => {
       const found = await read(snapshot, packed)
       const values: Array<O | undefined> = []
       for (let at = 0; at < packed.length; at += rowsPerYield) {
@@ -99,7 +102,6 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       }
       return values
     })
-  }
   const source = (): CopySource => ({ access, definition })
 
   return {
@@ -132,7 +134,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     getMany,
     join: (async (given: unknown, options: Parameters<typeof joinRows>[3], ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("join", 2, surplus)
-      return joinRows(definition, (keys) => getMany(keys as ReadonlyArray<K>), given, options)
+      return joinRows(definition, (keys) => getRows(keys.map((key) => rowKey(rows, definition, key))), given, options)
     }) as TableReader<K, O, F>["join"],
     list,
     find: (equals, options = {}, ...surplus: ReadonlyArray<unknown>) => {

@@ -1,5 +1,8 @@
 /** Checks, holds and inserts the rows of one `createMany`. */
 import type { KvTransaction } from "@reefkv/client/facade"
+import { packKey } from "@reefkv/format"
+import { equalBytes } from "@reefkv/wire"
+import { isErrorOf, withPosition } from "../keys/badInput.ts"
 import { updatedValue } from "../rows/handedOut.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
 import type { Shape } from "../shapes/shapes.ts"
@@ -9,6 +12,7 @@ import { areFinal, finalRows } from "./finalRows.ts"
 import { insertRows } from "./insertRow.ts"
 import { type KeyedRow, keyedRow } from "./keyedRow.ts"
 import type { Putting } from "./putValue.ts"
+import type { RowWriter } from "./RowWriter.ts"
 
 export class CreatedRows {
   readonly rows: PackedRows
@@ -27,15 +31,17 @@ export class CreatedRows {
   /** Calls `check` with each index. Returns a promise only if one of these calls does. */
   fill(check: (index: number) => void | Promise<void>): Promise<unknown> | undefined {
     const pending: Array<Promise<void>> = []
-    try {
-      for (let index = 0; index < this.rows.length; index++) {
+    const { name } = this.creation.writer.definition
+    for (let index = 0; index < this.rows.length; index++) {
+      try {
         const checking = check(index)
-        if (checking !== undefined) pending.push(checking)
+        if (checking !== undefined)
+          pending.push(checking.catch((error) => Promise.reject(withPosition(name, error, index))))
+      } catch (error) {
+        // The call reports one error. The rejections of other rows must not count as unhandled.
+        void Promise.allSettled(pending)
+        throw withPosition(name, error, index)
       }
-    } catch (error) {
-      // The call reports one error. The rejections of other rows must not count as unhandled.
-      void Promise.allSettled(pending)
-      throw error
     }
     return pending.length === 0 ? undefined : Promise.all(pending)
   }
@@ -60,11 +66,34 @@ export class CreatedRows {
     const { creation, rows, values } = this
     const { ttlMs, writer } = creation
     const { definition } = writer
-    const final = areFinal(definition, shape) ? undefined : await finalRows(writer, txn, shape, rows.slice(), "insert")
-    await insertAll(writer, txn, shape, final === undefined ? rows : PackedRows.from(final), ttlMs)
-    return (
-      final?.map(({ result }, at) => (result ? updatedValue(definition, result, values[at]) : values[at])) ?? values
-    )
+    let started = 0
+    const putRow: RowWriter["putRow"] = (...args) => {
+      started += 1
+      return writer.putRow(...args)
+    }
+    try {
+      const final = areFinal(definition, shape)
+        ? undefined
+        : await finalRows(writer, txn, shape, rows.slice(), "insert")
+      await insertAll({ ...writer, putRow }, txn, shape, final === undefined ? rows : PackedRows.from(final), ttlMs)
+      return (
+        final?.map(({ result }, at) => (result ? updatedValue(definition, result, values[at]) : values[at])) ?? values
+      )
+    } catch (error) {
+      throw this.located(error, started - 1)
+    }
+  }
+
+  /** Finds the row by the error's key. Inputs can share a key, so it skips the rows before `first`, which have passed. */
+  private located(error: unknown, first: number): unknown {
+    const { name } = this.creation.writer.definition
+    if (!isErrorOf(name, error)) return error
+    // The error of a key that is too long for a TTL does not repeat the key.
+    if (error.key === undefined)
+      return error.reason === "invalid-key" && first >= 0 ? withPosition(name, error, first) : error
+    const packed = packKey(error.key)
+    const position = [...this.rows.keys()].findIndex((key, at) => at >= first && equalBytes(key, packed))
+    return position < 0 ? error : withPosition(name, error, position)
   }
 
   private set(index: number, { encoded, origin, output, packed }: KeyedRow, generated?: string | number): void {

@@ -6,7 +6,7 @@
 import { errorIn } from "../../common/errors.ts"
 import { partsOf } from "../../common/storedKey.ts"
 import { andThen } from "../../schemas/Part.ts"
-import { packedKey } from "../keys/rowKeys.ts"
+import { inputAt, packedKeyAt } from "../keys/badInput.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
 import { type Putting, type PutValue, putValue } from "./putValue.ts"
 import type { RowWriter } from "./RowWriter.ts"
@@ -42,9 +42,10 @@ export const encodeRows = (
   try {
     for (let index = 0; index < pairs.length; index++) {
       const pair = pairs[index]
-      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row must be [key, value]`)
+      if (!Array.isArray(pair) || pair.length !== 2)
+        throw errorIn(collection, `${call}: a row must be [key, value] ${inputAt(index)}`)
       const key = partsOf(pair[0])
-      const packed = packedKey(prefix, definition, key)
+      const packed = packedKeyAt(prefix, definition, key, index)
       if (wrongValue !== undefined) continue
       const details = { collection, key }
       try {

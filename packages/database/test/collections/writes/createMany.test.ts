@@ -165,3 +165,46 @@ test.each([false, true])(
     expect([...(await users.get(1)).tags]).toEqual(["x"])
   }
 )
+
+describe.each(["serial", "uuidv7"])("the position of a bad input with %s ids", (generate) => {
+  const [own, stored] = generate === "serial" ? [70, 50] : ["own", "stored"]
+  const onWrite = (row) => (row.name === "lost" ? undefined : row)
+  const badInputs = [
+    ["invalid-value", { name: 1 }],
+    ["invalid-value", null],
+    ["invalid-value", { name: "lost" }],
+    ["invalid-value", { name: "long".repeat(5_000) }],
+    ["invalid-key", { id: true, name: "c" }],
+    ["taken", { name: "a" }],
+    ["taken", { name: "stored" }],
+    ["exists", { id: own, name: "c" }],
+    ["exists", { id: stored, name: "c" }]
+  ]
+
+  test.each(Object.entries(schemas))("%s schema", async (_, schema) => {
+    const users = define(generate, schema, { unique: ["name"], onWrite })
+    await db.in(users).create({ id: stored, name: "stored" })
+    for (const [reason, bad] of badInputs) {
+      const create = (scope) => scope.in(users).createMany([{ id: own, name: "a" }, { name: "b" }, bad, { name: "d" }])
+      for (const error of [await errorOf(create(db)), await errorOf(db.transaction(create))]) {
+        expect(error.message).toEndWith(" (at index 2 of the input)")
+        expect([error.reason, error.position]).toEqual([reason, 2])
+      }
+    }
+    expect(await db.in(users).count()).toBe(1)
+  })
+})
+
+test("the other calls with many rows name the index of an input without a valid key", async () => {
+  const notes = db.in(collection("notes", { key: [String], value: unchecked() }))
+  const calls = [undefined, "long".repeat(5_000)].flatMap((key) => [
+    notes.putMany([
+      ["a", 1],
+      [key, 1]
+    ]),
+    notes.insertMany([["a", 1], key]),
+    notes.getMany(["a", key]),
+    notes.deleteMany(["a", key])
+  ])
+  for (const error of await Promise.all(calls.map(errorOf))) expect(error.message).toContain("at index 1 of the input")
+})
