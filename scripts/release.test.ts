@@ -43,3 +43,8 @@ test("all workspaces have the version of the root", () => {
   const versions = Array.from(read("bun.lock").matchAll(/^ {6}"version": "(.*)",$/gm), ([, version]) => version)
   expect(new Set(versions)).toEqual(new Set([JSON.parse(read("package.json")).version]))
 })
+
+test("0.10 comes after 0.9", () => {
+  expect(nextRelease(changelog("- `sql`", "\n## 0.9.0 (2027-01-02)\n"), "0.10.0").version).toBe("0.10.0")
+  expect(nextRelease(changelog("- `sql`", "\n## 0.10.0 (2027-01-03)\n"), "0.9.0").version).toBe("0.10.1")
+})

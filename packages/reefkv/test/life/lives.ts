@@ -10,7 +10,8 @@ export const lives = [
   { seed: 5, origin: "8e2259ae/aged-killed", episodes: ["closeOwner"] },
   { seed: 6, origin: "384ad4f6/aged-killed", episodes: ["killOwner"] },
   { seed: 7, origin: "ba76eb20/aged-killed", episodes: ["restart"] },
-  { seed: 8, origin: "906a403c/aged-killed", episodes: ["killOwner"] }
+  { seed: 8, origin: "906a403c/aged-killed", episodes: ["killOwner"] },
+  { seed: 9, origin: "7d13fa79/aged-killed", episodes: ["restart"] }
 ]
 
 /** The number of the newest lives that CI plays. The hunt plays the others. */

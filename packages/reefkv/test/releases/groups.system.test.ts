@@ -11,7 +11,8 @@ const releases = [
   ["0.5", "8e2259ae"],
   ["0.6", "384ad4f6"],
   ["0.7", "ba76eb20"],
-  ["0.8", "906a403c"]
+  ["0.8", "906a403c"],
+  ["0.9", "7d13fa79"]
 ]
 const work = (code) => code.queue("work", { value: code.unchecked() })
 

@@ -14,6 +14,7 @@ import { writeChecked } from "./checkedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
 import { writeConversions } from "./convertedSample.ts"
 import { writeHandover } from "./handoverSample.ts"
+import { writeMarked } from "./markedSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { writeOutboxes } from "./outboxSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
@@ -268,6 +269,13 @@ if (has("packages/embedded/src/convert")) {
 if (has("packages/engine/src/resumedCheck.ts")) {
   await archive("checked", async (directory, pack) => {
     await writeChecked(load, Effect, directory)
+    pack(directory)
+  })
+}
+
+if (has("packages/engine-sqlite/src/commitCounter.ts")) {
+  await archive("marked", async (directory, pack) => {
+    await writeMarked(load, Effect, directory)
     pack(directory)
   })
 }

@@ -3,7 +3,7 @@ import { test } from "bun:test"
 import { hasCommit } from "./checkout.ts"
 import { cannotRun, startRelease } from "./runningCluster.ts"
 
-const previous = "906a403c"
+const previous = "7d13fa79"
 
 test.skipIf(cannotRun || !hasCommit(previous))(
   `no request fails while a cluster of ${previous} is upgraded, and partly rolled back`,

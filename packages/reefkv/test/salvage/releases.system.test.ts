@@ -30,9 +30,11 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 })
 
 /** All replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
-const lockCounts = { "ba76eb20/nodes-killed": 63, "906a403c/nodes-killed": 63 }
+const lockCounts = { "ba76eb20/nodes-killed": 63, "906a403c/nodes-killed": 63, "7d13fa79/nodes-killed": 63 }
 
 test.each([
+  ["7d13fa79/nodes-killed", "node-1"],
+  ["7d13fa79/cluster-rocksdb-killed", "store-2"],
   ["906a403c/nodes-killed", "node-1"],
   ["906a403c/cluster-rocksdb-killed", "store-2"],
   ["ba76eb20/nodes-killed", "node-1"],
