@@ -1,146 +1,222 @@
 /**
- * One copy of one collection: a snapshot, and then its commits. After `advance(ts)` the table has exactly the rows that `list`
- * returns at `ts`. Any failure ends the mirror for good, and the next query builds a new one.
+ * One copy of one collection: a snapshot, and then its commits. After `advance(ts)`, the table has exactly the rows that
+ * `list` returns at `ts`. Any doubt ends the mirror for good. Its last write drops the table, so a successor starts afresh.
  */
 import { type CommitFeed, type Commits, openClients, openCommitFeedOf, yieldToEventLoop } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { errorIn } from "@reefkv/database/internal"
-import { type AnyCollection, type Host, readValue, scanRows } from "@reefkv/database/internal/rows"
-import { decodeRow, msOf, type Row, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
-import { type Cell, cellOf, type Layout } from "./layout.ts"
-import type { CallFile } from "./openFile.ts"
+import type { DatabaseEvent } from "@reefkv/database/internal/api"
+import { type Host, held } from "@reefkv/database/internal/rows"
+import { decodeRow, msOf, rowsOf, tuplesWith } from "@reefkv/format"
+import { buildTable } from "./buildTable.ts"
+import { type Change, pageOf } from "./cells.ts"
+import type { Table } from "./layout.ts"
+import type { Write } from "./SqlThread.ts"
 
-const rowsAtOnce = 1_024
-/** So many bytes of changes are applied without waiting for a query. */
-const backlogBytes = 1_048_576
+/** Changes are applied without a query once they take this much memory. The feed has the hard limit. */
+const backlogBytes = 2 ** 20
+const pageRowsMax = 512
+const pageBytesMax = 2 ** 20
+
+type Cause = Exclude<Extract<DatabaseEvent, { type: "sql-build" }>["cause"], "first-use">
 
 export interface MirrorParts {
   readonly host: Host
-  readonly call: CallFile
-  readonly definition: AnyCollection
-  readonly layout: Layout
-  readonly onBacklog: (mirror: Mirror) => Promise<unknown>
+  readonly table: Table
+  readonly write: Write
+  /** Advances the mirror in turn with the queries. */
+  readonly catchUp: (mirror: Mirror, signal: AbortSignal) => Promise<void>
+}
+
+export const waitingForChanges = (names: string): string =>
+  `waiting for the changes of ${names}. A commit may be unfinished, or a store unreachable`
+
+const inPages = function* (changes: Commits["changes"]): Generator<Array<Change>> {
+  for (let at = 0; at < changes.length; ) {
+    const page: Array<Change> = []
+    for (let bytes = 0; at < changes.length && page.length < pageRowsMax && bytes < pageBytesMax; at++) {
+      const { key, value } = changes[at]!
+      page.push([key, value && decodeRow(value)])
+      bytes += key.length + (value?.length ?? 0)
+    }
+    yield page
+  }
 }
 
 export class Mirror {
-  readonly built: Promise<void>
-  ended: { readonly error: unknown } | undefined
+  readonly name: string
+  ended: { readonly cause: Cause; readonly error: unknown } | undefined
   private readonly parts: MirrorParts
-  private readonly prefix: Uint8Array
-  private feed!: CommitFeed
+  private readonly waiters = new Set<() => void>()
+  private feed: CommitFeed | undefined
   private closeFeed: (() => Promise<void>) | undefined
-  /** Taken from the feed, and newer than the table. */
+  private isBuilt = false
+  private isCatchingUp = false
+  private snapshotTs = 0n
+  /** The table has no change or expiry after this timestamp. */
+  private targetTs = 0n
+  /** Taken from the feed, and newer than `targetTs`. The next `advance` applies them. */
   private later: Commits["changes"] = []
-  private wake: (() => void) | undefined
-  private mayDrain = false
   private nextExpiryMs = Number.POSITIVE_INFINITY
-  private written = 0
-  private analyzedAt = 0
 
   constructor(parts: MirrorParts) {
     this.parts = parts
-    this.prefix = rowsOf(parts.layout.name)
-    this.built = this.orEnd(this.build())
+    this.name = parts.table.layout.name
+    this.build().catch((error) => this.end("copy-failed", error))
   }
 
-  /** One call at a time, with rising timestamps. A timeout leaves a prefix of the commits, from which the next call goes on. */
-  async advance(ts: bigint): Promise<void> {
-    do await this.reach(ts)
-    while ((await this.orEnd(this.applyUpTo(ts))) < ts)
+  /** The signal ends only the wait. */
+  built(signal: AbortSignal): Promise<void> {
+    return this.until(() => this.isBuilt, signal)
   }
 
-  end(error: unknown): void {
-    this.ended ??= { error }
-    this.wake?.()
-    void this.closeFeed?.()
+  /** One call at a time. An aborted call leaves a prefix of the commits applied, from which the next call continues. */
+  async advance(ts: bigint, signal: AbortSignal): Promise<void> {
+    // Only a database that was replaced by an older copy goes back in time.
+    if (ts < this.targetTs) this.onLostStore()
+    this.targetTs = ts
+    // A collection that did not exist during the build can have been created with another definition.
+    await this.parts.host.shapes.check(this.parts.table.definition)
+    // A full feed delivers the commits in several parts.
+    for (let takenTs = 0n; takenTs < ts; ) {
+      await this.reach(ts, signal)
+      const { changes, untilTs } = await this.take()
+      await this.applyUpTo(ts, changes).catch((error) => this.end("copy-failed", error))
+      this.throwIfEnded()
+      takenTs = untilTs
+    }
+    // An expiry is not a commit, so the feed does not report it.
+    if (this.nextExpiryMs <= msOf(ts)) this.nextExpiryMs = await this.write("expire", this.name, msOf(ts))
   }
 
-  private orEnd<A>(work: Promise<A>): Promise<A> {
-    return work.catch((error) => {
-      this.end(error)
-      throw error
-    })
+  throwIfEnded(): void {
+    if (this.ended !== undefined) throw this.ended.error
   }
+
+  end(cause: Cause, error: unknown): void {
+    if (this.ended !== undefined) return
+    this.ended = { cause, error }
+    this.later = []
+    // If the drop fails, the thread has ended, and the whole file is gone.
+    void Promise.allSettled([this.parts.write("drop", this.name)])
+    // The feed itself can be the caller.
+    queueMicrotask(() => this.releaseFeed())
+    this.wake()
+  }
+
+  private readonly write: Write = (method, ...args) =>
+    this.ended === undefined ? this.parts.write(method, ...args) : Promise.reject(this.ended.error)
 
   private async build(): Promise<void> {
-    const { call, definition, host, layout } = this.parts
-    const openFeed = host.store.txnClient && openCommitFeedOf(host.store.txnClient)
-    if (openFeed === undefined) throw errorIn("sql", "this database has no change feed", "refused")
-    await host.shapes.check(definition)
-    const range = tuplesWith(this.prefix)
+    const { host, table } = this.parts
+    await this.openFeed()
+    // The stores must serve the feed before the scan begins, or one could be replaced during the scan unnoticed.
+    const servedTs = await host.store.snapshot().timestamp()
+    await this.withinTimeout((signal) => this.reach(servedTs, signal))
     const snapshot = host.store.snapshot()
-    const { clients, close } = await openClients(openFeed(await snapshot.timestamp(), () => this.onProgress(), range))
+    this.snapshotTs = await snapshot.timestamp()
+    this.targetTs = this.snapshotTs
+    this.nextExpiryMs = await held(snapshot, () => buildTable(host, table, snapshot, this.write))
+    this.isBuilt = true
+    this.onProgress()
+  }
+
+  private async openFeed(): Promise<void> {
+    const { store } = this.parts.host
+    const open = store.txnClient && openCommitFeedOf(store.txnClient)
+    if (open === undefined) throw errorIn("sql", "this database has no change feed", "refused")
+    const sinceTs = await store.snapshot().timestamp()
+    const { clients, close } = await openClients(open(sinceTs, () => this.onProgress(), tuplesWith(rowsOf(this.name))))
     this.feed = clients
     this.closeFeed = close
-    await call("create", layout)
-    for await (const page of scanRows(snapshot, range, undefined)) {
-      await this.write(page)
-      await yieldToEventLoop()
-    }
-    await call("index", layout)
-    this.mayDrain = true
+    if (this.ended !== undefined) this.releaseFeed()
+    this.onProgress()
+  }
+
+  private releaseFeed(): void {
+    void this.closeFeed?.()
+    this.closeFeed = undefined
+    this.feed = undefined
   }
 
   private onProgress(): void {
-    this.wake?.()
-    if (!this.mayDrain || this.ended || this.feed.waitingBytes() < backlogBytes) return
-    this.mayDrain = false
-    // The next query meets the same error, if it lasts.
-    void Promise.allSettled([this.parts.onBacklog(this)]).then(() => {
-      this.mayDrain = true
+    const { feed } = this
+    if (feed === undefined || this.ended !== undefined) return
+    if (feed.hasFailed()) runCall(feed.take).catch((error) => this.end("feed-failed", error))
+    else if (feed.hasLostStore()) this.onLostStore()
+    else {
+      this.wake()
+      if (this.isBuilt && !this.isCatchingUp && (feed.waitingBytes() >= backlogBytes || feed.isFull()))
+        void this.applyBacklog()
+    }
+  }
+
+  /** The store may come back from an older copy, which lacks commits that the table has. */
+  private onLostStore(): void {
+    this.end("store-lost", errorIn("sql", `the connection to a store of ${this.name} was lost`, "unavailable"))
+  }
+
+  private async applyBacklog(): Promise<void> {
+    this.isCatchingUp = true
+    // An error that lasts fails the next query too, which has a caller to tell.
+    const [{ status }] = await Promise.allSettled([this.withinTimeout((signal) => this.parts.catchUp(this, signal))])
+    this.isCatchingUp = false
+    if (status === "fulfilled" && this.feed?.isFull()) this.onProgress()
+  }
+
+  private reach(ts: bigint, signal: AbortSignal): Promise<void> {
+    this.feed?.demand(ts, true)
+    return this.until(() => this.feed?.hasReached(ts) === true, signal)
+  }
+
+  private async take(): Promise<Commits> {
+    this.throwIfEnded()
+    const feed = this.feed!
+    const commits = await runCall(feed.take).catch((error) => this.end("feed-failed", error))
+    if (feed.hasLostStore()) this.onLostStore()
+    this.throwIfEnded()
+    return commits!
+  }
+
+  private async applyUpTo(ts: bigint, taken: Commits["changes"]): Promise<void> {
+    const all = this.later.concat(taken)
+    // The feeds of two tables run ahead of `ts` by different amounts, so a newer change could be half of a transaction.
+    this.later = all.filter(({ commitTs }) => commitTs > ts)
+    const due = all.filter(({ commitTs }) => commitTs > this.snapshotTs && commitTs <= ts)
+    for (const changes of inPages(due)) {
+      this.nextExpiryMs = await this.write("apply", this.name, await pageOf(this.parts.host, this.parts.table, changes))
+      if (changes.length < due.length) await yieldToEventLoop()
+    }
+  }
+
+  /** For a wait that belongs to no query. */
+  private withinTimeout(wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const { background, timeoutMs } = this.parts.host
+    const ended = new AbortController()
+    void background.clock.pause(timeoutMs, ended.signal).then(() => {
+      if (!ended.signal.aborted)
+        ended.abort(errorIn("sql", `timed out while ${waitingForChanges(this.name)}`, "deadline"))
+    })
+    return wait(ended.signal).finally(() => ended.abort(null))
+  }
+
+  private until(isDone: () => boolean, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        if (this.ended !== undefined) reject(this.ended.error)
+        else if (signal.aborted) reject(signal.reason)
+        else if (isDone()) resolve()
+        else return
+        this.waiters.delete(check)
+        signal.removeEventListener("abort", check)
+      }
+      this.waiters.add(check)
+      signal.addEventListener("abort", check)
+      check()
     })
   }
 
-  private async reach(ts: bigint): Promise<void> {
-    const { host, layout } = this.parts
-    const isDone = () => this.ended !== undefined || this.feed.hasLostStore() || this.feed.hasReached(ts)
-    const done = new AbortController()
-    this.wake = () => isDone() && done.abort(null)
-    this.feed.demand(ts, true)
-    if (!isDone()) await host.background.clock.pause(host.timeoutMs ?? 15_000, done.signal)
-    this.wake = undefined
-    if (this.ended) throw this.ended.error
-    const problem = `timed out waiting for the changes of ${layout.name}: a commit is unfinished, or a store is away`
-    if (!isDone()) throw errorIn("sql", problem, "deadline")
-  }
-
-  /** Returns how far the feed has come. */
-  private async applyUpTo(ts: bigint): Promise<bigint> {
-    const { call, layout } = this.parts
-    const { changes, untilTs } = await runCall(this.feed.take)
-    if (this.feed.hasLostStore()) throw errorIn("sql", `a store of ${layout.name} has gone away`, "unavailable")
-    const all = this.later.concat(changes)
-    // Feeds run ahead of `ts` by different amounts, so a newer change could be half of a transaction.
-    this.later = all.filter(({ commitTs }) => commitTs > ts)
-    await this.write(
-      all.filter(({ commitTs }) => commitTs <= ts).map(({ key, value }) => [key, value && decodeRow(value)])
-    )
-    // Expiry is no commit.
-    if (this.nextExpiryMs <= msOf(ts)) this.nextExpiryMs = await call("apply", layout, [], msOf(ts))
-    if (this.written > 2 * this.analyzedAt) {
-      this.analyzedAt = this.written
-      await call("analyze", layout)
-    }
-    return untilTs
-  }
-
-  private async write(rows: ReadonlyArray<readonly [Uint8Array, Row | undefined]>): Promise<void> {
-    const { call, definition, host, layout } = this.parts
-    for (let at = 0; at < rows.length; at += rowsAtOnce) {
-      if (at > 0) await yieldToEventLoop()
-      const cells: Array<Cell> = []
-      for (const [key, row] of rows.slice(at, at + rowsAtOnce)) {
-        cells.push(row?.expiresMs ?? null)
-        const parts = unpackKey(key, definition.keyTypes, this.prefix.length)
-        for (let i = 0; i < layout.keys.length; i++) cells.push(cellOf(parts[i]))
-        if (row === undefined) continue
-        const read = readValue(definition, row, key, host.shapes)
-        const value = read instanceof Promise ? await read : read
-        for (const { name, type } of layout.fields)
-          cells.push(cellOf(layout.isWhole ? value : Object.hasOwn(value ?? {}, name) ? value[name] : null, type))
-      }
-      this.nextExpiryMs = await call("apply", layout, cells, 0)
-    }
-    this.written += rows.length
+  private wake(): void {
+    for (const check of this.waiters) check()
   }
 }

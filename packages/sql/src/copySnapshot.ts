@@ -1,8 +1,14 @@
 /** A copy of one snapshot, for `ctl sql`. It needs no change feed, and outlives its database. */
 import { hold } from "@reefkv/client"
+import { errorIn } from "@reefkv/database/internal"
 import type { Database } from "@reefkv/database/internal/api"
-import { cellOf, layoutOf } from "./layout.ts"
-import { openFile } from "./openFile.ts"
+import { held } from "@reefkv/database/internal/rows"
+import { buildTable } from "./buildTable.ts"
+import { Calls } from "./Calls.ts"
+import { findHost } from "./host.ts"
+import { layoutsOf } from "./layout.ts"
+import { SqlThread } from "./SqlThread.ts"
+import { boundStatementsOf } from "./statements.ts"
 import type { SqlCallOptions, SqlCollection, SqlResult, SqlStatement, SqlTable } from "./types.ts"
 
 export interface CopyOptions {
@@ -29,24 +35,33 @@ export const copySnapshot = async (
   tables: ReadonlyArray<SqlCollection | SqlTable>,
   options: CopyOptions = {}
 ): Promise<SnapshotCopy> => {
-  const call = openFile(options.file)
-  const snapshot = db.snapshot()
-  for (const { definition, layout } of tables.map(layoutOf)) {
-    await hold(call("create", layout))
-    const rows = await snapshot.in(definition).list().toArray()
-    options.signal?.throwIfAborted()
-    const cells = rows.flatMap(([key, value]) => [
-      Number.POSITIVE_INFINITY,
-      ...[key].flat().map((part) => cellOf(part)),
-      ...layout.fields.map(({ name, type }) => cellOf(layout.isWhole ? value : value?.[name], type))
-    ])
-    await hold(call("apply", layout, cells, 0))
-    await hold(call("index", layout))
-    options.onProgress?.(layout.name, rows.length)
+  const { file: path, onProgress, signal } = options
+  const host = findHost(db)
+  const all = layoutsOf(tables)
+  const { clock } = host.background
+  const calls = new Calls(clock)
+  const layouts = all.map(({ layout }) => layout)
+  const thread = new SqlThread({ layouts, followsChanges: false, path }, { clock, onBlocked: calls.failAll })
+
+  const build = async (): Promise<bigint> => {
+    const snapshot = host.store.snapshot()
+    const timestamp = await snapshot.timestamp()
+    await held(snapshot, async () => {
+      await thread.write("open")
+      for (const table of all) await buildTable(host, table, snapshot, thread.write, onProgress)
+    })
+    return timestamp
   }
-  return {
-    timestamp: await snapshot.timestamp(),
-    select: (statements) => hold(call("select", statements)),
-    close: () => hold(call("close"))
+  const select: SnapshotCopy["select"] = async (statements, callOptions) => {
+    if (thread.blocked !== undefined) throw thread.blocked
+    return calls.run((call) => thread.select(boundStatementsOf(statements), call), callOptions)
+  }
+  const close = (): Promise<void> => hold(thread.close(errorIn("sql", "the copy is closed", "closed")))
+
+  try {
+    return { timestamp: await calls.run(build, { signal }), select, close }
+  } catch (error) {
+    await close()
+    throw error
   }
 }

@@ -1,31 +1,36 @@
-/** The columns of a collection's table, and the conversion of values. Columns depend on the definition alone, never on the rows. */
+/** The columns and indexes of a collection's table. They depend on the definition alone, never on the rows. */
+import { checkOptions } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import {
   type AnyCollection,
   basicTypesOf,
   declaredFieldsOf,
+  isFields,
   type Output,
   statedOutputsOf
 } from "@reefkv/database/internal/rows"
+import { shown } from "@reefkv/format"
+import { columnNamesOf, folded, reservedNamesOf, searchTableOf } from "./names.ts"
+import type { Column, Layout } from "./protocol.ts"
 import type { ColumnType, SqlCollection, SqlTable } from "./types.ts"
 
-export type Cell = string | number | bigint | Uint8Array | null
-
-export interface Column {
-  readonly name: string
-  readonly type: ColumnType
+export interface Table {
+  readonly definition: AnyCollection
+  readonly layout: Layout
 }
 
-export interface Layout {
-  readonly name: string
-  readonly keys: ReadonlyArray<Column>
-  readonly fields: ReadonlyArray<Column>
-  /** The only field is the whole value. */
-  readonly isWhole: boolean
-  readonly indexes: ReadonlyArray<ReadonlyArray<string>>
-  readonly search: ReadonlyArray<string>
-}
-
+/** SQLITE_MAX_COLUMN */
+const columnsMax = 2_000
+const columnTypes: ReadonlyArray<ColumnType> = [
+  "string",
+  "number",
+  "integer",
+  "bigint",
+  "boolean",
+  "date",
+  "json",
+  "any"
+]
 const scalarTypes: ReadonlyArray<string> = ["string", "number", "bigint", "boolean", "date"]
 const absentTypes: ReadonlyArray<string> = ["null", "undefined", "NaN", "invalid date"]
 
@@ -38,78 +43,114 @@ const typeOf = (outputs: ReadonlyArray<Output>): ColumnType => {
   return types[0] === "number" && !hasFractions ? "integer" : (types[0] as ColumnType)
 }
 
-/** A union of objects has the fields of all its members. */
-const statedColumns = (outputs: ReadonlyArray<Output>) => {
+/** A union of objects has the fields of all its members. A union with other values has none, or those would be lost. */
+const statedTypesOf = (outputs: ReadonlyArray<Output>): Map<string, ColumnType> => {
+  if (basicTypesOf(outputs).some((type) => type !== "object" && !absentTypes.includes(type))) return new Map()
   const objects = outputs.filter((output) => output.type === "object")
   const names = objects.flatMap(({ fields }) => [...fields.keys()])
-  return names.map((name) => [name, typeOf(objects.flatMap(({ fields }) => fields.get(name)?.() ?? []))] as const)
+  return new Map(names.map((name) => [name, typeOf(objects.flatMap(({ fields }) => fields.get(name)?.() ?? []))]))
 }
 
-/** SQLite ignores the case of ASCII letters in names. */
-export const folded = (name: string): string => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
-
-export const checkDistinct = (where: string, names: ReadonlyArray<string>): void => {
+const checkNames = (where: string, names: ReadonlyArray<string>, advice: string): void => {
   const seen = new Map<string, string>()
   for (const name of names) {
+    if (name.includes("\0")) throw errorIn(where, `SQLite does not allow the NUL in the name ${shown(name)}. ${advice}`)
     const other = seen.get(folded(name))
-    if (other !== undefined) throw errorIn(where, `SQL cannot tell the names "${other}" and "${name}" apart`)
+    if (other !== undefined)
+      throw errorIn(where, `SQL cannot tell the names ${shown(other)} and ${shown(name)} apart. ${advice}`)
     seen.set(folded(name), name)
   }
 }
 
-export const layoutOf = (given: SqlCollection | SqlTable): { definition: AnyCollection; layout: Layout } => {
-  const {
-    collection,
-    columns,
-    index = [],
-    search = []
-  }: SqlTable = "collection" in given ? given : { collection: given }
-  const definition = collection as AnyCollection
-  const { keyFields, keyTypes, name } = definition
-  if (!Array.isArray(keyTypes)) throw errorIn("sql", "each table must be a collection")
+const checkKnown = (where: string, used: ReadonlyArray<string>, known: ReadonlyArray<string>): void => {
+  for (const name of used)
+    if (!known.includes(name))
+      throw errorIn(where, `it has no column ${shown(name)}; its columns are ${known.join(", ")}`)
+}
+
+const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
+  const table: SqlTable =
+    isFields(given) && "collection" in given ? (given as SqlTable) : { collection: given as SqlCollection }
+  const { collection, columns = {}, index = [], search = [] } = table
+  if (!Array.isArray((collection as AnyCollection | undefined)?.keyTypes))
+    throw errorIn("sql", `each table must be a collection from collection(), got ${shown(collection)}`)
+  const where = `sql: ${collection.name}`
+  checkOptions(where, table, ["collection", "columns", "index", "search"])
+  if (!isFields(columns) || Object.values(columns).some((type) => type !== false && !columnTypes.includes(type)))
+    throw errorIn(
+      where,
+      `columns must map each name to false or one of ${columnTypes.join(", ")}, got ${shown(columns)}`
+    )
+  if (!Array.isArray(index) || index.some((one) => Array.isArray(one) && one.length === 0))
+    throw errorIn(where, `index must be an array of column names, or of arrays of them, got ${shown(index)}`)
+  if (!Array.isArray(search)) throw errorIn(where, `search must be an array of column names, got ${shown(search)}`)
+  return { collection, columns, index, search }
+}
+
+/** An integer column also keeps a fraction, so it fits every numeric key. */
+const keysOf = ({ keyFields, keyTypes }: AnyCollection): Array<Column> =>
+  keyTypes.map((type, i) => ({
+    name: keyFields?.[i] ?? (keyTypes.length === 1 ? "_key" : `_key${i}`),
+    type: type === "number" ? "integer" : type === "bytes" ? "any" : type
+  }))
+
+const fieldsOf = (
+  definition: AnyCollection,
+  columns: Required<SqlTable>["columns"]
+): Pick<Layout, "fields" | "isWhole"> => {
   const outputs = statedOutputsOf(definition.schema)()
-  const types = new Map([...statedColumns(outputs), ...Object.entries(columns ?? {})])
-  // INTEGER keeps a fraction too.
-  const keys = keyTypes.map(
-    (type, i): Column => ({
-      name: keyFields?.[i] ?? (keyTypes.length === 1 ? "_key" : `_key${i}`),
-      type: type === "number" ? "integer" : type === "bytes" ? "any" : type
-    })
-  )
-  const isWhole = types.size === 0
-  if (isWhole) types.set("value", typeOf(outputs))
+  const stated = statedTypesOf(outputs)
+  // A misspelt name would leave the field in the copy.
+  const leftOut = Object.keys(columns).filter((name) => columns[name] === false)
+  if (stated.size > 0) checkKnown(`sql: ${definition.name}`, leftOut, [...stated.keys()])
+  const types = new Map([...stated, ...Object.entries(columns)])
+  if (types.size === 0) return { fields: [{ name: "value", type: typeOf(outputs) }], isWhole: true }
   const fields = [...types].flatMap(([name, type]) =>
-    type === false || keyFields?.includes(name) ? [] : { name, type }
+    type === false || definition.keyFields?.includes(name) ? [] : { name, type }
   )
-  const names = [...keys, ...fields].map((column) => column.name)
-  checkDistinct(`sql: ${name}`, search.length > 0 ? [...names, "rowid"] : names)
-  const unknown = [...index.flat(), ...search].find((field) => !names.includes(field))
-  if (unknown !== undefined) throw errorIn("sql", `${name} has no column ${unknown}; it has ${names.join(", ")}`)
-  // None is unique: the copy passes through states that no query sees.
-  const indexes = [...definition.unique, ...definition.index, ...index]
-    .map((one) => declaredFieldsOf([one]))
-    .filter((on) => on.every((field) => names.includes(field)))
-  return { definition, layout: { name, keys, fields, isWhole, indexes, search } }
+  return { fields, isWhole: false }
 }
 
-function inJson(this: Record<string, unknown>, name: string, value: unknown): unknown {
-  if (typeof value === "bigint") return String(value)
-  if (typeof value !== "object") return value
-  const original = this[name]
-  if (original instanceof Uint8Array) return Buffer.from(original).toString("hex")
-  return value instanceof Map || value instanceof Set ? [...value] : value
+/** None is unique, because the table passes through states that no query sees. */
+const indexesOf = (
+  { index, unique }: AnyCollection,
+  columns: ReadonlyArray<Column>,
+  added: Required<SqlTable>["index"]
+): Layout["indexes"] => {
+  const isScalar = (field: string): boolean => columns.some(({ name, type }) => name === field && type !== "json")
+  const copied = [...unique, ...index].map((one) => declaredFieldsOf([one])).filter((on) => on.every(isScalar))
+  const all = [...copied, ...added.map((one) => [one].flat())]
+  return [...new Map(all.map((on) => [JSON.stringify(on), on])).values()]
 }
 
-/** For stored values and for parameters, so that both compare as equal. */
-export const cellOf = (value: unknown, type: ColumnType = "any"): Cell => {
-  if (value === undefined || value === null) return null
-  if (type !== "json") {
-    if (typeof value === "string" || typeof value === "number") return value
-    if (typeof value === "boolean") return value ? 1n : 0n
-    if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? value : String(value)
-    if (value instanceof Date) return value.toJSON()
-    // A view would take its whole buffer to the thread.
-    if (value instanceof Uint8Array) return new Uint8Array(value)
-  }
-  return JSON.stringify(value, inJson)
+export const layoutOf = (given: SqlCollection | SqlTable): Table => {
+  const { collection, columns, index, search } = optionsOf(given)
+  const definition = collection as AnyCollection
+  const { name } = definition
+  const keys = keysOf(definition)
+  const { fields, isWhole } = fieldsOf(definition, columns)
+
+  const where = `sql: ${name}`
+  const names = columnNamesOf({ fields, keys })
+  if (folded(name).startsWith("sqlite_")) throw errorIn(where, "SQLite reserves the names that begin with sqlite_")
+  if (names.length > columnsMax) throw errorIn(where, `it has ${names.length} columns, and the limit is ${columnsMax}`)
+  checkNames(where, search.length > 0 ? [...names, "rowid"] : names, "Leave the field out with the option columns")
+  checkKnown(where, [...index.flat(), ...search], names)
+  if (search.length > 0)
+    checkNames(where, ["rank", searchTableOf(name), ...search], "Leave the field out of the option search")
+
+  const indexes = indexesOf(definition, [...keys, ...fields], index)
+  return { definition, layout: { name, keys, fields, isWhole, indexes, search: [...search] } }
+}
+
+/** For the tables of one file. */
+export const layoutsOf = (given: ReadonlyArray<SqlCollection | SqlTable>): ReadonlyArray<Table> => {
+  if (!Array.isArray(given)) throw errorIn("sql", `the tables must be an array of collections, got ${shown(given)}`)
+  const tables = Array.from(given, layoutOf)
+  checkNames(
+    "sql",
+    tables.flatMap(({ layout }) => reservedNamesOf(layout)),
+    "Leave that collection out"
+  )
+  return tables
 }

@@ -1,9 +1,13 @@
 /** For `reefkv/sql`, `reefkv/drizzle` and `ctl sql`. Only the names that `reefkv` exports are offered to users. */
 
+export { cellOf } from "../cells.ts"
 export { type CopyOptions, copySnapshot, type SnapshotCopy } from "../copySnapshot.ts"
-export { type Cell, type Column, cellOf, folded, type Layout, layoutOf } from "../layout.ts"
-export { mentions, openSql } from "../openSql.ts"
+export { layoutOf } from "../layout.ts"
+export { folded, mentions } from "../names.ts"
+export { openSql } from "../openSql.ts"
+export type { Cell, Column, Layout } from "../protocol.ts"
 export { searchWords } from "../searchWords.ts"
+export { boundStatementsOf } from "../statements.ts"
 export type {
   ColumnType,
   Sql,

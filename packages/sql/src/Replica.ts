@@ -1,0 +1,101 @@
+/** The thread and the mirrors of one `openSql`. Only a waiting call starts or replaces them. */
+import { KvError } from "@reefkv/client"
+import { errorIn } from "@reefkv/database/internal"
+import type { Host } from "@reefkv/database/internal/rows"
+import { textOf } from "@reefkv/format"
+import type { Call, Calls } from "./Calls.ts"
+import type { Table } from "./layout.ts"
+import { Mirror, waitingForChanges } from "./Mirror.ts"
+import { Rounds } from "./Rounds.ts"
+import { SqlThread } from "./SqlThread.ts"
+
+/** The most builds of a table that one call waits for. */
+const attemptsMax = 4
+
+export class Replica {
+  private readonly host: Host
+  private readonly tables: ReadonlyArray<Table>
+  private readonly calls: Calls
+  private readonly rounds: Rounds
+  private readonly mirrors = new Map<Table, Mirror>()
+  private thread: SqlThread | undefined
+  private closed: Error | undefined
+
+  constructor(host: Host, tables: ReadonlyArray<Table>, calls: Calls) {
+    this.host = host
+    this.tables = tables
+    this.calls = calls
+    this.rounds = new Rounds(() => host.store.snapshot().timestamp())
+  }
+
+  /** Calls `use` once, when the tables are at a timestamp that was taken after this call. */
+  async read<A>(
+    tables: ReadonlyArray<Table>,
+    call: Call,
+    use: (thread: SqlThread, ts: bigint) => Promise<A>
+  ): Promise<A> {
+    const older = tables.map((table) => this.mirrors.get(table))
+    let isUsed = false
+    for (let attempt = 1; ; attempt++) {
+      call.signal.throwIfAborted()
+      const thread = this.usableThread()
+      const mirrors = tables.map((table) => this.mirrorOf(table, thread))
+      try {
+        for (const mirror of mirrors) {
+          call.activity = `waiting for the copy of ${mirror.name} to be built. The build continues, and sql.ready() waits for it`
+          await mirror.built(call.signal)
+        }
+        call.activity =
+          mirrors.length === 0
+            ? "waiting for a timestamp"
+            : waitingForChanges(mirrors.map(({ name }) => name).join(", "))
+        return await this.rounds.join(mirrors, call.signal, (ts) => {
+          isUsed = true
+          return use(thread, ts)
+        })
+      } catch (error) {
+        // An older mirror can fail on a row or a disk that was repaired before this call. A newer one would fail again.
+        const failed = mirrors.find(({ ended }) => ended !== undefined && ended.error === error)
+        const mayPass = failed !== undefined && (older.includes(failed) || isPassing(failed))
+        if (isUsed || !mayPass || attempt === attemptsMax) throw error
+      }
+    }
+  }
+
+  async close(what: string): Promise<void> {
+    this.closed ??= errorIn("sql", `${what} is closed`, "closed")
+    this.calls.failAll(this.closed)
+    await this.thread?.close(this.closed)
+  }
+
+  private usableThread(): SqlThread {
+    const refusal = this.closed ?? this.thread?.blocked
+    if (refusal !== undefined) throw refusal
+    this.thread ??= new SqlThread(
+      { layouts: this.tables.map(({ layout }) => layout), followsChanges: true },
+      { clock: this.host.background.clock, onBlocked: this.calls.failAll, onEnd: (error) => this.onThreadEnd(error) }
+    )
+    return this.thread
+  }
+
+  private onThreadEnd(error: unknown): void {
+    this.thread = undefined
+    for (const mirror of this.mirrors.values()) mirror.end("copy-failed", error)
+  }
+
+  private mirrorOf(table: Table, { write }: SqlThread): Mirror {
+    const known = this.mirrors.get(table)
+    if (known !== undefined && known.ended === undefined) return known
+    const catchUp = (one: Mirror, signal: AbortSignal): Promise<void> => this.rounds.join([one], signal, async () => {})
+    const mirror = new Mirror({ host: this.host, table, write, catchUp })
+    this.mirrors.set(table, mirror)
+    const ended = known?.ended
+    const message = `building the SQL copy of ${mirror.name}${ended === undefined ? "" : ` again, after ${textOf(ended.error)}`}`
+    this.host.onEvent({ type: "sql-build", collection: mirror.name, cause: ended?.cause ?? "first-use", message })
+    return mirror
+  }
+}
+
+/** True if the mirror has lost a store or a part of the history, which a new snapshot does not need. */
+const isPassing = ({ ended }: Mirror): boolean =>
+  ended?.cause === "store-lost" || (ended?.error instanceof KvError && ended.error.reason === "too-old")

@@ -1,0 +1,158 @@
+/**
+ * Sends requests to the SQLite thread in the order of the calls. Only one is in the thread at a time, so a statement
+ * whose caller has given up never starts. A failed write ends the thread, so no later request sees what it has left.
+ */
+import { Worker } from "node:worker_threads"
+import { errorIn } from "@reefkv/database/internal"
+import type { Clock } from "@reefkv/database/internal/rows"
+import type { Call } from "./Calls.ts"
+import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request } from "./protocol.ts"
+import { findThreadProgram, threadAdvice } from "./threadProgram.ts"
+import type { SqlResult } from "./types.ts"
+
+/** Other queries wait for an abandoned statement until it has run this long. Cancelling a short one must not fail them. */
+const abandonedMsMax = 500
+/** The thread keeps nothing of a request, so a small young generation is enough. */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 }
+const ofTheDisk = /^SQLITE_(?:FULL|IOERR|CANTOPEN|CORRUPT|NOTADB)/
+const cannotStop = "SQLite cannot interrupt a statement, and Node cannot exit while it runs"
+
+export type Write = <M extends Exclude<keyof FileCalls, "select" | "close">>(
+  method: M,
+  ...args: Parameters<FileCalls[M]>
+) => Promise<ReturnType<FileCalls[M]>>
+
+export interface ThreadOwner {
+  readonly clock: Clock
+  /** An abandoned statement holds up the thread, perhaps for ever. */
+  readonly onBlocked: (error: Error) => void
+  readonly onEnd?: (error: unknown) => void
+}
+
+interface Task {
+  readonly request: Request
+  readonly call: Call | undefined
+  readonly resolve: (value: never) => void
+  readonly reject: (error: unknown) => void
+}
+
+const cannotStart = (why: unknown): Error =>
+  errorIn("sql", `the SQLite thread cannot start: ${why}. ${threadAdvice}`, "refused")
+
+const startWorker = (workerData: FileOptions): Worker => {
+  const program = findThreadProgram()
+  if (program === undefined) throw cannotStart("its program sqlWorker.js is missing")
+  try {
+    // The program's own flags, such as --input-type or --import, are not meant for this thread.
+    return new Worker(program, { workerData, execArgv: [], resourceLimits })
+  } catch (error) {
+    throw cannotStart(error)
+  }
+}
+
+export class SqlThread {
+  /** Set until the abandoned statement ends. */
+  blocked: Error | undefined
+  private readonly worker: Worker
+  private readonly owner: ThreadOwner
+  private readonly path: string | undefined
+  private readonly waiting = new Set<Task>()
+  private readonly fileClosed = Promise.withResolvers<void>()
+  private running: Task | undefined
+  private runningSinceMs = 0
+  private hasAnswered = false
+  private ended: { readonly error: unknown } | undefined
+
+  constructor(options: FileOptions, owner: ThreadOwner) {
+    this.owner = owner
+    this.path = options.path
+    this.worker = startWorker(options)
+    this.worker.on("message", (answer: Answer | "closed") =>
+      answer === "closed" ? this.fileClosed.resolve() : this.onAnswer(answer)
+    )
+    this.worker.on("error", (error) => this.onDeath(error))
+    this.worker.on("exit", (code) => this.onDeath(`exit code ${code}`))
+    // Only a waiting call keeps the process alive.
+    this.worker.unref()
+  }
+
+  readonly write: Write = (method, ...args) => this.enqueue([method, ...args], undefined)
+
+  select(statements: ReadonlyArray<BoundStatement>, call: Call): Promise<Array<SqlResult>> {
+    call.activity = "waiting for earlier statements or a build in the SQLite thread"
+    return this.enqueue(["select", statements], call)
+  }
+
+  /** Fails all requests with `error`. Waits until the file is closed, unless a caller's statement is running. */
+  async close(error: unknown): Promise<void> {
+    this.end(error)
+    if (this.running?.call === undefined) await this.fileClosed.promise
+  }
+
+  private enqueue<A>(request: Request, call: Call | undefined): Promise<A> {
+    return new Promise((resolve, reject) => {
+      if (this.ended !== undefined) throw this.ended.error
+      call?.signal.throwIfAborted()
+      const task: Task = { request, call, resolve, reject }
+      call?.signal.addEventListener("abort", () => void this.abandon(task, call.signal.reason))
+      this.waiting.add(task)
+      this.sendNext()
+    })
+  }
+
+  private sendNext(): void {
+    const [task] = this.waiting
+    if (task === undefined || this.running !== undefined) return
+    this.waiting.delete(task)
+    this.running = task
+    this.runningSinceMs = this.owner.clock.nowMs()
+    if (task.call !== undefined) task.call.activity = `running its statement. ${cannotStop}`
+    this.worker.postMessage(task.request)
+  }
+
+  private async abandon(task: Task, error: unknown): Promise<void> {
+    this.waiting.delete(task)
+    task.reject(error)
+    if (this.running !== task) return
+    const { clock, onBlocked } = this.owner
+    const leftMs = this.runningSinceMs + abandonedMsMax - clock.nowMs()
+    if (leftMs > 0) await clock.pause(leftMs)
+    if (this.running !== task || this.ended !== undefined) return
+    const problem = "an earlier statement has timed out or was aborted, and is still running"
+    this.blocked = errorIn("sql", `${problem}. ${cannotStop}. Queries work again when it ends`, "unavailable")
+    onBlocked(this.blocked)
+  }
+
+  private onAnswer(answer: Answer): void {
+    const task = this.running
+    if (task === undefined || this.ended !== undefined) return
+    if ("value" in answer) task.resolve(answer.value as never)
+    else if (task.call !== undefined && !ofTheDisk.test(answer.code)) task.reject(errorIn("sql", answer.message))
+    else this.end(this.fileError(answer))
+    this.hasAnswered = true
+    this.running = undefined
+    this.blocked = undefined
+    this.sendNext()
+  }
+
+  private fileError({ code, message }: Failure): Error {
+    const folder = this.path === undefined ? "The temporary folder (SQLITE_TMPDIR or TMPDIR)" : "Its folder"
+    const advice = ofTheDisk.test(code) ? ` (${code}). ${folder} must exist, be writable and have free space` : ""
+    return errorIn("sql", `cannot write ${this.path ?? "the copy"}: ${message}${advice}`, "refused")
+  }
+
+  private onDeath(why: unknown): void {
+    this.end(this.hasAnswered ? errorIn("sql", `the SQLite thread has ended: ${why}`, "unavailable") : cannotStart(why))
+    this.fileClosed.resolve()
+  }
+
+  private end(error: unknown): void {
+    if (this.ended !== undefined) return
+    this.ended = { error }
+    for (const task of [this.running, ...this.waiting]) task?.reject(error)
+    this.waiting.clear()
+    // `terminate` would not stop a statement either.
+    this.worker.postMessage(["close"] satisfies Request)
+    this.owner.onEnd?.(error)
+  }
+}

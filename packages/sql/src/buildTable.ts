@@ -1,0 +1,35 @@
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { yieldToEventLoop } from "@reefkv/client/internal"
+import { type Host, scanRows } from "@reefkv/database/internal/rows"
+import { rowsOf, tuplesWith } from "@reefkv/format"
+import { pageOf } from "./cells.ts"
+import type { Table } from "./layout.ts"
+import type { Write } from "./SqlThread.ts"
+
+/** Creates a table with the rows of a snapshot, and returns its next expiry. It stops as soon as `write` fails. */
+export const buildTable = async (
+  host: Host,
+  table: Table,
+  snapshot: KvSnapshot,
+  write: Write,
+  onProgress?: (collection: string, rows: number) => void
+): Promise<number> => {
+  const { name } = table.layout
+  await host.shapes.check(table.definition)
+  await write("create", name)
+  let count = 0
+  // The thread loads one page while this thread reads the next.
+  let loading: Promise<void> | undefined
+  for await (const rows of scanRows(snapshot, tuplesWith(rowsOf(name)), undefined)) {
+    const page = await pageOf(host, table, rows)
+    await loading
+    loading = write("load", name, page)
+    // It may fail before it is awaited, which is not an unhandled rejection.
+    void Promise.allSettled([loading])
+    count += rows.length
+    onProgress?.(name, count)
+    await yieldToEventLoop()
+  }
+  await loading
+  return write("finish", name)
+}

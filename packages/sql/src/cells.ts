@@ -1,0 +1,76 @@
+/** Converts values and stored rows to what SQLite stores. */
+import { errorIn } from "@reefkv/database/internal"
+import { type Host, readValue } from "@reefkv/database/internal/rows"
+import { type Row, rowsOf, unpackKey } from "@reefkv/format"
+import type { Table } from "./layout.ts"
+import type { Cell, Column, Layout, Page } from "./protocol.ts"
+import type { ColumnType } from "./types.ts"
+
+/** A stored key, and its row or undefined for a delete. */
+export type Change = readonly [key: Uint8Array, row: Row | undefined]
+
+function inJson(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  if (typeof value === "bigint") return String(value)
+  if (typeof value !== "object") return value
+  // For a Buffer, `value` is the result of its `toJSON`.
+  const original = this[name]
+  if (original instanceof Uint8Array) return Buffer.from(original).toString("hex")
+  if (value instanceof RegExp) return String(value)
+  return value instanceof Map || value instanceof Set ? [...value] : value
+}
+
+/** Converts both stored values and parameters, so that they compare as equal. */
+export const cellOf = (value: unknown, type: ColumnType = "any"): Cell => {
+  if (value === undefined || value === null) return null
+  if (type !== "json") {
+    if (typeof value === "string" || typeof value === "number") return value
+    if (typeof value === "boolean") return value ? 1 : 0
+    if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? value : String(value)
+    if (value instanceof Date) return Number.isNaN(value.getTime()) ? null : value.toISOString()
+    // A view would take its whole buffer to the thread.
+    if (value instanceof Uint8Array) return new Uint8Array(value)
+  }
+  return JSON.stringify(value, inJson) ?? null
+}
+
+/** A numeric column turns a value that it cannot hold into the nearest float. */
+const checkExact = (layout: Layout, { name, type }: Column, value: bigint): void => {
+  const isRounded =
+    type === "number" ? !Number.isSafeInteger(Number(value)) : type === "integer" && BigInt.asIntN(64, value) !== value
+  if (!isRounded) return
+  const problem = `the ${type} column ${name} of ${layout.name} would round ${value}`
+  throw errorIn("sql", `${problem}. Give it the type "bigint" in the option columns`)
+}
+
+const fieldIn = (value: unknown, name: string): unknown =>
+  typeof value === "object" && value !== null && Object.hasOwn(value, name)
+    ? (value as Record<string, unknown>)[name]
+    : undefined
+
+const addFields = (layout: Layout, value: unknown, cells: Array<Cell>): void => {
+  for (const column of layout.fields) {
+    const field = layout.isWhole ? value : fieldIn(value, column.name)
+    if (typeof field === "bigint") checkExact(layout, column, field)
+    cells.push(cellOf(field, column.type))
+  }
+}
+
+/** Applies migrations and defaults as `list` does. */
+export const pageOf = async (
+  { shapes }: Host,
+  { definition, layout }: Table,
+  changes: ReadonlyArray<Change>
+): Promise<Page> => {
+  const keyStart = rowsOf(layout.name).length
+  const cells: Array<Cell> = []
+  const expiresMs = new Float64Array(changes.length)
+  for (let i = 0; i < changes.length; i++) {
+    const { 0: key, 1: row } = changes[i]!
+    const parts = unpackKey(key, definition.keyTypes, keyStart)
+    for (let part = 0; part < layout.keys.length; part++) cells.push(cellOf(parts[part]))
+    const value = row && readValue(definition, row, key, shapes)
+    addFields(layout, value instanceof Promise ? await value : value, cells)
+    expiresMs[i] = row?.expiresMs ?? 0
+  }
+  return { cells, expiresMs }
+}

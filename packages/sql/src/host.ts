@@ -1,0 +1,27 @@
+/** Finds the parts of a database, and refuses the places where SQL cannot keep its promise. */
+import { isInsideTransaction, localProcess } from "@reefkv/client/internal"
+import { errorIn } from "@reefkv/database/internal"
+import type { Database } from "@reefkv/database/internal/api"
+import { type Host, hostOf } from "@reefkv/database/internal/rows"
+
+const refuseSimulation = (): void => {
+  if (localProcess.refuseRealDatabase === undefined) return
+  throw errorIn("sql", "SQL cannot be used in simulate, because its thread does not run on simulated time", "refused")
+}
+
+export const findHost = (db: Database): Host => {
+  refuseSimulation()
+  const host = hostOf.get(db?.raw)
+  if (host !== undefined) return host
+  throw errorIn(
+    "openSql",
+    "the first argument must be a database, from an awaited open or connect of the same copy of reefkv"
+  )
+}
+
+/** Neither a transaction nor a live query could track what a statement reads. */
+export const checkCaller = ({ queries }: Host): void => {
+  refuseSimulation()
+  queries.checkOutside("SQL")
+  if (isInsideTransaction()) throw errorIn("sql", "a query cannot be part of a transaction. Read through tx.in")
+}

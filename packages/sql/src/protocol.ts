@@ -1,0 +1,64 @@
+/** What passes between the calling thread and the SQLite thread. The latter loads no other package of ReefKV. */
+import type { ColumnType, SqlResult } from "./types.ts"
+
+export type Cell = string | number | bigint | Uint8Array | null
+
+export interface Column {
+  readonly name: string
+  readonly type: ColumnType
+}
+
+export interface Layout {
+  readonly name: string
+  readonly keys: ReadonlyArray<Column>
+  readonly fields: ReadonlyArray<Column>
+  /** The only field is the whole value. */
+  readonly isWhole: boolean
+  readonly indexes: ReadonlyArray<ReadonlyArray<string>>
+  readonly search: ReadonlyArray<string>
+}
+
+export interface Page {
+  /** The keys and fields of all rows, because one flat array is the cheapest to send. */
+  readonly cells: Array<Cell>
+  /** For each row: its expiry, Infinity without a TTL, or 0 for a delete. */
+  readonly expiresMs: Float64Array
+}
+
+export interface BoundStatement {
+  readonly sql: string
+  readonly params: ReadonlyArray<Cell>
+}
+
+export interface FileOptions {
+  readonly layouts: ReadonlyArray<Layout>
+  /** The tables receive changes after their build, so they need triggers and a record of expiries. */
+  readonly followsChanges: boolean
+  /** By default the file has no name. */
+  readonly path?: string | undefined
+}
+
+/** `finish`, `apply` and `expire` return the table's next expiry. */
+export interface FileCalls {
+  /** Writes the header, so that even a file without tables is a SQLite file. */
+  open(): void
+  create(table: string): void
+  /** Adds rows that the table does not have. */
+  load(table: string, page: Page): void
+  finish(table: string): number
+  apply(table: string, page: Page): number
+  expire(table: string, nowMs: number): number
+  drop(table: string): void
+  select(statements: ReadonlyArray<BoundStatement>): Array<SqlResult>
+  close(): void
+}
+
+export type Request = readonly [method: keyof FileCalls, ...args: Array<unknown>]
+
+export interface Failure {
+  readonly message: string
+  /** Such as SQLITE_FULL. It is empty if the error is not SQLite's. */
+  readonly code: string
+}
+
+export type Answer = { readonly value: unknown } | Failure

@@ -1,0 +1,75 @@
+/** Runs the callers' statements. `statements.ts` has checked their first words. */
+import type { Database, Statement } from "better-sqlite3"
+import { columnNamesOf, mentions, searchTableOf } from "../names.ts"
+import type { BoundStatement, Cell, Layout } from "../protocol.ts"
+import type { SqlResult } from "../types.ts"
+import { fromSqlite, toSqlite } from "./integers.ts"
+
+const preparedMax = 256
+/** Both limits apply to all results of a batch together. */
+const resultRowsMax = 1_000_000
+const resultMibMax = 256
+/** What a cell counts in addition to the length of its text or blob. */
+const cellBytes = 8
+
+type Select = Statement<[ReadonlyArray<Cell>], Array<Cell>>
+
+export class Reader {
+  private readonly db: Database
+  private readonly layouts: ReadonlyArray<Layout>
+  private readonly prepared = new Map<string, Select>()
+
+  constructor(db: Database, layouts: ReadonlyArray<Layout>) {
+    this.db = db
+    this.layouts = layouts
+  }
+
+  select(statements: ReadonlyArray<BoundStatement>): Array<SqlResult> {
+    let rowCount = 0
+    let bytes = 0
+    return statements.map(({ params, sql }) => {
+      const statement = this.prepared.get(sql) ?? this.prepare(sql)
+      const rows: SqlResult["rows"] = []
+      for (const row of statement.iterate(params.map(toSqlite))) {
+        bytes += cellBytes * row.length
+        for (let i = 0; i < row.length; i++) {
+          const cell = row[i]
+          if (typeof cell === "bigint") row[i] = fromSqlite(cell)
+          else if (typeof cell !== "number") bytes += cell?.length ?? 0
+        }
+        if (++rowCount > resultRowsMax) throw new Error(`the result has more than ${resultRowsMax} rows. Add a LIMIT`)
+        if (bytes > resultMibMax * 2 ** 20)
+          throw new Error(`the result is larger than ${resultMibMax} MiB. Add a LIMIT, or select fewer columns`)
+        rows.push(row)
+      }
+      return { columns: statement.columns().map(({ name }) => name), rows }
+    })
+  }
+
+  private prepare(sql: string): Select {
+    let statement: Select
+    try {
+      statement = this.db.prepare(sql)
+    } catch (error) {
+      if (error instanceof Error) error.message += this.knownNames(sql, error.message)
+      throw error
+    }
+    // WITH can also begin a write.
+    if (!statement.readonly) throw new Error("only SELECT is allowed, and this statement writes")
+    if (this.prepared.size === preparedMax) this.prepared.clear()
+    this.prepared.set(sql, statement.raw().safeIntegers())
+    return statement
+  }
+
+  private knownNames(sql: string, problem: string): string {
+    if (problem.startsWith("no such table")) {
+      const names = this.layouts.flatMap(({ name, search }) => (search.length > 0 ? [name, searchTableOf(name)] : name))
+      return names.length === 0 ? "; there are no tables" : `; the tables are ${names.join(", ")}`
+    }
+    if (!/^(?:no such|cannot join using) column/.test(problem)) return ""
+    return this.layouts
+      .filter(({ name }) => mentions(sql, name))
+      .map((layout) => `; the columns of ${layout.name} are ${columnNamesOf(layout).join(", ")}`)
+      .join("")
+  }
+}

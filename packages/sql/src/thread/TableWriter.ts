@@ -1,0 +1,118 @@
+/** Writes the table of one collection. Each method runs inside a transaction. */
+import type { Database, Statement } from "better-sqlite3"
+import type { Cell, FileOptions, Layout, Page } from "../protocol.ts"
+import { toSqlite } from "./integers.ts"
+import { affinities, expirySql, type NewName, rowSql, searchSql } from "./tableSql.ts"
+
+/** With SQLite's 2,000 columns, this stays below its limit of 32,766 parameters. */
+const rowsPerInsert = 16
+const never = Number.POSITIVE_INFINITY
+
+export class TableWriter {
+  private readonly db: Database
+  private readonly options: FileOptions
+  private readonly rows: ReturnType<typeof rowSql>
+  private readonly expiries: ReturnType<typeof expirySql>
+  private readonly search: ReturnType<typeof searchSql>
+  private readonly keyWidth: number
+  private readonly width: number
+  /** The positions of the columns that would keep a whole number as a float. */
+  private readonly untyped: ReadonlyArray<number>
+  private readonly statements = new Map<string, Statement>()
+  private writtenRows = 0
+  private analyzedRows = 0
+
+  constructor(db: Database, options: FileOptions, layout: Layout, newName: NewName) {
+    const columns = [...layout.keys, ...layout.fields]
+    this.db = db
+    this.options = options
+    this.rows = rowSql(layout, newName)
+    this.expiries = expirySql(layout, newName)
+    this.search = searchSql(layout, newName)
+    this.keyWidth = layout.keys.length
+    this.width = columns.length
+    this.untyped = columns.flatMap(({ type }, i) => (affinities[type] === "" || type === "string" ? i : []))
+  }
+
+  create(): void {
+    this.db.exec(this.rows.create)
+    if (this.options.followsChanges) this.db.exec(this.expiries.create)
+    this.writtenRows = 0
+    this.analyzedRows = 0
+  }
+
+  load({ cells, expiresMs }: Page): void {
+    this.convertIntegers(cells)
+    let at = 0
+    for (const count of [rowsPerInsert, 1]) {
+      const [insert, step] = [this.prepared(this.rows.insert(count)), count * this.width]
+      for (; at + step <= cells.length; at += step) insert.run(...cells.slice(at, at + step))
+    }
+    this.writtenRows += expiresMs.length
+    if (!this.options.followsChanges) return
+    for (let i = 0; i < expiresMs.length; i++)
+      if (expiresMs[i] !== never) this.prepared(this.expiries.put).run(...this.keyAt(cells, i), expiresMs[i])
+  }
+
+  /** Indexes are faster to build after the rows than with them. */
+  finish(): number {
+    this.db.exec(this.rows.index).exec(this.search.create)
+    // Statistics would add internal tables to a file for other tools.
+    if (this.options.path === undefined) this.analyzeIfDoubled()
+    if (!this.options.followsChanges) return never
+    this.db.exec(this.search.triggers)
+    return this.nextExpiryMs()
+  }
+
+  apply({ cells, expiresMs }: Page): number {
+    this.convertIntegers(cells)
+    let hasExpiries = this.nextExpiryMs() !== never
+    for (const [i, ms] of expiresMs.entries()) {
+      const key = this.keyAt(cells, i)
+      if (ms === 0) this.prepared(this.rows.remove).run(...key)
+      else this.prepared(this.rows.put).run(...cells.slice(i * this.width, (i + 1) * this.width))
+      if (ms !== 0 && ms !== never) {
+        this.prepared(this.expiries.put).run(...key, ms)
+        hasExpiries = true
+      } else if (hasExpiries) this.prepared(this.expiries.remove).run(...key)
+    }
+    this.writtenRows += expiresMs.length
+    this.analyzeIfDoubled()
+    return this.nextExpiryMs()
+  }
+
+  expire(nowMs: number): number {
+    this.prepared(this.expiries.removeDueRows).run(nowMs)
+    this.prepared(this.expiries.removeDue).run(nowMs)
+    return this.nextExpiryMs()
+  }
+
+  drop(): void {
+    this.db.exec(this.search.drop).exec(this.expiries.drop).exec(this.rows.drop)
+  }
+
+  private convertIntegers(cells: Array<Cell>): void {
+    for (const column of this.untyped)
+      for (let at = column; at < cells.length; at += this.width) cells[at] = toSqlite(cells[at] as Cell)
+  }
+
+  private keyAt(cells: ReadonlyArray<Cell>, row: number): Array<Cell> {
+    return cells.slice(row * this.width, row * this.width + this.keyWidth)
+  }
+
+  private nextExpiryMs(): number {
+    return (this.prepared(this.expiries.next).pluck().get() as number | null) ?? never
+  }
+
+  /** Keeps the query planner's statistics useful, at a constant cost per written row. */
+  private analyzeIfDoubled(): void {
+    if (this.writtenRows <= 2 * this.analyzedRows) return
+    this.analyzedRows = this.writtenRows
+    this.db.exec(this.rows.analyze)
+  }
+
+  private prepared(sql: string): Statement {
+    if (!this.statements.has(sql)) this.statements.set(sql, this.db.prepare(sql))
+    return this.statements.get(sql)!
+  }
+}

@@ -1,0 +1,85 @@
+/** The SQL that creates and changes the table of one collection. Every name in it is quoted. */
+import { columnNamesOf, quoted, searchTableOf } from "../names.ts"
+import type { Column, Layout } from "../protocol.ts"
+import type { ColumnType } from "../types.ts"
+
+/** Not INTEGER, which would make a key the rowid, and refuse fractions. Without a type, SQLite converts no value. */
+export const affinities: Readonly<Record<ColumnType, string>> = {
+  string: "TEXT",
+  date: "TEXT",
+  json: "TEXT",
+  number: "REAL",
+  integer: "INT",
+  boolean: "INT",
+  bigint: "",
+  any: ""
+}
+
+/** Returns a quoted name like `wanted` that nothing else in the file has. */
+export type NewName = (wanted: string) => string
+
+const listOf = (names: ReadonlyArray<string>, prefix = ""): string =>
+  names.map((name) => prefix + quoted(name)).join(", ")
+const marks = (count: number): string => `(${Array(count).fill("?").join()})`
+const keyOf = (keys: ReadonlyArray<Column>): string => listOf(keys.map(({ name }) => name))
+
+const createTable = (table: string, keys: ReadonlyArray<Column>, fields: ReadonlyArray<Column>): string => {
+  const columns = [...keys, ...fields].map(({ name, type }) => `${quoted(name)} ${affinities[type]}`.trimEnd())
+  return `CREATE TABLE ${table} (${columns.join(", ")}, PRIMARY KEY (${keyOf(keys)}))`
+}
+
+export const rowSql = (layout: Layout, newName: NewName) => {
+  const { fields, indexes, keys, name } = layout
+  const table = quoted(name)
+  const row = marks(columnNamesOf(layout).length)
+  const names = fields.map((field) => field.name)
+  const update = names.length === 0 ? "NOTHING" : `UPDATE SET (${listOf(names)}) = (${listOf(names, "excluded.")})`
+  return {
+    create: createTable(table, keys, fields),
+    index: indexes
+      .map((on) => `CREATE INDEX ${newName(`${name}_by_${on.join("_")}`)} ON ${table} (${listOf(on)});`)
+      .join(""),
+    // With the default, ABORT, SQLite would keep a journal for each statement.
+    insert: (count: number): string => `INSERT OR FAIL INTO ${table} VALUES ${Array(count).fill(row).join()}`,
+    // Without the alias, a table named excluded would keep its old values.
+    put: `INSERT INTO ${table} AS stored VALUES ${row} ON CONFLICT DO ${update}`,
+    remove: `DELETE FROM ${table} WHERE (${keyOf(keys)}) = ${marks(keys.length)}`,
+    analyze: `ANALYZE main.${table}`,
+    drop: `DROP TABLE IF EXISTS ${table}`
+  }
+}
+
+/** The expiries are in a table of their own, so that `SELECT *` does not show them. */
+export const expirySql = ({ keys, name }: Layout, newName: NewName) => {
+  const table = newName(`${name} expiries`)
+  const parts = keys.map(({ type }, i): Column => ({ name: `key${i}`, type }))
+  return {
+    create: `${createTable(table, parts, [{ name: "ms", type: "number" }])} WITHOUT ROWID;
+      CREATE INDEX ${newName(`${name} expiries by ms`)} ON ${table} (ms)`,
+    put: `REPLACE INTO ${table} VALUES ${marks(keys.length + 1)}`,
+    remove: `DELETE FROM ${table} WHERE (${keyOf(parts)}) = ${marks(keys.length)}`,
+    removeDueRows: `DELETE FROM ${quoted(name)} WHERE (${keyOf(keys)}) IN (SELECT ${keyOf(parts)} FROM ${table} WHERE ms <= ?)`,
+    removeDue: `DELETE FROM ${table} WHERE ms <= ?`,
+    next: `SELECT min(ms) FROM ${table}`,
+    drop: `DROP TABLE IF EXISTS ${table}`
+  }
+}
+
+/** See "External Content Tables" in the manual of FTS5. */
+export const searchSql = ({ name, search }: Layout, newName: NewName) => {
+  if (search.length === 0) return { create: "", triggers: "", drop: "" }
+  const [content, table] = [quoted(name), quoted(searchTableOf(name))]
+  const [columns, before, after] = [listOf(search), listOf(search, "old."), listOf(search, "new.")]
+  const add = `INSERT INTO ${table} (rowid, ${columns}) VALUES (new.rowid, ${after});`
+  const remove = `INSERT INTO ${table} (${table}, rowid, ${columns}) VALUES ('delete', old.rowid, ${before});`
+  const on = (event: string): string => `CREATE TRIGGER ${newName(`${name} ${event}`)} AFTER ${event} ON ${content}`
+  const options = `content=${content}, tokenize='unicode61 remove_diacritics 2'`
+  return {
+    create: `CREATE VIRTUAL TABLE ${table} USING fts5(${columns}, ${options});
+      INSERT INTO ${table} (${table}) VALUES ('rebuild')`,
+    triggers: `${on("INSERT")} BEGIN ${add} END;
+      ${on("DELETE")} BEGIN ${remove} END;
+      ${on("UPDATE")} WHEN (${before}) IS NOT (${after}) BEGIN ${remove} ${add} END`,
+    drop: `DROP TABLE IF EXISTS ${table}`
+  }
+}

@@ -1,0 +1,195 @@
+import { expect, spyOn, test } from "bun:test"
+import { Worker } from "node:worker_threads"
+import { Watcher } from "../../network-client/src/watch/Watcher.ts"
+import { openSql } from "../../reefkv/src/sql.ts"
+import { advanceClock } from "../../reefkv/src/testing.ts"
+import { Calls, waitingCallsMax } from "../src/Calls.ts"
+import { SqlThread } from "../src/SqlThread.ts"
+import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
+
+const start = databases()
+const nextTurn = () => new Promise(setImmediate)
+
+/** Returns a function that ends the streams of a feed, as a restart of their store does. Feeds count from their first use. */
+const watchFeeds = () => {
+  const { mock } = spyOn(Watcher.prototype, "demand")
+  return (index = -1) => {
+    const watcher = [...new Set(mock.contexts)].at(index)
+    for (const stream of [...watcher.streams.values()]) {
+      watcher.onLost(stream, undefined)
+      stream.requests.cancel()
+    }
+    watcher.onDemand.onProgress()
+  }
+}
+
+test("a row whose migration throws fails only its table, until it is repaired", async () => {
+  const { builds, db } = await start()
+  const up = (row) => {
+    if (row.n === 13) throw new Error("unlucky")
+    return { n: row.n * 10 }
+  }
+  const migrated = define("items", { migrations: [up] })
+  const sql = openSql(db, [migrated, others])
+  await db.in(items).put(1, { n: 1 })
+  await sql.ready()
+  await db.in(items).put(2, { n: 13 })
+  expect(await failureOf(sql`select * from items`)).toMatch(/^invalid-value.*unlucky/)
+  expect(await sql`select * from others`).toEqual([])
+  await db.in(items).delete(2)
+  expect(await compare(db, sql, migrated)).toEqual([[1, 10, "none"]])
+  expect(builds).toEqual(["items first-use", "others first-use", "items copy-failed", "items copy-failed"])
+  // The feed still has the bad version of this row.
+  for (const n of [13, 14]) await db.in(items).put(1, { n })
+  expect(await compare(db, sql, migrated)).toEqual([[1, 140, "none"]])
+})
+
+test("a timeout does not cancel a build, and a dead thread is replaced", async () => {
+  const { builds, db } = await start()
+  await db.in(items).putMany(many(600))
+  const sql = openSql(db, [items], { timeoutMs: 100_000 })
+  const loading = holdNext("load")
+  const [late, ready] = [failureOf(sql`select * from items`), sql.ready()]
+  const { release } = await loading
+  advanceClock(db, "101s")
+  expect(await late).toMatch(/^deadline.*after 100000 ms while waiting for the copy of items/)
+  await db.in(items).delete(599)
+  release()
+  await ready
+  expect(await compare(db, sql, items)).toHaveLength(599)
+  expect(builds).toEqual(["items first-use"])
+
+  const selecting = holdNext("select")
+  const lost = failureOf(sql`select * from items`)
+  await (await selecting).worker.terminate()
+  expect(await lost).toMatch(/^unavailable.*thread has ended/)
+  await db.in(items).delete(0)
+  expect(await compare(db, sql, items)).toHaveLength(598)
+  expect(builds).toEqual(["items first-use", "items copy-failed"])
+})
+
+test("a lost store causes a rebuild only for a query, and the old build writes nothing into the new table", async () => {
+  const { builds, db } = await start()
+  const loseStore = watchFeeds()
+  await db.in(items).putMany(many(1_100))
+  const sql = openSql(db, [items])
+  const loading = holdNext("load")
+  const compared = compare(db, sql, items)
+  const { release } = await loading
+  await db.in(items).delete(1_099)
+  loseStore()
+  release()
+  expect(await compared).toHaveLength(1_099)
+  loseStore()
+  expect(await sql`select name from sqlite_schema where name not like 'sqlite%'`).toEqual([])
+  expect(builds).toEqual(["items first-use", "items store-lost"])
+
+  let outcome: Promise<string> | undefined
+  for (let build = 0; build < 4; build++) {
+    const creating = holdNext("create")
+    outcome ??= failureOf(sql.ready())
+    const { release } = await creating
+    loseStore()
+    release()
+  }
+  expect(await outcome).toMatch(/^unavailable.*connection to a store of items was lost/)
+  expect(builds).toHaveLength(6)
+})
+
+test("a table that is lost while the other table of its query advances is rebuilt", async () => {
+  const { db } = await start()
+  const loseStore = watchFeeds()
+  const sql = openSql(db, [items, others])
+  await db.in(items).put(1, { n: 1 })
+  for (const one of [items, others]) await compare(db, sql, one)
+  await db.in(others).put(1, { n: 1 })
+  const applying = holdNext("apply")
+  const compared = compare(db, sql, items, others)
+  const { release } = await applying
+  await nextTurn()
+  loseStore(0)
+  release()
+  expect(await compared).toHaveLength(2)
+})
+
+test("a feed that is held up delays only its own table, and causes no rebuild", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [items, others])
+  await sql.ready()
+  await db.in(items).put(1, { n: 1 })
+  const asked = Promise.withResolvers()
+  spyOn(Watcher.prototype, "demand").mockImplementationOnce(function () {
+    Object.defineProperty(this, "orderedTs", { value: 0n, configurable: true })
+    asked.resolve(this)
+  })
+  const late = failureOf(sql`select * from items`)
+  const watcher = await asked.promise
+  expect(await sql`select * from others`).toEqual([])
+  advanceClock(db, "601s")
+  expect(await late).toMatch(/^deadline.*waiting for the changes of items/)
+  Reflect.deleteProperty(watcher, "orderedTs")
+  expect(await compare(db, sql, items)).toHaveLength(1)
+  expect(builds).toHaveLength(2)
+})
+
+test("queries fail at once while a timed-out statement runs, and work again when it ends", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [items])
+  const selecting = holdNext("select")
+  const late = failureOf(rowsOf(sql, "select * from items", { timeoutMs: 100_000 }))
+  const { release, worker } = await selecting
+  const waiting = failureOf(sql`select * from items`)
+  advanceClock(db, "101s")
+  expect(await late).toMatch(/^deadline.*Node cannot exit/)
+  for (const failure of [await waiting, await failureOf(sql`select 1`)])
+    expect(failure).toMatch(/^unavailable.*is still running/)
+  await db.in(items).put(1, { n: 1 })
+  release()
+  await new Promise((resolve) => worker.once("message", resolve))
+  expect(await compare(db, sql, items)).toHaveLength(1)
+  expect(builds).toHaveLength(1)
+})
+
+test("closing the database fails waiting and later queries", async () => {
+  const { db } = await start()
+  const [sql, closed] = [openSql(db, [items]), openSql(db, [items])]
+  await closed.close()
+  expect(await failureOf(closed`select 1`)).toBe("closed: sql: the copy is closed")
+  const selecting = holdNext("select")
+  const running = failureOf(sql`select * from items`)
+  await selecting
+  await db.close()
+  for (const failure of [running, failureOf(sql.ready()), failureOf(openSql(db, [])`select 1`)])
+    expect(await failure).toBe("closed: sql: the database is closed")
+})
+
+test("an aborted statement that is short or has not begun fails no other query", async () => {
+  const stoppedClock = { nowMs: () => 0, pause: () => new Promise(() => {}) }
+  const calls = new Calls(stoppedClock)
+  const thread = new SqlThread(
+    { layouts: [], followsChanges: false },
+    { clock: stoppedClock, onBlocked: calls.failAll }
+  )
+  const { mock } = spyOn(Worker.prototype, "postMessage")
+  const select = (n, signal?) =>
+    calls.run((call) => thread.select([{ sql: "select ?", params: [n] }], call), { signal })
+  const stop = new AbortController()
+  const aborted = [1, 2].map((n) => failureOf(select(n, stop.signal)))
+  const other = select(3)
+  stop.abort()
+  for (const failure of [...aborted, failureOf(select(4, stop.signal))])
+    expect(await failure).toMatch(/^closed.*aborted/)
+  expect((await other)[0].rows).toEqual([[3]])
+  expect(mock.calls.map(([[, [{ params }]]]) => params)).toEqual([[1], [3]])
+  await thread.close(new Error("closed"))
+})
+
+test("the number of waiting calls is bounded", async () => {
+  const calls = new Calls()
+  const { promise, resolve } = Promise.withResolvers()
+  const waiting = Array.from({ length: waitingCallsMax }, () => calls.run(() => promise))
+  expect(await failureOf(calls.run(() => promise))).toMatch(/^unavailable.*4096 queries are already waiting/)
+  resolve(1)
+  await Promise.all(waiting)
+  expect(await calls.run(() => promise)).toBe(1)
+})

@@ -1,0 +1,101 @@
+/** Each table that a query reads holds the rows that `list` returns at the query's timestamp. */
+import { expect, test } from "bun:test"
+import { makeKv } from "@reefkv/client/parts"
+import { makeDatabase } from "@reefkv/database/internal"
+import { Effect, Exit, Scope } from "effect"
+import fc from "fast-check"
+import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"
+import { openSql } from "../../reefkv/src/sql.ts"
+import { advanceClock, simulate } from "../../reefkv/src/testing.ts"
+import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
+
+const start = databases()
+
+test("rows and their search table follow puts, deletes and expiries", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [{ collection: items, search: ["t"] }, others])
+  const table = db.in(items)
+  await table.putMany(many(40, "red"), { ttl: "3h" })
+  const writes = [
+    (n, t) => table.put(n, { n, t }),
+    (n, t) => table.put(n, { n, t }, { ttl: "90m" }),
+    (n) => table.delete(n),
+    () => advanceClock(db, "1h")
+  ]
+  const step = fc.tuple(fc.constantFrom(...writes), fc.nat(5), fc.constantFrom("red", "green"))
+  for (const steps of fc.sample(fc.array(step, { maxLength: 4 }), 50)) {
+    const rows = await compare(db, sql, items)
+    const found = await rowsOf(
+      sql,
+      "select i.* from items_search('red') s left join items i on i.rowid = s.rowid order by 1"
+    )
+    expect(found).toEqual(rows.filter(([, , t]) => t === "red"))
+    for (const [write, n, t] of steps) await write(n, t)
+  }
+  expect(builds).toEqual(["items first-use"])
+})
+
+const transferBesideQueries = async (db) => {
+  for (const one of [items, others]) await db.in(one).put(0, { n: 0 })
+  const sql = openSql(db, [items, others])
+  let moved = 0
+  let isWriting = true
+  const write = async () => {
+    for (; isWriting; moved++) {
+      await db.transaction((tx) => Promise.all([items, others].map((one) => tx.in(one).put(0, { n: moved + 1 }))))
+      await new Promise(setImmediate)
+    }
+  }
+  const read = async (tables) => {
+    for (let i = 0; i < 10; i++) {
+      const before = moved
+      for (const [, n] of await compare(db, sql, ...tables)) expect(n).toBeGreaterThanOrEqual(before)
+    }
+  }
+  const writing = write()
+  await Promise.all([[items, others], [items, others], [items], [others]].map(read)).finally(() => {
+    isWriting = false
+  })
+  await writing
+}
+
+test("beside steady writes, queries see whole transactions and all earlier commits", async () => {
+  await transferBesideQueries((await start()).db)
+})
+
+test("the same holds on TiKV, which gets no request that it does not know", async () => {
+  const scope = Scope.makeUnsafe()
+  const setTimer = (ms, ring) => {
+    const timer = setTimeout(ring, ms)
+    return () => clearTimeout(timer)
+  }
+  const { clients, front } = await Effect.runPromise(Scope.provide(inProcessTikv({}, setTimer), scope))
+  front.hooks.resolveEvery(2)
+  const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
+  await using db = makeDatabase(store, { leaseMs: 60_000, onEvent: () => {} })
+  await transferBesideQueries(db)
+  front.assertNothingForbidden()
+})
+
+test("simulate is refused by name", async () => {
+  const failure = await failureOf(simulate({ seed: 1, processes: { report: (db) => openSql(db, [items])`select 1` }, check: () => {} }))
+  expect(failure).toContain("SQL cannot be used in simulate")
+})
+
+test("a backlog of changes is applied without a query", async () => {
+  const { db } = await start()
+  const sql = openSql(db, [items])
+  await sql.ready()
+  const applying = holdNext("apply")
+  await db.in(items).putMany(many(30, "x".repeat(50_000)))
+  ;(await applying).release()
+  expect(await compare(db, sql, items)).toHaveLength(30)
+})
+
+test("a collection that is created with other keys after the build fails as its list does", async () => {
+  const { db } = await start()
+  const sql = openSql(db, [items])
+  await sql.ready()
+  await db.in(define("items", { key: [String] })).put("a", { n: 1 })
+  expect(await failureOf(sql`select * from items`)).toStartWith("other-shape")
+})

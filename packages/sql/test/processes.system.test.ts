@@ -1,0 +1,191 @@
+/** What needs processes, files or much data. */
+import { afterAll, expect, test } from "bun:test"
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { Effect, Exit, Scope } from "effect"
+import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
+import { startLocalCluster } from "../../process/src/index.ts"
+import { awaitCondition, quickStoreFlags } from "../../process/src/testing/index.ts"
+import { connect } from "../../reefkv/src/index.ts"
+import { openSql } from "../../reefkv/src/sql.ts"
+import { compare, databases, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
+
+const timeoutMs = 120_000
+const start = databases()
+const folder = mkdtempSync(join(tmpdir(), "reefkv-sql-"))
+afterAll(() => rmSync(folder, { recursive: true }))
+const endless = "with recursive c(n) as (select 1 union all select n + 1 from c)"
+
+const spawn = (code, prefix = []) => {
+  const entry = (name) => JSON.stringify(join(import.meta.dir, "../../reefkv/src", name))
+  const program = `
+    import { collection, open, unchecked } from ${entry("index.ts")}
+    import { openSql } from ${entry("sql.ts")}
+    const items = collection("items", { key: [Number], value: unchecked() })
+    const show = (sql, text, options) =>
+      sql.batch([{ sql: text }], options).then(({ results }) => results[0].rows.join(), (error) => error.message).then(console.log)
+    ${code}`
+  return Bun.spawn([...prefix, process.execPath, "-e", program], { cwd: folder, stderr: "inherit" })
+}
+const linesOf = async (child) => (await new Response(child.stdout).text()).trim().split("\n")
+
+test(
+  "a pending query keeps its process alive, and an idle copy does not",
+  async () => {
+    await using child = spawn(`
+    const db = await open()
+    await db.in(items).put(1, "a")
+    show(openSql(db, [items]), "select * from items")`)
+    expect([await linesOf(child), await child.exited]).toEqual([["1,a"], 0])
+  },
+  timeoutMs
+)
+
+test(
+  "beside an endless statement, the database serves, closes and frees its directory",
+  async () => {
+    await using child = spawn(`
+    const db = await open("endless")
+    const sql = openSql(db, [items])
+    await sql.ready()
+    const stop = new AbortController()
+    const { prototype } = process.getBuiltinModule("node:worker_threads").Worker
+    const post = prototype.postMessage
+    prototype.postMessage = function (request) {
+      post.call(this, request)
+      if (request[0] === "select") queueMicrotask(() => stop.abort())
+    }
+    await show(sql, "${endless} select count(*) from c", { signal: stop.signal })
+    await show(sql, "select 1")
+    await db.in(items).put(1, "a")
+    await db.close()
+    await show(openSql(await open("endless"), [items]), "select * from items")
+    process.kill(process.pid, "SIGKILL")`)
+    expect(await linesOf(child)).toEqual([
+      expect.stringContaining("aborted"),
+      expect.stringContaining("still running"),
+      "1,a"
+    ])
+  },
+  timeoutMs
+)
+
+test.skipIf(Bun.which("prlimit") === null)(
+  "a temporary file that cannot grow fails only SQL, until it can",
+  async () => {
+    await using child = spawn(
+      `
+    process.on("SIGXFSZ", () => {})
+    const db = await open()
+    const sql = openSql(db, [items])
+    for (let i = 0; i < 40; i++) await db.in(items).put(i, "x".repeat(500_000))
+    await show(sql, "select count(*) from items")
+    await db.in(items).delete(0)
+    Bun.spawnSync(["prlimit", "--pid", String(process.pid), "--fsize=unlimited:"])
+    await show(sql, "select count(*) from items")`,
+      ["prlimit", "--fsize=1000000:"]
+    )
+    expect(await linesOf(child)).toEqual([expect.stringMatching(/cannot write the copy.*temporary folder/), "39"])
+  },
+  timeoutMs
+)
+
+test(
+  "results are bounded by rows and by bytes",
+  async () => {
+    const sql = openSql((await start()).db, [])
+    expect(await failureOf(rowsOf(sql, `${endless} select null from c`))).toContain("more than 1000000 rows")
+    expect(await failureOf(rowsOf(sql, `${endless} select zeroblob(1e7) from c`))).toContain("larger than 256 MiB")
+    expect(await sql`select 1 n`).toEqual([{ n: 1 }])
+  },
+  timeoutMs
+)
+
+test(
+  "a build catches up with more changes than its feed can buffer",
+  async () => {
+    const { builds, db } = await start()
+    const sql = openSql(db, [items])
+    const finishing = holdNext("finish")
+    const compared = compare(db, sql, items)
+    const { release } = await finishing
+    for (let n = 0; n < 90; n++) await db.in(items).put(n % 50, { n, t: "x".repeat(500_000) })
+    release()
+    expect(await compared).toHaveLength(50)
+    expect(builds).toHaveLength(1)
+  },
+  timeoutMs
+)
+
+test(
+  "a standby's copy has what its list has, before and after it takes the archive",
+  async () => {
+    const backup = { to: join(folder, "archive"), restoreIfEmpty: true }
+    const { db: holder } = await start({ directory: join(folder, "holder"), backup })
+    await holder.in(items).putMany(many(5))
+    await holder.flushBackup()
+    const { db } = await start({ directory: join(folder, "standby"), backup })
+    const sql = openSql(db, [items])
+    expect(await compare(db, sql, items)).toHaveLength(5)
+    await holder.in(items).delete(0)
+    await holder.flushBackup()
+    await awaitCondition(
+      "the standby has the delete",
+      async () => (await compare(db, sql, items)).length === 4 || undefined
+    )
+    expect((await db.backupStatus()).state).toBe("standby")
+    await holder.in(items).delete(1)
+    await holder.close()
+    await db.in(items).delete(2)
+    expect(await compare(db, sql, items)).toHaveLength(2)
+  },
+  timeoutMs
+)
+
+test(
+  "a client sees only what its rights allow, also after they are revoked",
+  async () => {
+    await makeCertificateSet(folder, { hosts: [], clients: ["admin", "reports"], days: 365 })
+    const rights = join(folder, "rights.toml")
+    const grant = (name) => {
+      writeFileSync(`${rights}.new`, `[admin]\nadmin = true\n[reports]\nread-collections = ["${name}"]\n`)
+      renameSync(`${rights}.new`, rights)
+    }
+    grant("items")
+    const { ca, cert, key } = filesIn(folder, "server")
+    const flags = {
+      "security.ca-path": ca,
+      "security.cert-path": cert,
+      "security.key-path": key,
+      "security.rights-path": rights
+    }
+    const scope = Scope.makeUnsafe()
+    await using _cluster = { [Symbol.asyncDispose]: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
+    const { schedulerAddress } = await startLocalCluster({
+      stores: 1,
+      engine: "memory",
+      directory: join(folder, "cluster"),
+      port: 0,
+      schedulerFlags: flags,
+      storeFlags: { ...quickStoreFlags, ...flags },
+      onStoreEvent: () => {},
+      onSchedulerEvent: () => {}
+    }).pipe(Scope.provide(scope), Effect.runPromise)
+    await using admin = await connect(schedulerAddress, { tls: filesIn(folder, "admin") })
+    await using db = await connect(schedulerAddress, { tls: filesIn(folder, "reports") })
+    for (const one of [items, others]) await admin.in(one).putMany(many(3))
+    const sql = openSql(db, [{ collection: items, search: ["t"] }, others])
+    expect(await compare(db, sql, items)).toHaveLength(3)
+    expect(await failureOf(sql`select * from others`)).toStartWith("denied")
+    grant("others")
+    await awaitCondition(
+      "the store has the new rights",
+      async () => (await failureOf(db.in(items).get(0))).startsWith("denied") || undefined
+    )
+    for (const table of ["items_search('text')", "items"])
+      expect(await failureOf(rowsOf(sql, `select * from ${table}`))).toStartWith("denied")
+    expect(await compare(db, sql, others)).toHaveLength(3)
+  },
+  timeoutMs
+)
