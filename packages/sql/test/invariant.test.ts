@@ -78,7 +78,9 @@ test("the same holds on TiKV, which gets no request that it does not know", asyn
 })
 
 test("simulate is refused by name", async () => {
-  const failure = await failureOf(simulate({ seed: 1, processes: { report: (db) => openSql(db, [items])`select 1` }, check: () => {} }))
+  const failure = await failureOf(
+    simulate({ seed: 1, processes: { report: (db) => openSql(db, [items])`select 1` }, check: () => {} })
+  )
   expect(failure).toContain("SQL cannot be used in simulate")
 })
 
