@@ -26,8 +26,6 @@ import { messageForm } from "./messageForm.ts"
 import { type Origin, sentValue } from "./sentValue.ts"
 
 export type Messages = Collection<QueueKey, Message, Message, never> & {
-  /** Tells the rows of a queue from a collection of the program. */
-  readonly isOfQueue?: true
   /** Set by `groupOrder: "none"`. */
   readonly isUnordered?: boolean
 }
@@ -58,6 +56,9 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
   readonly groupOrder?: "commit" | "none"
 }
 
+/** A symbol, so that it is not among the fields of a definition. Another copy of the package may have defined the queue. */
+const queueRows: unique symbol = Symbol.for("reefkv/queueRows")
+
 /** Defines a queue. A queue and a collection cannot have the same name. */
 export const queue = <Schema extends StandardSchemaV1>(
   name: string,
@@ -80,12 +81,15 @@ export const queue = <Schema extends StandardSchemaV1>(
     migrations,
     messages: {
       ...messages,
-      isOfQueue: true,
+      ...{ [queueRows]: true },
       limits: { ...valueLimits, depthMax: noLimits.depthMax },
       ...(groupOrder === "none" && { isUnordered: true })
     }
   }
 }
+
+/** Tells the rows of a queue from a collection of the program. */
+export const isQueueRows = (definition: object): boolean => queueRows in definition
 
 /** Tells queues from collections, for `in`. */
 export const isQueue = (definition: unknown): definition is Queue<unknown, unknown> => {
