@@ -14,7 +14,7 @@ const patient: ReadonlyArray<string> = [
   "packages/sim/test/**/*.system.test.ts",
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
-  "packages/reefkv/test/releases/programs/*.system.test.ts",
+  "packages/reefkv/test/releases/programs/sample.system.test.ts",
   "packages/reefkv/test/salvage/moments/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",
   "packages/engine-rocksdb/test/{crash,failedReads}.system.test.ts",
@@ -35,6 +35,7 @@ const offline: ReadonlyArray<string> = [
   "{chaos,examples}/test/**",
   "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
   "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,pairs,restore}/**",
+  "packages/reefkv/test/releases/programs/ways.system.test.ts",
   "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
   "packages/reefkv/test/{commitTrips,namedRights,releases/{cluster,continuous,handover,nodes},wrongClock}.system.test.ts",
   "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
@@ -46,7 +47,7 @@ const installing: ReadonlyArray<string> = [
   "packages/process/test/board.hunt.test.ts",
   "packages/reefkv/test/{betterAuth,frameworks,package,platforms}/*.{system,hunt}.test.ts",
   "packages/reefkv/test/{kubernetes/apiServer,releases/{digests,toGroup}}.hunt.test.ts",
-  "packages/reefkv/test/releases/programs/*.system.test.ts"
+  "packages/reefkv/test/releases/programs/sample.system.test.ts"
 ]
 
 export const root = join(import.meta.dir, "..")

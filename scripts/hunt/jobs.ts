@@ -185,7 +185,8 @@ const releaseJobs = (): ReadonlyArray<Job> =>
 /** The previous release is installed on first use. */
 const programJobs = (): ReadonlyArray<Job> => {
   const args: Job["args"] = (seed) => ["packages/reefkv/test/releases/programs/main.ts", "--seed", `${seed}`]
-  return inParts({ ...search("programs", 120, args), isOnline: true }, 4)
+  const inWays = search("programs/ways", 120, (seed) => [...args(seed), "--ways"])
+  return [...inParts({ ...search("programs", 120, args), isOnline: true }, 4), inWays]
 }
 
 export const allJobs = (): ReadonlyArray<Job> =>

@@ -24,7 +24,16 @@ export interface Trace {
   /** The public names that it has used with success. */
   readonly reached: ReadonlyArray<string>
   readonly cpuMs: number
+  /** The lines that the library has written to stdout. */
+  readonly printed: ReadonlyArray<string>
 }
+
+/** Precedes a trace on the stdout of its process. */
+export const traceMark = "\x1etrace "
+
+/** The ways to open a database. A guest shares the directory of another process. */
+export const ways = ["memory", "guest", "node"] as const
+export type Way = (typeof ways)[number]
 
 /** The name of a step that must succeed. It shows that the program's schema accepts values. */
 export const firstWrite = "first write"

@@ -109,5 +109,27 @@ const from08: ReadonlyArray<Accepted> = [
   }
 ]
 
+const lateWrite: Accepted = {
+  reason: "A write that starts after the function of its transaction emits task-not-awaited.",
+  example: "rows/zod/0",
+  covers: (difference) =>
+    difference.step === "transaction: used after its end" && isNewEvent(difference, "task-not-awaited")
+}
+
+const from09: ReadonlyArray<Accepted> = [
+  lateWrite,
+  {
+    reason: "An error of createMany has the position of the bad input.",
+    example: "rows/zod/0",
+    covers: ({ context, previous, today }) =>
+      today.replace(/, position: \d+/, "") === previous &&
+      context.step.calls.some(({ name, outcome }) => name.endsWith("#createMany") && outcome === today)
+  }
+]
+
 /** By the previous release. */
-export const accepted: Readonly<Record<string, ReadonlyArray<Accepted>>> = { "0.7": from07, "0.8": from08 }
+export const accepted: Readonly<Record<string, ReadonlyArray<Accepted>>> = {
+  "0.7": [...from07, lateWrite],
+  "0.8": [...from08, lateWrite],
+  "0.9": from09
+}

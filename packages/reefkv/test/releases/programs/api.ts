@@ -16,6 +16,7 @@ const ofTable = (table: string, list: string): Record<string, Signature> => ({
   [`${table}#by`]: { returns: list, options: ["FindOptions"] },
   [`${table}#byAny`]: { returns: list },
   [`${table}#listBy`]: { returns: list, options: ["IndexListOptions"] },
+  [`${table}#find`]: { returns: "QueryList", options: ["QueryOptions"] },
   [`${table}#join`]: { options: ["JoinOptions"] },
   [`${table}#count`]: { options: ["KeyRange"] },
   [`${table}#put`]: { options: ["PutOptions"] },

@@ -35,3 +35,13 @@ export const sampledCases = (seed: number): Array<string> => {
   const kindAt = (at: number) => withSchemas[(seed + at) % withSchemas.length]
   return [...libraryNames.map((library, at) => `${kindAt(at)}/${library}/${seed + at}`), `loops/zod/${seed}`]
 }
+
+/** The programs that run in each way. Deploys and loops are left out, because their results depend on timing. */
+export const wayCases = (seed: number): Array<string> => [
+  ...libraryNames.map((library, at) => `rows/${library}/${seed + at}`),
+  ...["queues/zod", "counters/unchecked", "concurrent/zod"].flatMap((kind) =>
+    [0, 1].map((at) => `${kind}/${seed + at}`)
+  )
+]
+
+export const sampledWayCases = (seed: number): Array<string> => [`rows/zod/${seed}`]

@@ -17,25 +17,35 @@ export interface Comparison {
   readonly onCase: (name: string, problems: ReadonlyArray<string>, traces: ReadonlyArray<Trace | Error>) => void
 }
 
-const describe = ({ args, at, previous, step, today }: Difference): string =>
-  `step "${step}", ${at}${args && `(${args})`}\n    previous: ${previous}\n    today:    ${today}`
+export const describe = ({ args, at, previous, step, today }: Difference, first: string, second: string): string =>
+  `step "${step}", ${at}${args && `(${args})`}\n    ${`${first}:`.padEnd(10)}${previous}\n    ${`${second}:`.padEnd(10)}${today}`
 
 const ofBrokenCode = /^throws (ReferenceError|TypeError.*is not a function)/
 
-/** Equal traces prove nothing if the program itself is broken. */
-const faultsOf = ({ steps }: Trace): Array<string> =>
+/** What is wrong even if the traces are equal: a broken program, or output of the library. */
+export const faultsOf = ({ printed, steps }: Trace): Array<string> =>
   steps
     .filter(
       ({ name, outcome }) => outcome === neverEnds || (name === firstWrite ? /^throws/ : ofBrokenCode).test(outcome)
     )
     .map(({ name, outcome }) => `step "${name}" ${outcome}`)
+    .concat(printed.map((line) => `the library wrote to stdout: ${JSON.stringify(line)}`))
+
+export const noTotals = () => ({ steps: 0, calls: 0, refused: 0, accepted: 0, cpuMs: 0 })
+
+export const addCompared = (totals: ReturnType<typeof noTotals>, { steps }: Trace, compared: number): void => {
+  const calls = steps.slice(0, compared).flatMap(({ calls }) => calls)
+  totals.steps += compared
+  totals.calls += calls.length
+  totals.refused += calls.filter(({ outcome }) => outcome.startsWith("throws")).length
+}
 
 /** Returns the totals, and the problems of the run as a whole. Coverage is checked if the run has all base cases. */
 export const compare = async ({ accepted, cases, onCase, previous, today }: Comparison) => {
   const sides = [previous, today].map((checkout) => runSide(checkout, previous, cases))
   const reached = new Set<string>()
   const problems: Array<string> = []
-  const totals = { steps: 0, calls: 0, refused: 0, accepted: 0, cpuMs: 0 }
+  const totals = noTotals()
   for (const name of cases) {
     const traces = await Promise.all(sides.map(async (side) => (await side.next()).value))
     const [before, now] = traces
@@ -50,16 +60,13 @@ export const compare = async ({ accepted, cases, onCase, previous, today }: Comp
     const unexplained = differences.filter((one) => !accepted.some(({ covers }) => covers(one)))
     const outdated = accepted.filter(({ covers, example }) => example === name && !differences.some(covers))
     const own = [
-      ...unexplained.map(describe),
+      ...unexplained.map((one) => describe(one, "previous", "today")),
       ...faultsOf(now),
       ...outdated.map(({ reason }) => `accepted.ts lists a difference that this program no longer shows: ${reason}`)
     ]
     onCase(name, own, traces)
     for (const one of now.reached) if (baseCases.includes(name)) reached.add(one)
-    const calls = now.steps.slice(0, compared).flatMap(({ calls }) => calls)
-    totals.steps += compared
-    totals.calls += calls.length
-    totals.refused += calls.filter(({ outcome }) => outcome.startsWith("throws")).length
+    addCompared(totals, now, compared)
     totals.accepted += differences.length - unexplained.length
     totals.cpuMs += before.cpuMs + now.cpuMs
   }

@@ -9,6 +9,7 @@
  *     --seed N        the number of the first program (default 1, or REEFKV_SEED)
  *     --sample        runs only a few programs of each kind and library, as CI does
  *     --previous X    a release such as 0.7, instead of the newest in scripts/released/releases.ts
+ *     --ways          compares today's code with itself: in memory, in a process that shares a directory, and on a node
  *     --list          prints the names, and runs nothing
  *     --trace         prints each call with its outcome
  *
@@ -23,8 +24,9 @@ import { root } from "../../../../../scripts/tiers.ts"
 import { parseOrExit, refuse } from "../../sweepArguments.ts"
 import { checkoutOf } from "../checkout.ts"
 import { accepted } from "./accepted.ts"
-import { baseCases, completeCases, parseCase, sampledCases } from "./cases.ts"
+import { baseCases, completeCases, parseCase, sampledCases, sampledWayCases, wayCases } from "./cases.ts"
 import { compare } from "./compare.ts"
+import { compareWays } from "./compareWays.ts"
 import type { Trace } from "./Trace.ts"
 
 /** Later differences of a program often follow from the first ones. */
@@ -38,7 +40,8 @@ const { positionals: names, values: flags } = parseOrExit(import.meta.path, () =
       list: { type: "boolean" },
       sample: { type: "boolean" },
       seed: { type: "string" },
-      trace: { type: "boolean" }
+      trace: { type: "boolean" },
+      ways: { type: "boolean" }
     }
   })
 )
@@ -48,8 +51,9 @@ const checkout = process.env["TEST_CHECKOUT"]
 const listed = accepted[flags.previous] ?? []
 
 const chooseCases = (): Array<string> => {
-  const drawn = (flags.sample ? sampledCases : completeCases)(parseSeed(flags.seed) ?? seedOr(1))
-  const all = [...baseCases, ...listed.map(({ example }) => example), ...drawn]
+  const [sampled, complete] = flags.ways ? [sampledWayCases, wayCases] : [sampledCases, completeCases]
+  const drawn = (flags.sample ? sampled : complete)(parseSeed(flags.seed) ?? seedOr(1))
+  const all = flags.ways ? drawn : [...baseCases, ...listed.map(({ example }) => example), ...drawn]
   if (names.length === 0) return inPart([...new Set(all)])
   const chosen = names.flatMap((name) => {
     const some = /\/\d+$/.test(name) ? [name] : all.filter((one) => one.startsWith(`${name}/`))
@@ -69,15 +73,16 @@ const printTrace = ({ steps }: Trace): void => {
   }
 }
 
-const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)} --previous ${flags.previous}`
+const mode = flags.ways ? "--ways" : `--previous ${flags.previous}`
+const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)} ${mode}`
 const cases = parseOrExit(import.meta.path, chooseCases)
 if (flags.list) {
   await Bun.write(Bun.stdout, `${cases.join("\n")}\n`)
   process.exit(0)
 }
 let failed = 0
-const { problems, totals } = await compare({
-  previous: await checkoutOf(commits.get(flags.previous)),
+const { problems, totals } = await (flags.ways ? compareWays : compare)({
+  previous: flags.ways ? undefined : await checkoutOf(commits.get(flags.previous)),
   today: resolve(checkout ?? root),
   cases,
   accepted: listed,
@@ -93,7 +98,7 @@ const { problems, totals } = await compare({
 })
 for (const problem of problems) console.log(`\n${problem}\n  repeat: ${command} --sample`)
 console.log(
-  `\n${failed} of ${cases.length} programs failed beside ${flags.previous}. Compared ${totals.steps} steps with ${totals.calls} calls, ` +
+  `\n${failed} of ${cases.length} programs failed ${flags.ways ? "in three ways" : `beside ${flags.previous}`}. Compared ${totals.steps} steps with ${totals.calls} calls, ` +
     `of which ${totals.refused} were refused. Accepted ${totals.accepted} differences. CPU time: ${Math.round(totals.cpuMs / 1000)} s.`
 )
 process.exit(failed + problems.length === 0 ? 0 : 1)

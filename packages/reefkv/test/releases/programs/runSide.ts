@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { withoutThreads } from "../../../../../scripts/runTests.ts"
 import { scaled } from "../../../../process/src/testing/deadlines.ts"
-import type { Trace } from "./Trace.ts"
+import { type Trace, traceMark } from "./Trace.ts"
 
 /** Virtual time finds a program that waits forever. This deadline only ends one that computes forever. */
 const caseMsMax = 120_000
@@ -21,18 +21,23 @@ const env = {
 export async function* runSide(
   checkout: string,
   previous: string,
-  cases: ReadonlyArray<string>
+  cases: ReadonlyArray<string>,
+  variables: Readonly<Record<string, string>> = {}
 ): AsyncGenerator<Trace | Error> {
   for (let done = 0; done < cases.length; ) {
     const args = [join(import.meta.dir, "side/main.ts"), checkout, previous, ...cases.slice(done)]
-    const child = spawn(process.execPath, args, { env, stdio: ["ignore", "pipe", "inherit"] })
+    const child = spawn(process.execPath, args, { env: { ...env, ...variables }, stdio: ["ignore", "pipe", "inherit"] })
     const exited = new Promise((resolve) => child.once("close", (code, signal) => resolve(signal ?? code)))
     const deadline = setTimeout(() => child.kill("SIGKILL"), scaled(caseMsMax))
+    const printed: Array<string> = []
     try {
       for await (const line of createInterface({ input: child.stdout })) {
+        const [text, trace] = line.split(traceMark)
+        if (text !== "" || trace === undefined) printed.push(text)
+        if (trace === undefined) continue
         deadline.refresh()
         done++
-        yield JSON.parse(line)
+        yield { ...JSON.parse(trace), printed: printed.splice(0) }
       }
       const end = await exited
       if (end === 0) continue

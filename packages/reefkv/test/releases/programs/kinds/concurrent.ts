@@ -6,6 +6,7 @@ import type { Library } from "../schemas/libraries.ts"
 import type { Program } from "../side/Program.ts"
 import { queueName } from "../side/stored.ts"
 import { pause } from "../side/virtualClock.ts"
+import { isRealTime } from "../side/way.ts"
 import { firstWrite } from "../Trace.ts"
 
 /** Tasks that end by themselves. */
@@ -84,7 +85,8 @@ export const openBank = async (p: Program, { fields, objects }: Library) => {
   const accounts = reefkv.collection("accounts", { key: [Number], value, index: ["team"], ...options })
   const jobs = reefkv.queue(queueName, { value: reefkv.unchecked() })
   await p.step(firstWrite, () => db.in(accounts).putMany([0, 1, 2].map((id) => [id, { team: id % 2, cents: 100 }])))
-  return { accounts, jobs, options, value, tasks: tasksOf(p, accounts, jobs) }
+  const tasks = p.withoutTimed(tasksOf(p, accounts, jobs), ["transaction with forEach"])
+  return { accounts, jobs, options, value, tasks }
 }
 
 export const concurrent = async (p: Program, library: Library): Promise<void> => {
@@ -95,7 +97,7 @@ export const concurrent = async (p: Program, library: Library): Promise<void> =>
     Promise.all(Array.from({ length: 12 }, () => p.rng.pick(Object.values(tasks))).map((task) => task()))
 
   await p.concurrentStep("many tasks", () => crowd().then(state))
-  await p.concurrentStep("tasks beside a watch and a live query", async () => {
+  const besideWatch = async () => {
     const stop = new AbortController()
     const watch = db.in(accounts).watch({ signal: stop.signal })
     await watch.ready
@@ -107,7 +109,8 @@ export const concurrent = async (p: Program, library: Library): Promise<void> =>
     const [changes, results] = await followed
     const lastValues = new Map(changes.map(({ key, value }) => [key[0], value]))
     return [[...lastValues].sort(([a], [b]) => a - b), results.at(-1)]
-  })
+  }
+  if (!isRealTime) await p.concurrentStep("tasks beside a watch and a live query", besideWatch)
   await p.concurrentStep("one unique value", async () => {
     const names = db.in(reefkv.collection("names", { key: [Number], value: reefkv.unchecked(), unique: ["name"] }))
     const outcomes = await Promise.allSettled([0, 1, 2, 3].map((id) => names.insert(id, { name: "a" })))

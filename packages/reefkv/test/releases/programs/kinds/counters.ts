@@ -1,15 +1,17 @@
 /** Programs without a schema: counters, locks and raw bytes. */
+
 import type { Program } from "../side/Program.ts"
 import { pause } from "../side/virtualClock.ts"
+import { brief, isRealTime } from "../side/way.ts"
 import { followed, ignoreError } from "./rows.ts"
 
 const counterSteps = (p: Program) => {
   const { db } = p
   const key = () => (p.mistake(0.05) ? p.rng.pick([[], undefined, [{}]]) : p.rng.pick(["a", ["a"], ["a", 1], 2n]))
   const amount = () => (p.mistake(0.1) ? p.rng.pick([1, "1", 2n ** 63n, 2n ** 70n]) : p.rng.pick([1n, -3n, 0n]))
-  const add = (counters) => counters.add(key(), amount(), p.some({ ttl: p.rng.pick(["1s", "1h"]) }, 0.5))
+  const add = (counters) => counters.add(key(), amount(), p.some({ ttl: p.rng.pick([brief("1s"), "1h"]) }, 0.5))
   const read = async (counters) => [await counters.total(key()), await counters.expiresIn(key())]
-  const ttl = () => (p.mistake(0.1) ? p.rng.pick([undefined, 5, "0s"]) : "2s")
+  const ttl = () => (p.mistake(0.1) ? p.rng.pick([undefined, 5, "0s"]) : brief("2s"))
   return {
     add: () => add(db),
     "adds that are not awaited": () => Promise.allSettled([add(db), add(db), add(db)]).then(ignoreError),
@@ -19,7 +21,7 @@ const counterSteps = (p: Program) => {
     "time passes": () => pause(1_500),
     lock: () =>
       db.lock(key(), { ttl: ttl(), signal: new AbortController().signal }, async (lease) => {
-        await pause(p.rng.pick([1, 3_000]))
+        await pause(isRealTime ? 1 : p.rng.pick([1, 3_000]))
         await add(db)
         if (p.mistake(0.3)) throw new Error("failed")
         return [typeof lease.token, lease.signal.aborted]
@@ -56,9 +58,10 @@ const rawSteps = (p: Program) => {
   }
   const inspect = async (view) => {
     await view.timestamp()
-    await view.leadMs?.()
+    if (!isRealTime) await view.leadMs?.()
     view.hold?.().release()
-    view.getNow(key())
+    // Only a store in this process can answer at once.
+    if (!isRealTime) view.getNow(key())
     return read(view)
   }
   const write = () =>
@@ -73,7 +76,7 @@ const rawSteps = (p: Program) => {
       return [txn.isolation, txn.signal.aborted, await inspect(txn)]
     })
   return {
-    put: () => raw.put(key(), value(), p.some({ ttlSeconds: 2 })),
+    put: () => raw.put(key(), value(), p.some({ ttlSeconds: isRealTime ? 3_600 : 2 })),
     putMany: () =>
       raw.putMany([
         [key(), value()],
@@ -84,7 +87,8 @@ const rawSteps = (p: Program) => {
     deleteRange: () => raw.deleteRange(range()),
     compareAndSwap: () => raw.compareAndSwap(key(), p.rng.pick([undefined, "1"]), value()),
     getTtl: () => raw.getTtl(key()),
-    checksum: () => raw.checksum(range()),
+    // It includes the prefix of API V2, which an embedded store has and a node by default has not.
+    ...(!isRealTime && { checksum: () => raw.checksum(range()) }),
     reads: () => read(raw),
     transaction: write,
     snapshot: () => inspect(raw.snapshot()),
@@ -100,7 +104,7 @@ const rawSteps = (p: Program) => {
 export const counters = async (p: Program): Promise<void> => {
   await p.open()
   for (let round = 0; round < (p.number === 0 ? 1 : 3); round++) {
-    await p.shuffled(counterSteps(p))
-    await p.shuffled(rawSteps(p))
+    await p.shuffled(p.withoutTimed(counterSteps(p), ["time passes", "lock that is held"]))
+    await p.shuffled(p.withoutTimed(rawSteps(p), ["getTtl", "watch", "collectGarbage"]))
   }
 }

@@ -4,6 +4,7 @@ import { Model } from "../schemas/Model.ts"
 import type { Program } from "../side/Program.ts"
 import { queueName } from "../side/stored.ts"
 import { pause } from "../side/virtualClock.ts"
+import { brief, isRealTime } from "../side/way.ts"
 import { firstWrite } from "../Trace.ts"
 import { ignoreError } from "./rows.ts"
 
@@ -15,7 +16,14 @@ const sendOptions = (p: Program) => {
     return p.rng.pick([{ priority: 101 }, { delay: 5 }, { id: "" }, { keepId: "1h" }, { dely: "1s" }])
   return {
     ...p.some({ group: groupOf(p), priority: p.rng.pick([-1, 5]), fresh: true }),
-    ...p.rng.pick([{}, {}, {}, { delay: "1s" }, { delay: "1h" }, { at: new Date(Date.now() + 2_000) }]),
+    ...p.rng.pick([
+      {},
+      {},
+      {},
+      { delay: brief("1s") },
+      { delay: "1h" },
+      { at: new Date(Date.now() + (isRealTime ? 4_500_000 : 2_000)) }
+    ]),
     ...p.rng.pick([{}, { id: idOf(p) }, { id: idOf(p), keepId: "1h" }])
   }
 }
@@ -159,6 +167,9 @@ const stepsOf = (p: Program, jobs, model: Model) => {
   return steps
 }
 
+/** The steps that can run on real time. concurrent.ts has consumers that can. */
+const untimed = ["send", "send twice", "cancel", "transaction: send and cancel", "lists", "runNow", "purgeGroup"]
+
 export const queues = async (p: Program, library: Library): Promise<void> => {
   await p.open()
   const model = Model.random(p, library)
@@ -169,7 +180,9 @@ export const queues = async (p: Program, library: Library): Promise<void> => {
     return p.db.in(jobs).send(model.validInput(0))
   })
   if (jobs === undefined) return
-  await p.shuffled(stepsOf(p, jobs, model), 0.4)
+  const steps = stepsOf(p, jobs, model)
+  if (isRealTime) return p.shuffled(Object.fromEntries(untimed.map((name) => [name, steps[name]])))
+  await p.shuffled(steps, 0.4)
   await p.step("deploy", async () => {
     await p.db.in(jobs).send(model.input(1)).catch(ignoreError)
     const [up, down] = [1, -1].map((by) => (message) => ({ ...message, team: message.team + by }))

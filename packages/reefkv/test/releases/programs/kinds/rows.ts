@@ -3,6 +3,7 @@ import type { Library } from "../schemas/libraries.ts"
 import { indexPathOf, Model } from "../schemas/Model.ts"
 import type { Program } from "../side/Program.ts"
 import { pause } from "../side/virtualClock.ts"
+import { isRealTime, timeoutMs } from "../side/way.ts"
 import { firstWrite } from "../Trace.ts"
 import { type Calls, idCount, idOf, reads, type Subject, writes } from "./tableCalls.ts"
 
@@ -12,7 +13,7 @@ const transactionOptions = (p: Program) =>
   p.some({
     isolation: p.rng.pick(["serializable", "snapshot"]),
     attempts: 3,
-    timeoutMs: 5_000,
+    timeoutMs,
     signal: p.mistake(0.1) ? AbortSignal.abort() : new AbortController().signal
   })
 
@@ -26,6 +27,15 @@ export const followed = async (source: (signal: AbortSignal) => AsyncIterable<un
   await work()
   await pause(500)
   stop.abort()
+  return items
+}
+
+const itemsUntil = async (source: AsyncIterable<unknown>, isLast: (item) => boolean): Promise<Array<unknown>> => {
+  const items: Array<unknown> = []
+  for await (const item of source) {
+    items.push(item)
+    if (isLast(item)) break
+  }
   return items
 }
 
@@ -72,6 +82,9 @@ const stepsOf = (p: Program, subject: Subject, { copies, users }) => {
       )
       return db.in(users).load(rows, { ...options, overwrite: !p.mistake(0.3) })
     },
+    ...(p.offers("Table#createMany") && {
+      "createMany with a bad input": () => db.in(users).createMany([model.validInput(50), { id: "51" }])
+    }),
     copyFrom: () => db.in(copies).copyFrom(db.in(users), copyOptions()),
     "transaction: copyFrom": () => db.transaction((tx) => tx.in(copies).copyFrom(tx.in(users), { overwrite: true })),
     "put into another collection": async () => {
@@ -108,7 +121,7 @@ const stepsOf = (p: Program, subject: Subject, { copies, users }) => {
       ])
     },
     "snapshot: before writes": async () => {
-      const snapshot = db.snapshot(p.some({ fromReplicas: true, timeoutMs: 5_000 }, 0.5))
+      const snapshot = db.snapshot(p.some({ fromReplicas: true, timeoutMs }, 0.5))
       const timestamp = await snapshot.timestamp()
       await someWrites(db.in(users))
       await snapshot.in(users).list().toArray()
@@ -131,6 +144,21 @@ const stepsOf = (p: Program, subject: Subject, { copies, users }) => {
         () => someWrites(db.in(users), 1)
       )
     },
+    ...(isRealTime && {
+      "watch and live, until a last write": async () => {
+        const lastId = 1_000
+        const watch = db.in(users).watch({ since: await db.snapshot().timestamp() })
+        const live = db.live(p.unrecorded((snapshot) => snapshot.in(users).list().toArray()))
+        const ends = Promise.all([
+          itemsUntil(watch, ({ key }) => key[0] === lastId),
+          itemsUntil(live, (rows) => rows.some(([key]) => key[0] === lastId))
+        ])
+        await someWrites(db.in(users))
+        await db.in(users).put(lastId, { ...model.validInput(lastId), name: "last" })
+        const [changes, results] = await ends
+        return [changes, results.at(-1)]
+      }
+    }),
     checkIndexes: () => db.checkIndexes(users, p.some({ repair: true }, 0.5)),
     "time passes": () => pause(4_000)
   }
@@ -196,6 +224,7 @@ export const rows = async (p: Program, library: Library): Promise<void> => {
   })
   if (defined === undefined) return
   const { newer, subject, users } = defined
+  if (isRealTime) await p.step("indexed", () => p.db.indexed(users))
   await overUnknownFields(p, model, defined)
   const refill = async () => {
     for (let id = 0; id < idCount; id++) await p.db.in(users).put(id, model.input(id)).catch(ignoreError)
@@ -210,7 +239,13 @@ export const rows = async (p: Program, library: Library): Promise<void> => {
     for (let count = 0; count < 2; count++) await p.db.in(newer).update(idOf(p), addUnknown)
   }
   const steps = p.rng.shuffle([
-    ...p.draw({ ...stepsOf(p, subject, defined), "other keys": () => otherKeys(p) }, 0.3),
+    ...p.draw(
+      {
+        ...p.withoutTimed(stepsOf(p, subject, defined), ["watch", "live", "time passes"]),
+        "other keys": () => otherKeys(p)
+      },
+      0.3
+    ),
     ...p.draw(inEachPlace(p, users, reads(p, subject), true), 0.15),
     ...p.draw(inEachPlace(p, users, writes(p, subject), false), 0.5)
   ])

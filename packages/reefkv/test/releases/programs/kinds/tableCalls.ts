@@ -2,6 +2,7 @@
 import { absent, inputsOf } from "../schemas/fields.ts"
 import type { Model } from "../schemas/Model.ts"
 import type { Program } from "../side/Program.ts"
+import { brief } from "../side/way.ts"
 
 /** Rows have the ids below this one, so that calls meet the rows of earlier calls. */
 export const idCount = 4
@@ -37,7 +38,7 @@ const keyOf = (p: Program, id: number): unknown =>
 const putOptions = (p: Program) =>
   p.mistake(0.03)
     ? p.rng.pick([{ ttl: 5 }, { tll: "1h" }])
-    : p.some({ ttl: p.rng.pick(["1h", "3s"]), fresh: true }, 0.15)
+    : p.some({ ttl: p.rng.pick(["1h", brief("3s")]), fresh: true }, 0.15)
 
 const searchValue = (p: Program, { model }: Subject, index: string | Array<string>): unknown => {
   if (Array.isArray(index)) return index.map((one) => searchValue(p, { model }, one))
@@ -87,6 +88,45 @@ const paged = (p: Program, subject: Subject, search: string) => async (table) =>
   return [rows, await make(table, { cursor }).toArray()]
 }
 
+/** Returns a function, like `searches`. */
+const query = (p: Program, subject: Subject) => {
+  const field = p.rng.pick(subject.indexes.flat())
+  const equals = p.mistake(0.4) ? { [field]: searchValue(p, subject, field) } : {}
+  const { reverse: _, ...paging } = findOptions(p, true)
+  const conditions = {
+    optional: { team: p.mistake(0.5) ? p.rng.below(3) : undefined },
+    anyOf: { team: [0, 1, searchValue(p, subject, "team")] },
+    from: { id: p.rng.below(2) },
+    to: { id: idCount },
+    startsWith: { [subject.unique]: p.mistake(0.5) ? "a" : "" },
+    sort: [{ on: "team", reverse: p.rng.chance(0.5) }]
+  }
+  const options = { ...p.some(conditions), ...paging }
+  return (table, more?) => table.find(equals, { ...options, ...more })
+}
+
+const finds = (p: Program, subject: Subject): Calls => ({
+  find: async (table) => {
+    const find = query(p, subject)
+    const first = find(table, { limit: 1, offset: 0 })
+    const rows = await Array.fromAsync(first)
+    await find(table, { limit: 2, cursor: first.cursor }).page(p.some({ total: true }, 0.5))
+    for (const call of ["toArray", "first", "keys", "values"]) await find(table)[call]()
+    return rows
+  },
+  "find: cursor": async (table) => {
+    const list = table.find({}, { limit: 1 })
+    return [await Array.fromAsync(list), list.cursor]
+  },
+  "find: totals": async (table) => {
+    const find = query(p, subject)
+    await find(table).count()
+    await find(table).sum("team")
+    await find(table).groupBy(({ team }) => ({ team }), { sum: ["id"] })
+  },
+  "find: explain": (table) => query(p, subject)(table).explain(p.some({ total: true }, 0.5))
+})
+
 export const reads = (p: Program, subject: Subject): Calls => ({
   get: async (table) => scribble(await table.get(keyOf(p, idOf(p)))),
   getMany: (table) => table.getMany([keyOf(p, idOf(p)), idOf(p), [idCount]]),
@@ -107,6 +147,7 @@ export const reads = (p: Program, subject: Subject): Calls => ({
   "list.keys": (table) => anyList(p, subject, table).keys(),
   "list.values": async (table) => scribble(await anyList(p, subject, table).values()),
   "list.count": (table) => anyList(p, subject, table).count(),
+  ...(p.offers("Table#find") && finds(p, subject)),
   ...(p.offers("List#sum") && {
     "list.sum": (table) => anyList(p, subject, table).sum(p.mistake(0.5) ? p.rng.pick(subject.model.further) : "team"),
     "list.groupBy": (table) => {
@@ -167,6 +208,15 @@ export const writes = (p: Program, subject: Subject): Calls => {
         await table.create(p.traits.has("serial") && p.rng.chance(0.7) ? input : { id, ...input }, putOptions(p))
       )
     }),
+    ...(p.offers("Table#createMany") && {
+      createMany: async (table) => {
+        const ids = p.rng.shuffle([0, 1, 2, 3]).slice(0, 2)
+        await emptied(table, ids)
+        const inputs = ids.map((id) => model.input(id))
+        for (const input of inputs) if (p.traits.has("serial") && p.rng.chance(0.5)) delete input.id
+        scribble(await table.createMany(inputs, putOptions(p)))
+      }
+    }),
     putMany: (table) => table.putMany(twoRows(), putOptions(p)),
     insertMany: async (table) => {
       const rows = twoRows()
@@ -196,7 +246,7 @@ export const writes = (p: Program, subject: Subject): Calls => {
       return table.upsert(key, (row) => (row === undefined ? input : changed(row)), putOptions(p))
     }),
     patch: (table) => table.patch(keyOf(p, idOf(p)), model.fields()),
-    expire: (table) => table.expire(keyOf(p, idOf(p)), p.rng.pick(["1h", "1s", null])),
+    expire: (table) => table.expire(keyOf(p, idOf(p)), p.rng.pick(["1h", brief("1s"), null])),
     delete: (table) => table.delete(keyOf(p, idOf(p))),
     deleteMany: (table) => table.deleteMany([keyOf(p, idOf(p)), idCount + 1]),
     clear: (table) => table.clear({ from: idCount - 1, ...p.some({ to: idCount + 1 }) }),

@@ -1,4 +1,5 @@
 import { type } from "arktype"
+import { generatedDate } from "../side/virtualClock.ts"
 import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
@@ -17,7 +18,7 @@ export const arktype: Library = {
     optional: ["string | undefined", "?"],
     nullable: "string | null",
     defaulted: "number = 5",
-    generated: ["Date", "=", () => new Date()],
+    generated: ["Date", "=", generatedDate],
     preprocessed: [type("unknown").pipe(orZero, type("number")), "=", null],
     coerced: type("string | number").pipe((given) => Number(given), type("number")),
     trimmed: "string.trim",

@@ -1,3 +1,4 @@
+import { generatedDate } from "../side/virtualClock.ts"
 import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
@@ -48,7 +49,7 @@ export const effect4 = ({ Effect, Schema: S, SchemaGetter }): Library => {
       bytes: S.Uint8Array,
       choice: S.Literals(["free", "paid"]),
       defaulted: withDefault(S.Number, () => 5),
-      generated: withDefault(S.Date, () => new Date()),
+      generated: withDefault(S.Date, generatedDate),
       preprocessed: withDefault(converted(S.Unknown, S.Number, orZero), () => null),
       coerced: S.Union([S.Number, S.NumberFromString]),
       caught: S.Number.check(S.makeFilter(isNatural)).pipe(S.catchDecoding(() => Effect.succeedSome(0))),
@@ -92,7 +93,7 @@ export const effect3 = ({ Schema: S }): Library => {
       bytes: S.Uint8ArrayFromSelf,
       choice: S.Literal("free", "paid"),
       defaulted: S.optionalWith(S.Number, { default: () => 5 }),
-      generated: S.optionalWith(S.DateFromSelf, { default: () => new Date() }),
+      generated: S.optionalWith(S.DateFromSelf, { default: generatedDate }),
       preprocessed: converted(S.Unknown, S.Number, orZero),
       coerced: S.Union(S.Number, S.NumberFromString),
       coercedText: converted(S.Unknown, S.String, (given) => String(given)),

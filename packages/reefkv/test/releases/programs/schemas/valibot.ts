@@ -1,4 +1,5 @@
 import * as v from "valibot"
+import { generatedDate } from "../side/virtualClock.ts"
 import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
@@ -15,7 +16,7 @@ export const valibot: Library = {
     optional: v.optional(v.string()),
     nullable: v.nullable(v.string()),
     defaulted: v.optional(v.number(), 5),
-    generated: v.optional(v.date(), () => new Date()),
+    generated: v.optional(v.date(), generatedDate),
     preprocessed: v.pipe(v.optional(v.unknown(), null), v.transform(orZero), v.number()),
     coerced: v.pipe(v.unknown(), v.transform(Number), v.number()),
     coercedText: v.pipe(v.nullish(v.unknown()), v.transform(String), v.string()),

@@ -1,3 +1,4 @@
+import { generatedDate } from "../side/virtualClock.ts"
 import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
@@ -40,7 +41,7 @@ const classic = (z): Library => ({
   fields: {
     ...commonFields(z),
     defaulted: z.number().default(5),
-    generated: z.date().default(() => new Date()),
+    generated: z.date().default(generatedDate),
     preprocessed: z.preprocess(orZero, z.number()),
     caught: z.number().min(0).catch(0),
     trimmed: z.string().trim(),
@@ -87,7 +88,7 @@ export const zodMini = async (): Promise<Library> => {
     fields: {
       ...commonFields(z),
       defaulted: z.prefault(z.number(), 5),
-      generated: z._default(z.date(), () => new Date()),
+      generated: z._default(z.date(), generatedDate),
       preprocessed: z.pipe(z.transform(orZero), z.number()),
       caught: z.catch(z.number().check(z.minimum(0)), 0),
       trimmed: z.string().check(z.trim()),

@@ -1,13 +1,20 @@
 /** One random program on one release: its database, its random choices, and the record of its steps. */
 import { Rng } from "../../../../../sim-world/src/world/Rng.ts"
 import { neverEnds, type Step, type Trace } from "../Trace.ts"
+import { openInWay } from "./openInWay.ts"
 import { Recorder } from "./Recorder.ts"
 import { show } from "./show.ts"
 import { storedChanges } from "./stored.ts"
 import { pauseUntilMultipleOf, resetDate, seedRuntime } from "./virtualClock.ts"
+import { isRealTime } from "./way.ts"
 
-/** In virtual time. It is longer than the timeout of any call. */
-const stepMsMax = 120_000
+/** In virtual time, it is longer than the timeout of any call. In real time, runSide.ts ends a program that hangs. */
+const stepMsMax = isRealTime ? 3_600_000 : 120_000
+
+/** On real time, these events depend on the way or on the machine's speed. */
+const unstableEvents: ReadonlyArray<string> = isRealTime
+  ? ["indexes-filled", "node-log", "node-waits", "watch-waits"]
+  : []
 
 type Steps = Record<string, () => unknown>
 
@@ -21,6 +28,8 @@ export class Program {
   /** Each step starts at a multiple of this time. Background work runs in between. */
   gridMs = 10
   readonly traits = new Set<string>()
+  /** The processes that must end after the database is closed. */
+  readonly companions = new AsyncDisposableStack()
   private readonly recorder = new Recorder()
   private readonly steps: Array<Step> = []
   private readonly events: Array<string> = []
@@ -60,8 +69,10 @@ export class Program {
   async open(options: object = {}): Promise<void> {
     resetDate()
     seedRuntime(this.name)
-    const onEvent = (event) => void this.events.push(show(event))
-    const db = await this.reefkv.open({ ...options, onEvent })
+    const onEvent = (event) => {
+      if (!unstableEvents.includes(event.type)) this.events.push(show(event))
+    }
+    const db = await openInWay(this.reefkv, { ...options, onEvent }, this.companions)
     this.db = this.recorder.wrap("Database", db)
     this.changes = storedChanges(db)
     await pauseUntilMultipleOf(this.gridMs)
@@ -82,6 +93,11 @@ export class Program {
     this.record({ name, calls: [], outcome, events: [], stored: [] })
   }
 
+  /** Leaves out the named steps on real time. */
+  withoutTimed(steps: Steps, timed: ReadonlyArray<string>): Steps {
+    return Object.fromEntries(Object.entries(steps).filter(([name]) => !isRealTime || !timed.includes(name)))
+  }
+
   /** A random share of the steps, in a random order. Program 0 has them all. */
   draw(steps: Steps, share: number): Array<[name: string, body: () => unknown]> {
     return this.rng.shuffle(Object.entries(steps)).filter(() => this.rng.chance(share) || this.number === 0)
@@ -91,7 +107,7 @@ export class Program {
     for (const [name, body] of this.draw(steps, share)) await this.step(name, body)
   }
 
-  get trace(): Omit<Trace, "cpuMs"> {
+  get trace(): Omit<Trace, "cpuMs" | "printed"> {
     return { steps: this.steps, reached: [...this.recorder.reached] }
   }
 

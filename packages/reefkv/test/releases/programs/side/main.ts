@@ -10,6 +10,7 @@ import { loops } from "../kinds/loops.ts"
 import { queues } from "../kinds/queues.ts"
 import { rows } from "../kinds/rows.ts"
 import { loadLibrary } from "../schemas/libraries.ts"
+import { traceMark } from "../Trace.ts"
 import { Hang, Program } from "./Program.ts"
 
 const programs = { concurrent, counters, deploys, loops, queues, rows }
@@ -29,10 +30,11 @@ for (const name of cases) {
     if (!(error instanceof Hang)) throw error
     hangs = true
   }
+  await program.companions.disposeAsync()
   const { system, user } = process.cpuUsage()
   const cpuMs = (system + user) / 1_000 - cpuBeforeMs
   cpuBeforeMs += cpuMs
-  await Bun.write(Bun.stdout, `${JSON.stringify({ ...program.trace, cpuMs })}\n`)
+  await Bun.write(Bun.stdout, `${traceMark}${JSON.stringify({ ...program.trace, cpuMs })}\n`)
   // The tasks of this program would disturb the next one, which gets a new process.
   if (hangs) break
 }

@@ -1,4 +1,5 @@
 /** The text by which values are compared. It leaves out what no program can rely on, such as the wording of an error. */
+import { isRealTime } from "./way.ts"
 
 /** The fields of errors that a program can act on. */
 const errorFields = ["reason", "code", "collection", "field", "key", "position", "rowsChanged"]
@@ -6,6 +7,19 @@ const errorFields = ["reason", "code", "collection", "field", "key", "position",
 const unstableFields = new Set(["message", "stack", "causes", "process"])
 /** The lower 18 bits of a timestamp count the requests within a millisecond. */
 const isTimestamp = (value: bigint): boolean => value > 2n ** 58n && value < 2n ** 60n
+
+const hourMs = 3_600_000
+/** UUIDs, and the ids of messages. */
+const generatedId = /^([\da-f]{8}-[\da-f-]{27}|\d{18}-\d+)$/
+
+/** On real time, what a clock has decided is compared only roughly. All durations are an hour then. */
+const showTimed = (value: unknown): string | undefined => {
+  if (typeof value === "string") return generatedId.test(value) ? "<id>" : undefined
+  if (typeof value !== "number" && !(value instanceof Date)) return undefined
+  if (Math.round(Number(value) / hourMs) === 1) return "<an hour>"
+  const hours = Math.round((Number(value) - Date.now()) / hourMs)
+  return Math.abs(hours) <= 1 ? `<in ${hours} hours>` : undefined
+}
 
 const showError = (error): string => {
   const fields = errorFields.filter((name) => error[name] !== undefined).map((name) => `${name}: ${show(error[name])}`)
@@ -16,6 +30,8 @@ const showError = (error): string => {
 }
 
 export const show = (value: unknown, parents: ReadonlyArray<unknown> = []): string => {
+  const timed = isRealTime ? showTimed(value) : undefined
+  if (timed !== undefined) return timed
   if (typeof value === "string") return JSON.stringify(value)
   if (typeof value === "bigint") return isTimestamp(value) ? "<timestamp>" : `${value}n`
   if (typeof value === "function") return "<function>"

@@ -2,6 +2,7 @@
 import { decodeRow, decodeValue } from "../../../../../format/src/index.ts"
 import { unpackAny } from "../../../../../format/src/key.ts"
 import { show } from "./show.ts"
+import { isRealTime } from "./way.ts"
 
 export const queueName = "jobs"
 /** The keys of that queue's rows and of locks. Their values hold timestamps and stacks, so they are decoded. */
@@ -9,6 +10,9 @@ const withTimestamps = /^\["(jobs", 0|", 1|", 3)\b/
 
 /** The keys that programs write through `db.raw`, and index entries, which can hold a null. */
 const noTuple = /^(\w|%02(?!jobs)\w+%00%15%01)/
+
+/** Raw keys, and the rows and index entries of collections. Other keys hold times, or change in the background. */
+const comparedOnRealTime = /^(\w|%02(?!jobs)\w+%00(%14|%15%01))/
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")
 
@@ -19,7 +23,7 @@ const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
   if (noTuple.test(printable(key))) return `${printable(key)} = ${value === undefined ? "deleted" : printable(value)}`
   const parts = unpackAny(key, [])
   if (value === undefined) return `${show(parts)} = deleted`
-  if (!withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
+  if (!isRealTime && !withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   const { encoded, ...header } = decodeRow(value)
   return `${show(parts)} = ${show([header, decodeValue(encoded)])}`
 }
@@ -28,7 +32,8 @@ const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
 export const storedChanges = (db): (() => Promise<Array<string>>) => {
   let before = new Map<string, string>()
   return async () => {
-    const entries = await db.raw.snapshot().scan({}).toArray()
+    const all = await db.raw.snapshot().scan({}).toArray()
+    const entries = all.filter(([key]) => !isRealTime || comparedOnRealTime.test(printable(key)))
     const now = new Map<string, string>(entries.map(([key, value]) => [latin1(key), latin1(value)]))
     const changed = [...new Set([...now.keys(), ...before.keys()])].filter((key) => now.get(key) !== before.get(key))
     before = now

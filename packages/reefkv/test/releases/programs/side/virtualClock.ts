@@ -3,9 +3,11 @@
  * the next timer when it has none. Unlike ../../virtualTime.ts, this replaces only functions of the runtime, so it works
  * for every release. Import it before the release, which keeps the timers that it finds. It cannot see work on other
  * threads, so the databases are in memory, and modules are compiled on the main thread (see ../runSide.ts).
+ * A process on real time (way.ts) keeps its timers and its randomness.
  */
 import { setSystemTime } from "bun:test"
 import { Rng } from "../../../../../sim-world/src/world/Rng.ts"
+import { isRealTime } from "./way.ts"
 
 const startMs = Date.UTC(2027, 0, 1)
 const realSetImmediate = setImmediate
@@ -70,16 +72,19 @@ const replacements = {
     return realSetImmediate(task, ...args)
   }
 }
-Object.assign(globalThis, replacements)
-Object.assign(process.getBuiltinModule("node:timers"), replacements)
-performance.now = () => elapsedMs
-process.hrtime.bigint = () => BigInt(Math.round(elapsedMs * 1e6))
-moveTo(0)
+if (!isRealTime) {
+  Object.assign(globalThis, replacements)
+  Object.assign(process.getBuiltinModule("node:timers"), replacements)
+  performance.now = () => elapsedMs
+  process.hrtime.bigint = () => BigInt(Math.round(elapsedMs * 1e6))
+  moveTo(0)
+}
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
 /** Waits for the next multiple of `ms`. Two releases whose calls took a different time then continue at the same time. */
 export const pauseUntilMultipleOf = (ms: number): Promise<void> => {
+  if (isRealTime) return pause(0)
   moveTo(Math.ceil(elapsedMs))
   return pause(ms - ((elapsedMs - caseStartMs) % ms))
 }
@@ -87,13 +92,18 @@ export const pauseUntilMultipleOf = (ms: number): Promise<void> => {
 /** Lets time pass as it does while a program computes. Timers that have become due ring in the next turn of the loop. */
 export const compute = (ms: number): void => moveTo(elapsedMs + ms)
 
+/** The default of a schema's field. It is the same in all processes that are compared. */
+export const generatedDate = (): Date => (isRealTime ? new Date(2_500) : new Date())
+
 /** Sets the date back, so that a case does not depend on the cases before it. */
 export const resetDate = (): void => {
+  if (isRealTime) return
   caseStartMs = Math.ceil(elapsedMs)
   moveTo(caseStartMs)
 }
 
 export const seedRuntime = (name: string): void => {
+  if (isRealTime) return
   // Separate generators, so that an added call of `Math.random` changes no generated id.
   const [numbers, bytes] = [new Rng(`numbers ${name}`), new Rng(`bytes ${name}`)]
   Math.random = () => numbers.double()
