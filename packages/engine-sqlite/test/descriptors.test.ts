@@ -8,13 +8,14 @@ import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/tes
 import { Effect } from "effect"
 import { BulkLoad } from "../src/BulkLoad.ts"
 import { makeSqliteStore } from "../src/index.ts"
+import { journalPath, removeJournal } from "../src/journal/JournalFiles.ts"
 import { RecordFile } from "../src/journal/RecordFile.ts"
 import { peekSqlite } from "../src/peek.ts"
 import { sqliteRemains } from "../src/salvage/data.ts"
 import { logRemains } from "../src/salvage/log.ts"
 import { createFile, dataRole } from "../src/storeFile.ts"
 import { Journal } from "../src/table/Journal.ts"
-import { newPath } from "./temporary.ts"
+import { newPath, temporaryDirectory } from "./temporary.ts"
 
 const pathOf = (fd: string): string => {
   try {
@@ -102,3 +103,16 @@ test.skipIf(process.platform !== "linux")("a journal that cannot open its second
     })
   )
 )
+
+test("a close needs no free descriptor to delete a journal", () =>
+  runScoped(
+    Effect.map(temporaryDirectory, (directory) => {
+      const path = join(directory, "raft.db")
+      writeFileSync(journalPath(path, 0), "")
+      using _opening = spyOn(fs, "openSync").mockImplementation(() => {
+        throw Object.assign(new Error("too many open files"), { code: "EMFILE" })
+      })
+      removeJournal(path)
+      expect(readdirSync(directory)).toEqual([])
+    })
+  ))

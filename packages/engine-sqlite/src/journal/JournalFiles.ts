@@ -5,7 +5,7 @@
 
 import { close, openSync, readFileSync, rmSync, statSync } from "node:fs"
 import { basename, dirname } from "node:path"
-import { isPresent } from "@reefkv/disk/internal"
+import { isPresent, isShortage } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import { FileNames } from "./FileNames.ts"
 import { RecordFile, type RecordFileOptions } from "./RecordFile.ts"
@@ -121,11 +121,20 @@ export const hasRecords = (path: string, { recordsAt }: RecordFormat): boolean =
     return isPresent(file) && readFileSync(file).some((byte, at) => at >= recordsAt && byte !== 0)
   })
 
+const openUnlessShort = (file: string): number | undefined => {
+  try {
+    return openSync(file, "r")
+  } catch (cause) {
+    if (isShortage(cause)) return undefined
+    throw cause
+  }
+}
+
 /** The files must be closed, and their records durable in the SQLite file. */
 export const removeJournal = (path: string): void => {
   for (const file of sides.map((side) => journalPath(path, side)).filter(isPresent)) {
     // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
-    const fd = process.platform === "win32" ? undefined : openSync(file, "r")
+    const fd = process.platform === "win32" ? undefined : openUnlessShort(file)
     try {
       rmSync(file)
     } finally {
