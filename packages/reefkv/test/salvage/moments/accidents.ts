@@ -88,7 +88,9 @@ const noDescriptors = async (aftermath: Aftermath): Promise<string> => {
   const again = error !== undefined && reports.length === 0 ? await errorOf(runAgain()) : undefined
   // A store notices a failed write of its background work at its next write.
   if (again !== undefined) await errorOf(subject.write())
-  await errorOf(subject.stop())
+  // The close of a stopped store repeats its error.
+  const ofClose = [await errorOf(subject.stop()), await errorOf(subject[Symbol.asyncDispose]())]
+  refuse(ofClose.filter((one) => blame.test(one ?? "")))
   reports.push(...subject.reports.splice(0))
   refuse(reports.length > 0 ? reports.filter((one) => !isStop(one) || blame.test(one)) : [again])
   refuse([await restart(aftermath)])

@@ -28,8 +28,10 @@ const runTask = async (scratch: string, task: Task, engine: EngineName, one?: Ca
   stack.use(subject)
   const stopWatching = watch(root, one && { call: one.moment, copyTo: one.accident.copies && copy })
   const error = await errorOf(run())
-  if (one?.accident.lastsMs !== undefined) await subject.until(() => false, one.accident.lastsMs)
+  const lastsMs = one?.accident.lastsMs
+  const crash = lastsMs === undefined ? undefined : await errorOf(subject.until(() => false, lastsMs))
   const calls = stopWatching().filter(({ file }) => task.files.test(file))
+  if (crash !== undefined) throw new Error(crash)
   const owned = stack.move()
   return { root, copy, subject, runAgain: run, error, calls, [Symbol.asyncDispose]: () => owned.disposeAsync() }
 }
