@@ -3,7 +3,6 @@
  * continue where a walk has stopped, and the other way round.
  */
 import { join, type Range, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
-import { pageBytesMax } from "../../common/PageSize.ts"
 import { keyReadsOf } from "../../common/read.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { rangeAfter, within } from "../keys/cursors.ts"
@@ -18,9 +17,21 @@ import { equalTo, rowTestOf } from "./conditions.ts"
 import { Positions, positionOf } from "./Positions.ts"
 import { type IndexColumn, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
+import { Ties } from "./Ties.ts"
 
-/** A walk sorts this many rows with equal values in memory. More of them get a search of their own. */
-const tiesMax = 64
+/** The state of one walk. */
+interface Walk {
+  readonly source: Source
+  readonly order: Order
+  readonly test: Selection["where"]
+  readonly positions: Positions
+  readonly ties: Ties
+  /** The range of the source. */
+  readonly all: Range
+  /** The part of `all` that the current round and later ones read. */
+  remaining: Range
+  lastRead: Listed | undefined
+}
 
 /** Gets the number of rows that a walk has read in vain, and says whether it should stop. */
 export type GiveUp = (rejected: number) => Promise<boolean> | false
@@ -77,80 +88,108 @@ export class OrderedRows {
 
   /** Reads the source in its own order, in rounds of growing size. Returns false if it has given up. */
   async *walk(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
-    const { after, reader, terms } = this
-    this.cursor = after
-    this.last = undefined
-    const { columns, isExact, reverse } = source.order as Order
-    const test = this.testOf(source)
-    const positions = new Positions(reader, source, terms)
-    const all = reader.rangeOf(source)
-    let range = after === undefined ? all : positions.seek(all, after)
-    if (source.next?.values !== undefined) return yield* this.eachValue(source, range, givesUp)
+    const walk = this.begin(source)
+    const { test, ties } = walk
+    if (source.next?.values !== undefined) return yield* this.eachValue(source, walk.remaining, givesUp)
     // Skipped rows leave no position, from which a sort could continue.
-    const maySkip = this.offset > 0 && test === undefined && after === undefined && givesUp === undefined
-    if (maySkip && !isExact) range = await this.skipGroups(source, positions, all)
-    let finder: RowFinder = reader.finderIn(source, all, range, reverse)
-    if (maySkip && isExact) {
-      const passed = await finder.skip(this.offset)
-      this.offset -= passed?.skipped ?? 0
-      finder = passed?.rest ?? finder
-    }
-    let ties: Array<Listed> = []
-    let tiedBytes = 0
+    const maySkip = this.offset > 0 && test === undefined && this.cursor === undefined && givesUp === undefined
     // The seek finds the cursor's row again, and one more row shows that a group of ties has ended.
-    const firstSize = (): number => this.offset + this.wanted + (after === undefined ? 0 : 1) + (isExact ? 0 : 1)
+    const extraRows = (this.cursor === undefined ? 0 : 1) + (walk.order.isExact ? 0 : 1)
+    let finder = maySkip ? await this.skipOffset(walk) : this.finderOfRemaining(walk)
+    let roundSize = this.offset + this.wanted + extraRows
 
-    for (let size = firstSize(); ; finder = reader.finderIn(source, all, range, reverse)) {
-      let count = 0
-      let last: Listed | undefined
-      let hasManyTies = false
-      for await (const page of finder.rows(size > Number.MAX_SAFE_INTEGER ? unlimited : size)) {
-        const yielding = this.slices.before(2 * page.length)
-        if (yielding !== undefined) await yielding
-        const taken: Array<Listed> = []
-        for (let i = 0; i < page.length && this.wanted > 0 && !hasManyTies; i++) {
-          last = page[i] as Listed
-          const matches = test === undefined || test(last)
-          if (!(matches instanceof Promise ? await matches : matches)) {
-            this.rejected += 1
-            continue
-          }
-          const reading = positions.withSortValues(last)
-          const row = reading instanceof Promise ? await reading : reading
-          if (isExact) {
-            this.take(row, taken)
-            continue
-          }
-          if (ties.length > 0 && !positions.isTied(row, ties[0] as Listed)) {
-            this.takeSorted(ties, taken)
-            ties = [row]
-            tiedBytes = row[1].encoded.length
-            continue
-          }
-          hasManyTies = ties.push(row) > tiesMax || tiedBytes > pageBytesMax
-          tiedBytes += row[1].encoded.length
-        }
-        count += page.length
+    while (true) {
+      let rowsRead = 0
+      for await (const page of finder.rows(roundSize > Number.MAX_SAFE_INTEGER ? unlimited : roundSize)) {
+        rowsRead += page.length
+        const taken = await this.takeMatches(walk, page)
         if (taken.length > 0) yield taken
         if (this.wanted === 0) return true
         if (givesUp !== undefined && (await givesUp(this.rejected))) return false
-        if (hasManyTies) break
+        if (ties.areTooMany) break
       }
-      if (hasManyTies) {
-        const values = positions.columnsOf(ties[0] as Listed)
-        if (!(yield* this.group(this.narrowed(source, columns, values), givesUp))) return false
+      if (ties.areTooMany) {
+        if (!(yield* this.group(this.splitOffTies(walk), givesUp))) return false
         if (this.wanted === 0) return true
-        const tied = tuplesWith(reader.startOf(source.path, [...source.prefix, ...values]))
-        range = within(range, reverse ? { start: all.start, end: tied.start } : { start: tied.end, end: all.end })
-        ties = []
-        tiedBytes = 0
-      } else if (count < size) break
-      const { 0: key, 2: sortKey } = last as Listed
-      range = rangeAfter(range, sortKey === undefined ? key : join(reader.startOf(source.path, []), sortKey), reverse)
-      size = hasManyTies ? firstSize() : 2 * size
+        roundSize = this.offset + this.wanted + extraRows
+      } else if (rowsRead < roundSize) break
+      else roundSize *= 2
+      walk.remaining = this.rangeAfterLastRead(walk)
+      finder = this.finderOfRemaining(walk)
     }
-    if (ties.length > 0) yield this.takeSorted(ties, [])
+    if (ties.first !== undefined) yield this.takeSorted(ties.drain(), [])
     return true
+  }
+
+  /** Begins a walk after the last row that was taken or skipped. */
+  private begin(source: Source): Walk {
+    const { after, reader, terms } = this
+    this.cursor = after
+    this.last = undefined
+    const test = this.testOf(source)
+    const positions = new Positions(reader, source, terms)
+    const all = reader.rangeOf(source)
+    const remaining = after === undefined ? all : positions.seek(all, after)
+    const order = source.order as Order
+    return { source, order, test, positions, ties: new Ties(), all, remaining, lastRead: undefined }
+  }
+
+  private finderOfRemaining({ all, order, remaining, source }: Walk): RowFinder {
+    return this.reader.finderIn(source, all, remaining, order.reverse)
+  }
+
+  private rangeAfterLastRead({ lastRead, order, remaining, source }: Walk): Range {
+    const { 0: key, 2: sortKey } = lastRead as Listed
+    const keyInSource = sortKey === undefined ? key : join(this.reader.startOf(source.path, []), sortKey)
+    return rangeAfter(remaining, keyInSource, order.reverse)
+  }
+
+  /** Returns the matching rows whose place is certain. Stops early once it has enough rows, or too many ties. */
+  private async takeMatches(walk: Walk, page: ReadonlyArray<Listed>): Promise<ReadonlyArray<Listed>> {
+    const { order, positions, test, ties } = walk
+    const yielding = this.slices.before(2 * page.length)
+    if (yielding !== undefined) await yielding
+    const taken: Array<Listed> = []
+    for (let i = 0; i < page.length && this.wanted > 0 && !ties.areTooMany; i++) {
+      const candidate = page[i] as Listed
+      walk.lastRead = candidate
+      const matches = test === undefined || test(candidate)
+      if (!(matches instanceof Promise ? await matches : matches)) {
+        this.rejected += 1
+        continue
+      }
+      const reading = positions.withSortValues(candidate)
+      const row = reading instanceof Promise ? await reading : reading
+      if (order.isExact) this.take(row, taken)
+      else {
+        if (ties.first !== undefined && !positions.isTied(row, ties.first)) this.takeSorted(ties.drain(), taken)
+        ties.add(row)
+      }
+    }
+    return taken
+  }
+
+  /** Removes the current group of ties from the walk, with its unread rows, and returns it as a source of its own. */
+  private splitOffTies(walk: Walk): Source {
+    const { all, order, positions, source, ties } = walk
+    const [first] = ties.drain()
+    const values = positions.columnsOf(first as Listed)
+    const tied = tuplesWith(this.reader.startOf(source.path, [...source.prefix, ...values]))
+    const beyond = order.reverse ? { start: all.start, end: tied.start } : { start: tied.end, end: all.end }
+    walk.remaining = within(walk.remaining, beyond)
+    return this.narrowed(source, order.columns, values)
+  }
+
+  /** Skips as much of the offset as it can without reading rows. Returns the finder of the rest. */
+  private async skipOffset(walk: Walk): Promise<RowFinder> {
+    if (!walk.order.isExact) {
+      walk.remaining = await this.skipGroups(walk)
+      return this.finderOfRemaining(walk)
+    }
+    const finder = this.finderOfRemaining(walk)
+    const passed = await finder.skip(this.offset)
+    this.offset -= passed?.skipped ?? 0
+    return passed?.rest ?? finder
   }
 
   private get after(): Position | undefined {
@@ -158,9 +197,9 @@ export class OrderedRows {
   }
 
   /** Skips the groups of ties that lie completely within the offset, without reading them. Returns the remaining range. */
-  private async skipGroups(source: Source, positions: Positions, all: Range): Promise<Range> {
+  private async skipGroups({ all, order, positions, source }: Walk): Promise<Range> {
     const { reader } = this
-    const { reverse } = source.order as Order
+    const { reverse } = order
     const passed = await reader.finderIn(source, all, all, reverse).skip(this.offset)
     if (passed === undefined) return all
     for await (const [first] of passed.rest.rows(1)) {
