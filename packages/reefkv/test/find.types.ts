@@ -58,3 +58,25 @@ export const widerRows = (table: TableReader<[number], { a: 1; b: string }, neve
   const widest: TableReader<[number], unknown, never> = table
   return [wider, widest]
 }
+
+export const paths = async (db: Database): Promise<[number, Date | null, string | null]> => {
+  type Item = { price?: { cents: number; unit: string; since: Date }; parts: Array<{ cents: number }> }
+  const table = db.in(collection("items", { key: [Number], value: unchecked<Item>() }))
+  const list = table.find({}, { sort: ["price.unit", { on: "price.cents", reverse: true }] })
+  // @ts-expect-error: a misspelt path
+  table.list({ sort: ["price.cent"] })
+  // @ts-expect-error: not a single value
+  table.list({ sort: ["parts[].cents"] })
+  // @ts-expect-error: not a number
+  await list.sum("price.unit")
+  await list.sum("price.cents")
+  await table.join([{ item: { id: 1 } }], { on: "item.id", as: "found" })
+  const [all] = await list.groupBy(() => ({}), {
+    sum: ["price.cents"],
+    min: { first: "price.since" },
+    max: ["price.unit"]
+  })
+  // @ts-expect-error: it can be a date
+  all!.first satisfies null
+  return [all!["price.cents"], all!.first, all!["price.unit"]]
+}

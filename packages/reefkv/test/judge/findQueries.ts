@@ -34,7 +34,7 @@ const valuesOf = (rng: Rng, rows: number) => ({
   "place.city": () => rng.pick(texts)
 })
 const textFields = ["name", "code", "state", "tags[]", "place.city"]
-const isTopLevel = (field: string): boolean => /^\w+$/.test(field)
+const hasOneValue = (field: string): boolean => !field.includes("[]")
 
 /** Dates are numbers in SQLite. */
 export const jsonOf = (sale: Sale): string => JSON.stringify({ state: "open", ...sale, at: sale.at?.getTime() })
@@ -137,7 +137,7 @@ export class FindDraw {
     const tests = this.fields(rng.pick([0, 1, 1, 1, 2, 2, 3])).map((field) => this.condition(field, operators))
     const { equals = {}, ...conditions } = operators
     const sort = [...this.fields(rng.below(4)), ...(rng.chance(0.2) ? this.keyColumns : [])]
-      .filter(isTopLevel)
+      .filter(hasOneValue)
       .map((on) => ({ on, reverse: rng.chance(0.5) }))
     const order = sort.map(({ on, reverse }) => `${columnOf(on)} ${reverse ? "desc" : "asc"}`)
     const hasWhere = rng.chance(0.15)

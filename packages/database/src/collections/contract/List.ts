@@ -85,7 +85,7 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
    */
   count(): Promise<number>
   /**
-   * Adds up a top-level field, or the results of a function, over the rows of the list. It skips null and missing values, and
+   * Adds up a field, a path, or the results of a function, over the rows of the list. It skips null and missing values, and
    * rejects any other value that is not a number. The sum of no values is 0.
    */
   sum<Field extends FieldOrFunction<Key, Value, number | null | undefined>>(field: Field): Promise<number>

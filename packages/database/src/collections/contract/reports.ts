@@ -1,5 +1,6 @@
 /** The types of sorting, sums, groups and joins. */
 import type { KeyPart } from "@reefkv/format"
+import type { PathOfType, ValueAt } from "../definitions/IndexOn.ts"
 
 /** A value that has an order. Null and undefined come first, then bytes, strings, bigints, numbers and dates, and booleans. */
 export type Sortable = KeyPart | Date | null | undefined
@@ -12,8 +13,10 @@ export type FieldOfType<Value, Type> = Value extends object
       string
   : never
 
-/** The name of a top-level field, or a synchronous function of the row. */
-export type FieldOrFunction<Key, Value, Type> = FieldOfType<Value, Type> | ((value: Value, key: Key) => Type)
+type FieldOrPath<Value, Type> = FieldOfType<Value, Type> | PathOfType<Value, Type>
+
+/** The name of a field, a path such as `"price.cents"`, or a synchronous function of the row. */
+export type FieldOrFunction<Key, Value, Type> = FieldOrPath<Value, Type> | ((value: Value, key: Key) => Type)
 
 /** A field or a function to sort by. With `{ on, reverse: true }` the highest value comes first. */
 export type SortTerm<Key, Value> =
@@ -36,7 +39,7 @@ export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
 
 /** Field names, whose results get the same names, or an object with a field or a function for each name of a result. */
 export type Aggregates<Key, Value, Type> =
-  | ReadonlyArray<FieldOfType<Value, Type>>
+  | ReadonlyArray<FieldOrPath<Value, Type>>
   | { readonly [name: string]: FieldOrFunction<Key, Value, Type> }
 
 /** For an option that is left out, `Given` is all of `Aggregates`. */
@@ -49,7 +52,7 @@ type NamesOf<Given> = [readonly [], Record<string, never>] extends [Given, Given
 type ValueOf<Value, Source> = Source extends (...args: never) => infer Result
   ? Result
   : Value extends unknown
-    ? Value[Source & keyof Value]
+    ? ValueAt<Value, Source>
     : never
 
 type Extremes<Value, Given> = {
@@ -98,10 +101,10 @@ export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey
 
 /** The options of `join`. */
 export interface JoinOptions<Key extends ReadonlyArray<KeyPart>, Row, As extends string> {
-  /** The field of each object that holds the key. For a key of several parts, it is an array with a field for each part. */
+  /** The field or path of each object that holds the key. For a key of several parts, it is an array with one for each part. */
   readonly on:
-    | (Key["length"] extends 1 ? FieldOfType<Row, Key[0] | null | undefined> : never)
-    | { readonly [At in keyof Key]: FieldOfType<Row, Key[At] | null | undefined> }
+    | (Key["length"] extends 1 ? FieldOrPath<Row, Key[0] | null | undefined> : never)
+    | { readonly [At in keyof Key]: FieldOrPath<Row, Key[At] | null | undefined> }
   /** The name of the field that gets the row. It replaces a field with the same name. */
   readonly as: As
 }

@@ -79,6 +79,24 @@ type Follow<Value, Path> = Path extends `${infer Head}.${infer Rest}`
 /** The type of the values in the index of a field or path. */
 export type ValueAt<Value, Path> = Path extends keyof Value ? Value[Path] : Extract<Follow<Value, Path>, Ordered>
 
+type WithValuesOf<Value, Path, Type> = Path extends `${string}[]${string}`
+  ? never
+  : Path extends PathLike
+    ? ValueAt<Value, Path> extends Type
+      ? Path
+      : never
+    : never
+
+/** The paths without `[]` whose values are of this type. As a `keyof`, it is contravariant in `Value`. */
+export type PathOfType<Value, Type> = Value extends object
+  ?
+      | (keyof {
+          [Name in keyof Value as WithValuesOf<Value, `${Name & string}${Tails<Value[Name], [0]>}`, Type>]: unknown
+        } &
+          string)
+      | LongPath
+  : never
+
 /** The names by which searches know the indexes `Field`. */
 export type IndexName<Field> = Field | (Field extends { readonly on: infer On } ? On : never)
 

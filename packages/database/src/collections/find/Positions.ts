@@ -35,8 +35,10 @@ export class Positions {
     this.order = source.order as Order
     this.terms = terms
     this.tiesByEntries = index !== undefined && prefix.length + this.order.columns.length === path.fields.length
-    const isStored = ({ on }: Term): boolean =>
-      path.columns.includes(on as string) && index?.defaults.some(({ own }) => own.field === on) !== true
+    const isStored = ({ on, path: nested }: Term): boolean =>
+      nested === undefined &&
+      path.columns.includes(on as string) &&
+      index?.defaults.some(({ own }) => own.field === on) !== true
     this.mayOmitValues = (this.order.isExact || this.tiesByEntries) && terms.every(isStored)
   }
 

@@ -6,7 +6,7 @@ import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.
 import { valuesMax } from "../queries/queryByAny.ts"
 import type { Part } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
-import { type Condition, type Conditions, isPath, onlyValueOf } from "./conditions.ts"
+import { type Condition, type Conditions, isArrayPath, onlyValueOf } from "./conditions.ts"
 
 /** A field, or the position of a key part that has no field. */
 export type IndexColumn = string | number
@@ -74,9 +74,9 @@ export const accessPathsOf = memoized((definition: AnyCollection): ReadonlyArray
   ]
 })
 
-/** The value that all matching rows have in a column or a sort term. A term is never a path, even if it looks like one. */
+/** The value that all matching rows have in a column or a sort term. A term with `[]` is a plain name. */
 export const fixedValueOf = (conditions: Conditions, on: unknown): Part | undefined =>
-  typeof on === "string" && !isPath(on) ? onlyValueOf(conditions.get(on)) : undefined
+  typeof on === "string" && !isArrayPath(on) ? onlyValueOf(conditions.get(on)) : undefined
 
 const orderOf = (
   { columns: all, fields, ignoreCase, keyColumns }: AccessPath,
@@ -84,7 +84,7 @@ const orderOf = (
   conditions: Conditions,
   terms: ReadonlyArray<Term>
 ): Order | undefined => {
-  if (start < fields.length && (ignoreCase || (all !== keyColumns && fields.slice(start).some(isPath))))
+  if (start < fields.length && (ignoreCase || (all !== keyColumns && fields.slice(start).some(isArrayPath))))
     return undefined
   const columns: Array<IndexColumn> = []
   const isOpen = (on: unknown): boolean =>

@@ -4,7 +4,7 @@ import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../reports/terms.ts"
-import { isPath, onlyValueOf } from "./conditions.ts"
+import { isArrayPath, isPath, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
 import { accessPathOf, accessPathsOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
 
@@ -48,7 +48,9 @@ export const adviceFor = (
   const array = [...conditions.keys()].find(hasElements)
   const all = [...conditions.values()].filter(({ field }) => field === array || !hasElements(field))
   const open = terms.filter(({ on }) => fixedValueOf(conditions, on) === undefined)
-  const end = open.findIndex(({ on, reverse }) => typeof on !== "string" || isPath(on) || reverse !== open[0]?.reverse)
+  const end = open.findIndex(
+    ({ on, reverse }) => typeof on !== "string" || isArrayPath(on) || reverse !== open[0]?.reverse
+  )
   const sorted = open.slice(0, end < 0 ? undefined : end).map(({ on }) => on as string)
   // Each entry ends with the key anyway.
   if (definition.keyFields?.length === 1 && sorted.at(-1) === definition.keyFields[0]) sorted.pop()

@@ -10,11 +10,14 @@ import { readValue } from "../rows/readValue.ts"
 import { isSampled } from "../shapes/MissingFields.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { type Part, partOf, typeNameOf, whyUnordered } from "./order.ts"
+import { nestedValueOf, type ValuePath, valuePathOf } from "./paths.ts"
 
 export interface Column {
   readonly on: string | ((value: unknown, key: unknown) => unknown)
   /** Names the column in errors, such as `sort by "priority"`. */
   readonly label: string
+  /** Gives the value of a row that has no top-level field named `on`. */
+  readonly path?: ValuePath | undefined
 }
 
 const notSynchronous = (collection: string, label: string) =>
@@ -22,7 +25,7 @@ const notSynchronous = (collection: string, label: string) =>
 
 /** Checks `on`. `place` names the argument, and `call` is what precedes the name of a field in errors. */
 export const columnOf = (collection: string, on: unknown, place: string, call: string): Column => {
-  if (typeof on === "string") return { on, label: `${call} ${shown(on)}` }
+  if (typeof on === "string") return { on, label: `${call} ${shown(on)}`, path: valuePathOf(on) }
   if (typeof on !== "function")
     throw errorIn(collection, `${place} must be a field name or a function, got ${shown(on)}`)
   const label = `the function of ${place}`
@@ -53,7 +56,7 @@ export const valueIn = (
   throw notSynchronous(collection, label)
 }
 
-/** It serves one call. After each row, `values` has the value of each column. */
+/** It serves one call. After each row, `values` has the value of each column, and then of the parent of each path. */
 export class ColumnReader {
   readonly values: Array<unknown>
   private readonly shapes: Shapes
@@ -65,21 +68,30 @@ export class ColumnReader {
   private readonly mayAddFields: boolean
   /** The positions of the columns that are required fields. */
   private readonly required: Array<number> = []
+  /** The positions of the columns that are paths. */
+  private readonly nested: Array<number> = []
+  /** The columns, and then the parents of their paths. */
+  private readonly decoded: Array<Column>
   private rowsDecoded = 0
 
   constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>) {
     const { name, schema } = definition
-    const fields = columns.map(({ on }) => on)
-    this.values = columns.map(() => undefined)
+    this.decoded = [...columns]
+    for (const [at, { label, on, path }] of columns.entries()) {
+      if (typeof on === "string" && requiredFieldsOf(schema).includes(on)) this.required.push(at)
+      if (path !== undefined) {
+        this.nested.push(at)
+        this.decoded.push({ on: path.parent, label })
+      }
+    }
+    const fields = this.decoded.map(({ on }) => on)
+    this.values = fields.map(() => undefined)
     this.shapes = shapes
     this.definition = definition
     this.columns = columns
     this.keyStart = rowsOf(name).length
     this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
     this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(schemaPartOf(schema))
-    for (const [at, on] of fields.entries()) {
-      if (typeof on === "string" && requiredFieldsOf(schema).includes(on)) this.required.push(at)
-    }
   }
 
   /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */
@@ -99,6 +111,7 @@ export class ColumnReader {
   read({ 0: key, 1: row }: Listed): Promise<void> | undefined {
     if (row.version === this.definition.migrations.length && this.tryPick(row.encoded)) {
       if (this.lacksRequired()) this.reportMissing(key)
+      if (this.nested.length > 0) this.followPaths(key)
       return undefined
     }
     const value = readValue(this.definition, row, key, this.shapes)
@@ -136,11 +149,21 @@ export class ColumnReader {
 
   /**
    * For a row that needs no migration. A read changes such a row only by adding absent fields (see withDefaults.ts), so a field
-   * that is stored has its final value. Defaults inside of it do not matter, because no object has an order or a sum.
+   * that is stored has its final value. Defaults inside of it matter only to a path, whose own name is then an absent field.
    */
   private tryPick(encoded: Uint8Array): boolean {
     const { pick, values } = this
     return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined))
+  }
+
+  private followPaths(stored: Uint8Array): void {
+    const { columns, nested, values } = this
+    for (const [i, at] of nested.entries()) {
+      if (values[at] !== undefined) continue
+      const { label, path } = columns[at]!
+      const errorOf = (problem: string): Error => this.errorAt(stored, `${label}: ${problem}`)
+      values[at] = nestedValueOf(path!, values[columns.length + i], errorOf)
+    }
   }
 
   private lacksRequired(): boolean {
@@ -161,11 +184,12 @@ export class ColumnReader {
   }
 
   private fill(value: unknown, stored: Uint8Array): void {
-    const { columns, definition, shapes, values } = this
+    const { decoded, definition, shapes, values } = this
     // This comes first, because a function of the program may change the value, or throw for lack of the field.
     if (isSampled(this.rowsDecoded++)) shapes.missing.check(definition, value, stored)
     const key = this.pick === undefined ? unpackKey(stored, definition.keyTypes, this.keyStart) : undefined
-    for (let i = 0; i < columns.length; i++) values[i] = valueIn(definition.name, columns[i]!, value, key)
+    for (let i = 0; i < decoded.length; i++) values[i] = valueIn(definition.name, decoded[i]!, value, key)
     if (this.pick !== undefined && this.lacksRequired()) shapes.missing.check(definition, value, stored)
+    if (this.nested.length > 0) this.followPaths(stored)
   }
 }

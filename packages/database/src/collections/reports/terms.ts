@@ -12,7 +12,7 @@ export interface Term extends Column {
 /** The most terms of a sort, and the most sums, minimums or maximums of a group. They can come from a request. */
 export const columnsMax = 64
 
-const termOf = ({ label, on }: Column, reverse: boolean): Term => ({ on, label, reverse })
+const termOf = ({ label, on, path }: Column, reverse: boolean): Term => ({ on, label, path, reverse })
 
 export const termsOf = (collection: string, sort: unknown): ReadonlyArray<Term> => {
   if (!Array.isArray(sort)) throw errorIn(collection, `sort must be an array, such as ["name"], got ${shown(sort)}`)

@@ -129,7 +129,7 @@ describe("order", () => {
     expect(await Promise.all(["constructor", 'a"b', "x.y", "__proto__", "toString"].map(by))).toEqual([
       [2, 1, 0],
       [2, 0, 1],
-      [1, 2, 0],
+      [2, 0, 1],
       [0, 1, 2],
       [0, 1, 2]
     ])

@@ -1,0 +1,67 @@
+/** Paths in sorts, sums, groups and joins. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { z } from "zod"
+import { collection, unchecked } from "../../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+
+const on = "price.cents"
+const rows = [{ price: { cents: 9 } }, { price: { cents: 1 } }, { price: {} }, { [on]: 5, price: { cents: 99 } }, {}]
+
+let world: VirtualStore
+beforeAll(async () => {
+  world = await virtualStore()
+})
+afterAll(() => world.close())
+
+const tableOf = (name, options) =>
+  world.process().in(collection(name, { key: [Number], value: unchecked(), ...options }))
+const filled = async (name, options = {}) => {
+  const table = tableOf(name, options)
+  await table.putMany([...rows.entries()])
+  return table
+}
+
+test.each([
+  ["plain", [], "sort all rows"],
+  ["indexed", [{ on, nulls: true }], 'walk the index "price.cents"']
+])("a sort of %s rows follows a path, unless the row has a field of that name", async (name, index, plan) => {
+  const table = await filled(name, { index })
+  expect((await table.list({ sort: [on] }).keys()).flat()).toEqual([2, 4, 1, 3, 0])
+  const { cursor } = await table.find({}, { sort: [on], limit: 3 }).page()
+  const rest = table.find({}, { sort: [on], cursor })
+  expect([(await rest.keys()).flat(), (await rest.explain()).page]).toEqual([[3, 0], plan])
+})
+
+test("totals follow a path, and see nested defaults", async () => {
+  const list = (await filled("totals")).list()
+  expect(await list.sum(on)).toBe(15)
+  expect(await list.groupBy(() => ({}), { sum: [on], min: { low: on }, max: { high: on }, sort: [on] })).toEqual([
+    { count: 5, [on]: 15, low: 1, high: 9 }
+  ])
+  const value = z.looseObject({ price: z.object({ cents: z.int().default(100) }).optional() })
+  expect(await tableOf("totals", { value }).list().sum(on)).toBe(115)
+})
+
+test("a join follows a path", async () => {
+  const table = await filled("joined")
+  const joined = await table.join([{ a: { id: 1 } }, { "a.id": 0, a: { id: 1 } }, { a: null }], {
+    on: "a.id",
+    as: "row"
+  })
+  expect(joined.map(({ row }) => row)).toEqual([rows[1], rows[0], undefined])
+})
+
+test("a path through an array is refused with the row's key", async () => {
+  const table = tableOf("arrays", {})
+  await table.put(7, { price: [{ cents: 1 }] })
+  expect(
+    await table
+      .list()
+      .sum(on)
+      .catch((error) => error)
+  ).toMatchObject({
+    reason: "invalid-value",
+    key: [7],
+    message: expect.stringContaining('sum of "price.cents": the path meets an array')
+  })
+})
