@@ -52,7 +52,7 @@ export class QuerySnapshot {
   /** The snapshot keeps its versions until `end`. */
   constructor(store: ByteStore, feeds: Feeds) {
     const snapshot = store.snapshot(recording(this.dependencies))
-    this.reader = this.guarded(snapshot)
+    this.reader = this.guarded(store, snapshot)
     this.hold = snapshot.hold?.()
     this.feeds = feeds
   }
@@ -91,7 +91,7 @@ export class QuerySnapshot {
   }
 
   /** It covers the calls that collections and counters make. */
-  private guarded(snapshot: KvSnapshot): CountReader {
+  private guarded(store: ByteStore, snapshot: KvSnapshot): CountReader {
     const { dependencies } = this
     const direct = directReadsOf(snapshot)
     return {
@@ -101,7 +101,10 @@ export class QuerySnapshot {
       live: {
         readsMax,
         dependOn: (range) => dependencies.dependOn(range),
-        addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs)
+        addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs),
+        // A new snapshot records nothing, and an estimate need not be from the run's timestamp.
+        estimate: (range, limit) =>
+          this.read(async () => (await directReadsOf(store.snapshot())?.count(range, limit, false))?.count ?? 0)
       },
       get: (key) => this.read(() => snapshot.get(key)),
       getNow: (key) => (this.hasEnded ? undefined : snapshot.getNow(key)),

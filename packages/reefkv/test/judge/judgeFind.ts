@@ -28,6 +28,7 @@ const compare = async (table, sqlite: Database, query: Query): Promise<string | 
     const answers = {
       keys: [(await found().keys()).map((key) => key.at(-1)), ids],
       count: [await found().count(), ids.length],
+      sum: [await found().sum("id"), ids.reduce((sum, id) => sum + id, 0)],
       first: [(await found().first())?.[1].id, ids[0]],
       page: [
         [plain.rows, plain.cursor],

@@ -3,6 +3,7 @@ import { join } from "node:path"
 import { inPart } from "../../../../scripts/hunt/part.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
+import { judgePlans } from "./judgePlans.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 const firstSeed = Number(process.env["REEFKV_SEED"] ?? 1)
@@ -34,6 +35,14 @@ test.each(inPart(findSizes))(
   "find gets SQLite's answers with random indexes and $rows rows",
   async ({ rows, seeds }) => {
     for (let seed = firstSeed; seed < firstSeed + seeds; seed++) expect(await judgeFind(seed, rows, 10)).toBeUndefined()
+  },
+  timeoutMs
+)
+
+test.each(inPart([{ rows: 1_500 }, { rows: 6_000 }]))(
+  "transactions and live queries read about as many of $rows skewed rows as db",
+  async ({ rows }) => {
+    expect(await judgePlans(firstSeed, rows, 40)).toEqual([])
   },
   timeoutMs
 )

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test"
 import { changedBy } from "../../../sim/src/mutants/plant.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
+import { judgePlans } from "./judgePlans.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 test.each([
@@ -26,6 +27,10 @@ test.each([
   },
   120_000
 )
+
+test("transactions and live queries read about as many rows as db, with the indexes in each order", async () => {
+  expect(await judgePlans(1, 1_500, 5)).toEqual([])
+}, 120_000)
 
 test("each planted bug fits the source", () => {
   for (const bug of plantedBugs) expect(changedBy(bug).size).toBeGreaterThan(0)

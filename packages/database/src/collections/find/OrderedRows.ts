@@ -2,12 +2,11 @@
  * Yields the rows of one page of a `find`, in their order. It keeps the position of the last row, so that a sort can
  * continue where a walk has stopped, and the other way round.
  */
-import { join, type Range, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
-import { keyReadsOf } from "../../common/read.ts"
+import { join, type Range, tuplesWith } from "@reefkv/format/internal"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { rangeAfter, within } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
-import { type Selection, unlimited } from "../lists/selectRows.ts"
+import { type Selection, selectRows, unlimited } from "../lists/selectRows.ts"
 import { sortedFinder } from "../lists/sortedQuery.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { comparePositions, type Position } from "../reports/FirstRows.ts"
@@ -18,6 +17,7 @@ import { Positions, positionOf } from "./Positions.ts"
 import { type IndexColumn, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Ties } from "./Ties.ts"
+import type { Trial } from "./Trial.ts"
 
 /** The state of one walk. */
 interface Walk {
@@ -45,6 +45,8 @@ const inOrder = (terms: ReadonlyArray<Term>, rows: ReadonlyArray<Listed>): Reado
 export class OrderedRows {
   /** The rows that are still needed. */
   wanted: number
+  /** If set, it counts the rows that are tested, and can interrupt the reading. */
+  trial: Trial | undefined
   private offset: number
   /** Where the current walk has begun. */
   private cursor: Position | undefined
@@ -76,7 +78,13 @@ export class OrderedRows {
     const { definition, shapes, view } = this.reader
     const limit = this.offset - offset + Math.min(this.selection.limit, this.wanted)
     const selection = { offset, limit, where: this.testOf(source) }
-    return sortedFinder({ shapes, definition, terms: this.terms, selection }, view, rows, this.after)
+    return sortedFinder({ shapes, definition, terms: this.terms, selection }, view, this.watched(rows), this.after)
+  }
+
+  /** All matching rows, in the order of the source. */
+  unsorted(source: Source): Pages<Listed> {
+    const selection = { offset: 0, limit: unlimited, where: this.testOf(source) }
+    return selectRows(this.watched(this.reader.finderOf(source)), selection)
   }
 
   /** The rows of the source that have these values in these fields. */
@@ -105,6 +113,7 @@ export class OrderedRows {
         const taken = await this.takeMatches(walk, page)
         if (taken.length > 0) yield taken
         if (this.wanted === 0) return true
+        if (this.trial?.isDue === true) await this.trial.review()
         if (givesUp !== undefined && (await givesUp(this.rejected))) return false
         if (ties.areTooMany) break
       }
@@ -257,12 +266,14 @@ export class OrderedRows {
     return taken
   }
 
+  private watched(finder: RowFinder): RowFinder {
+    return this.trial?.watching(finder) ?? finder
+  }
+
   private testOf({ conditions, residual }: Source): Selection["where"] {
-    const { definition, shapes, view } = this.reader
-    // A row that the transaction has locked can be newer than its index entries.
-    const mayBeNewer =
-      view.isolation !== undefined &&
-      keyReadsOf(view)?.mayHaveLocked(tuplesWith(sharedRowsOf(definition.name))) === true
-    return rowTestOf(shapes, definition, mayBeNewer ? [...conditions.values()] : residual, this.selection.where)
+    const { definition, mayHaveNewerRows, shapes } = this.reader
+    const tested = mayHaveNewerRows ? [...conditions.values()] : residual
+    const test = rowTestOf(shapes, definition, tested, this.selection.where)
+    return test && (this.trial?.counting(test) ?? test)
   }
 }

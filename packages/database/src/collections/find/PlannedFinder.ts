@@ -1,24 +1,31 @@
 /** Plans a `find` in one view, and runs the plan. A plan that turns out to be expensive is replaced on the way. */
 import { KvError } from "../../common/errors.ts"
+import { keyReadsOf } from "../../common/read.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import type { Position } from "../reports/FirstRows.ts"
+import type { Report } from "../reports/sum.ts"
 import type { Term } from "../reports/terms.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import {
+  afterReading,
   cheapestOf,
   fewRows,
   narrowestOf,
   type Plan,
   type PlanInput,
+  type Planning,
   planPage,
+  planReport,
   planScan,
   planTotal,
   rowCostOf,
+  secondInputOf,
   walksWithoutCount
 } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
+import { BetterPlanFound, Trial } from "./Trial.ts"
 
 /** A walk compares its cost with that of a sort each time that it has grown by this factor. */
 const budgetGrowth = 4
@@ -58,7 +65,9 @@ export class PlannedFinder implements RowFinder {
   rows(limit: number): Pages<Listed> {
     const planned = planPage(this.input, this.selection.offset + limit).next()
     if (planned.done !== true) return this.rowsByCounts(limit)
-    return this.rowsByPlan(planned.value, this.orderedRows(limit))
+    const [plan, page] = [planned.value, this.orderedRows(limit)]
+    const second = this.secondInputOf(plan.source)
+    return second === undefined ? this.rowsByPlan(plan, page) : this.rowsOnTrial(plan, page, second)
   }
 
   /** Only for a query that is a plain `by` or `list`. A cursor of any other needs the values of its row. */
@@ -73,14 +82,69 @@ export class PlannedFinder implements RowFinder {
 
   async skip(): Promise<undefined> {}
 
-  async count(limit: number): Promise<number | undefined> {
-    const source = await this.reader.run(planTotal(this.input))
-    return this.orderedRows(limit).sorted(source).count(limit)
+  count(limit: number): Promise<number | undefined> {
+    return this.scan(planTotal, limit, (rows, source) => rows.sorted(source).count(limit))
   }
 
   async total(): Promise<number> {
-    const sort = this.completeSort ?? this.orderedRows(unlimited).sorted(await this.reader.run(planTotal(this.input)))
-    return (await sort.total?.()) as number
+    const totalOf = async (sort: RowFinder): Promise<number> => (await sort.total?.()) as number
+    if (this.completeSort !== undefined) return totalOf(this.completeSort)
+    return this.scan(planTotal, unlimited, (rows, source) => totalOf(rows.sorted(source)))
+  }
+
+  /** Undefined if the order decides which rows count. */
+  reportAll<Answer>(report: Report<Answer>): Promise<Answer> | undefined {
+    const { limit, offset } = this.selection
+    if (limit !== unlimited || offset > 0 || this.after !== undefined) return undefined
+    return this.scan(planReport, unlimited, (rows, source) => report(rows.unsorted(source)))
+  }
+
+  /** Computes an answer from one source. It starts again if a trial finds a better source. */
+  private async scan<Answer>(
+    choose: (input: PlanInput) => Planning<Source>,
+    limit: number,
+    compute: (rows: OrderedRows, source: Source) => Promise<Answer>
+  ): Promise<Answer> {
+    const { input, reader } = this
+    const source = await reader.run(choose(input))
+    const [rows, second] = [this.orderedRows(limit), this.secondInputOf(source)]
+    if (second === undefined) return compute(rows, source)
+    rows.trial = new Trial(source, async (rowsRead) => ({
+      source: await reader.run(afterReading(source, rowsRead, choose(second))),
+      method: "sort"
+    }))
+    try {
+      return await compute(rows, source)
+    } catch (error) {
+      if (!(error instanceof BetterPlanFound)) throw error
+      return compute(this.orderedRows(limit), error.plan.source)
+    }
+  }
+
+  /** A better plan continues after the last row that the first one has taken. */
+  private async *rowsOnTrial(first: Plan, page: OrderedRows, second: PlanInput): Pages<Listed> {
+    const { reader, selection } = this
+    page.trial = new Trial(first.source, (rowsRead) =>
+      reader.run(afterReading(first.source, rowsRead, planPage(second, selection.offset + page.wanted)))
+    )
+    try {
+      yield* this.rowsByPlan(first, page, second)
+    } catch (error) {
+      if (!(error instanceof BetterPlanFound)) throw error
+      this.completeSort = undefined
+      yield* this.rowsByPlan(error.plan, page, second)
+    } finally {
+      // `total` can use the sort again.
+      page.trial.end()
+    }
+  }
+
+  /** Undefined if the plan needs no trial. */
+  private secondInputOf(first: Source): PlanInput | undefined {
+    const { input, reader } = this
+    if (input.mayCount || first.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
+    // Another index could lack a locked row that the first source has.
+    return reader.mayHaveNewerRows ? undefined : secondInputOf(input, first)
   }
 
   private orderedRows(limit: number): OrderedRows {
@@ -116,22 +180,23 @@ export class PlannedFinder implements RowFinder {
     if (other !== undefined) yield* this.rowsByPlan(other, page)
   }
 
-  private rowsByPlan({ method, source }: Plan, page: OrderedRows): Pages<Listed> {
+  private rowsByPlan({ method, source }: Plan, page: OrderedRows, input = this.input): Pages<Listed> {
     if (method === "sort") {
       this.completeSort = page.sorted(source)
-      return this.sort(page, this.completeSort)
+      return this.sort(page, this.completeSort, input)
     }
-    const mayGiveUp = this.input.mayCount && source.residual.length > 0 && this.input.sources.length > 1
-    return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp) : page.walk(source)
+    const mayGiveUp = input.mayCount && source.residual.length > 0 && input.sources.length > 1
+    return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp, input) : page.walk(source)
   }
 
-  private async *sort(page: OrderedRows, sort: RowFinder): Pages<Listed> {
+  private async *sort(page: OrderedRows, sort: RowFinder, input = this.input): Pages<Listed> {
     try {
       yield* sort.rows(page.wanted)
     } catch (error) {
       if (!(error instanceof KvError && error.code === "too-large")) throw error
       // A sort fails before its first row. A walk has no such limit, and the key serves every query without `sort`.
-      for (const source of this.input.sources) {
+      page.trial?.end()
+      for (const source of new Set([...input.sources, ...this.input.sources])) {
         if (source.order === undefined) continue
         if (walksWithoutCount(source) || (await this.reader.count({ source, limit: "absent" })) === 0)
           return yield* this.walk(source, page, false)
@@ -140,8 +205,8 @@ export class PlannedFinder implements RowFinder {
     }
   }
 
-  private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean): Pages<Listed> {
-    const { input, reader } = this
+  private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean, input = this.input): Pages<Listed> {
+    const { reader } = this
     let budget = fewRows * rowCostOf(source)
     let cheapest: Source | undefined
     const reconsider = async (spent: number): Promise<boolean> => {
@@ -154,7 +219,7 @@ export class PlannedFinder implements RowFinder {
     const givesUp: GiveUp = (rejected) =>
       rejected * rowCostOf(source) > budget && reconsider(rejected * rowCostOf(source))
     if (!(yield* page.walk(source, mayGiveUp ? givesUp : undefined)))
-      return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page)
+      return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page, input)
     // The rows that a sparse index lacks come last in reverse. For the other direction, the plan has counted none.
     if (page.wanted === 0 || !source.isSparse || source.order?.reverse !== true) return
     if (input.mayCount && (await reader.count({ source, limit: "absent" })) === 0) return

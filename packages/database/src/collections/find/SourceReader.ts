@@ -1,4 +1,6 @@
 /** Reads and counts the sources of a `find` in one view, with the queries of `list`, `listBy` and `byAny`. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { unrecordedView } from "@reefkv/client/internal"
 import {
   entryStart,
   hasElements,
@@ -151,6 +153,7 @@ export class SourceReader {
   async count({ limit, source }: Count): Promise<number> {
     const { definition, view } = this
     if (limit === "absent") {
+      // The answer depends on these counts, so they are recorded.
       const entries = await this.finderOf(source).count(unlimited)
       if (entries === undefined) return unlimited
       const table = finderOfKeys(view, definition.name, tuplesWith(sharedRowsOf(definition.name)), false)
@@ -166,11 +169,32 @@ export class SourceReader {
     for (const part of parts) {
       const range = index === undefined ? this.rangeOf(part) : inIndex(this.searchOf(part), index.field).all
       const left = Math.ceil(((limit - rows) * parts.length) / seeks)
-      const counted = await keyReadsOf(view)?.count(storable(range), left, false)
-      rows += Math.ceil(((counted?.count ?? 0) * seeks) / parts.length)
+      rows += Math.ceil(((await this.estimate(storable(range), left)) * seeks) / parts.length)
       if (rows >= limit) return limit
     }
     return rows
+  }
+
+  /** A row that the transaction has locked can be newer than its index entries. */
+  get mayHaveNewerRows(): boolean {
+    const { definition, view } = this
+    return (
+      view.isolation !== undefined &&
+      keyReadsOf(view)?.mayHaveLocked(tuplesWith(sharedRowsOf(definition.name))) === true
+    )
+  }
+
+  /** No transaction or live query records this count, so it may decide only the plan. */
+  private async estimate(range: Range, limit: number): Promise<number> {
+    const { view } = this
+    if (view.live !== undefined) return view.live.estimate(range, limit)
+    const { inner: txn } = view as { readonly inner?: KvTransaction }
+    const unrecorded = txn && unrecordedView(txn)
+    try {
+      return (await keyReadsOf(unrecorded ?? view)?.count(range, limit, false))?.count ?? 0
+    } finally {
+      unrecorded?.release()
+    }
   }
 
   private searchOf(source: Source, all = this.rangeOf(source), range = all, reverse = false): Search {

@@ -2,6 +2,7 @@
  * Chooses how a `find` reads its rows. The functions are pure: they yield the counts that they need, and the caller
  * answers. Each count stops where it could no longer change the choice, so planning costs little in a large table.
  */
+import { isPath } from "./conditions.ts"
 import { isLookup, type Source } from "./Source.ts"
 
 /** Either the estimated rows of a source, up to `limit`, or the exact number of rows that a sparse source lacks. */
@@ -13,7 +14,7 @@ export interface PlanInput {
   readonly sources: ReadonlyArray<Source>
   readonly hasWhere: boolean
   readonly hasTotal: boolean
-  /** False in a transaction or a live query, which would depend on all that they count. */
+  /** False for the first plan of a transaction or a live query; see Trial.ts. */
   readonly mayCount: boolean
 }
 
@@ -102,13 +103,58 @@ export function* planScan({ mayCount, sources }: PlanInput): Planning<Source> {
   return ((yield* cheapestOf(complete, Number.POSITIVE_INFINITY)) as Estimate).source
 }
 
-const coveringOf = ({ hasWhere, sources }: PlanInput): Source | undefined =>
-  hasWhere
-    ? undefined
-    : sources.find(({ isSparse, residual, seeks }) => residual.length === 0 && !isSparse && seeks <= fewSeeks)
+/** As `planScan`, but an index that a page would read without further counts is not compared with the table. */
+export function* planReport(input: PlanInput): Planning<Source> {
+  const source = narrowestOf(input.sources)
+  if (input.mayCount && source?.path.name !== undefined && source.used.length > 0) {
+    if (walksWithoutCount(source) || (yield { source, limit: fewRows + 1 }) <= fewRows) return source
+  }
+  return yield* planScan(input)
+}
+
+/** A list of whole keys and an index on paths are counted by reading their rows. */
+const countsWithoutRows = (source: Source): boolean =>
+  source.path.name === undefined ? !isLookup(source) : !source.path.fields.some(isPath)
+
+/** A source that has exactly the matching rows, unless counting it costs more than reading another. */
+function* coveringOf({ hasWhere, mayCount, sources }: PlanInput): Planning<Source | undefined> {
+  if (hasWhere) return undefined
+  const covering = sources.filter(({ isSparse, residual }) => residual.length === 0 && !isSparse)
+  const withFewSeeks = covering.find(({ seeks }) => seeks <= fewSeeks)
+  if (withFewSeeks !== undefined) return withFewSeeks
+  const counted = covering.find(countsWithoutRows)
+  if (counted === undefined) return undefined
+  if (!mayCount) return covering.includes(bestOf(sources)) ? counted : undefined
+  // Only the seeks have a price: for each entry that is counted, any other source reads at least one row.
+  const others = sources.filter((source) => source !== counted)
+  return (yield* cheapestOf(others, counted.seeks * costs.seek)) === undefined ? counted : undefined
+}
 
 export function* planTotal(input: PlanInput): Planning<Source> {
-  return coveringOf(input) ?? (yield* planScan(input))
+  return (yield* coveringOf(input)) ?? (yield* planScan(input))
+}
+
+/**
+ * The input with which a transaction or a live query can replace its first source. It lacks the whole table and whole
+ * indexes, which would conflict with every write. Undefined if no source serves a condition that `first` has to test.
+ */
+export const secondInputOf = (input: PlanInput, first: Source): PlanInput | undefined => {
+  const mayBeNarrower = (source: Source): boolean =>
+    source !== first && first.residual.some(({ field }) => source.used.includes(field))
+  if (isLookup(first) && first.seeks <= fewRows) return undefined
+  if (!input.sources.some(mayBeNarrower)) return undefined
+  return { ...input, mayCount: true, sources: input.sources.filter(({ used }) => used.length > 0) }
+}
+
+/** Plans with only the unread rows of `begun`, so that a source is not left just before its end. */
+export function* afterReading<Result>(begun: Source, rowsRead: number, planning: Planning<Result>): Planning<Result> {
+  let step = planning.next()
+  while (step.done !== true) {
+    const { limit, source } = step.value
+    if (source !== begun || limit === "absent") step = planning.next(yield step.value)
+    else step = planning.next(Math.max(0, (yield { source, limit: limit + rowsRead }) - rowsRead))
+  }
+  return step.value
 }
 
 const inOwnOrder = (source: Source): Plan => ({ source, method: walksWithoutCount(source) ? "walk" : "sort" })
@@ -117,7 +163,7 @@ const inOwnOrder = (source: Source): Plan => ({ source, method: walksWithoutCoun
 export function* planPage(input: PlanInput, wanted: number): Planning<Plan> {
   const { hasTotal, mayCount, sources } = input
   // The total has to read all rows, and the same pass finds the page.
-  if (hasTotal && coveringOf(input) === undefined) return { source: yield* planScan(input), method: "sort" }
+  if (hasTotal && (yield* coveringOf(input)) === undefined) return { source: yield* planScan(input), method: "sort" }
   if (!mayCount) return inOwnOrder(bestOf(sources))
   const narrowest = narrowestOf(sources)
   if (narrowest !== undefined) {

@@ -35,6 +35,8 @@ export interface LiveReads {
   readonly readsMax: number
   dependOn(range: Range): void
   addExpiry(expiresMs: number): void
+  /** Counts up to `limit` keys, without depending on them. */
+  estimate(range: Range, limit: number): Promise<number>
 }
 
 export interface CountReader extends ShapeReader, Reader {

@@ -1,0 +1,74 @@
+/**
+ * Watches the first plan of a transaction or a live query. That plan is chosen without estimates, because they would
+ * cost more than most plans do. Once it has rejected more than `fewRows` rows, the query is planned again, with estimates.
+ *
+ * The rows that were read until then stay recorded, and so do all that the next plan reads. Only the estimates are
+ * not, and no answer depends on them.
+ */
+import type { Selection } from "../lists/selectRows.ts"
+import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { fewRows, type Plan } from "./plan.ts"
+import type { Source } from "./Source.ts"
+
+/** Interrupts the walk, sort or total of the first plan between two pages. `PlannedFinder` catches it. */
+export class BetterPlanFound extends Error {
+  readonly plan: Plan
+
+  constructor(plan: Plan) {
+    super("find has a better plan")
+    this.plan = plan
+  }
+}
+
+export class Trial {
+  private readonly source: Source
+  private readonly planAgain: (rowsRead: number) => Promise<Plan>
+  private rowsRead = 0
+  private rejected = 0
+  private hasEnded = false
+
+  constructor(source: Source, planAgain: (rowsRead: number) => Promise<Plan>) {
+    this.source = source
+    this.planAgain = planAgain
+  }
+
+  /** The same test, whose results are counted. */
+  counting(test: NonNullable<Selection["where"]>): Selection["where"] {
+    const count = (matches: boolean): boolean => {
+      this.rowsRead += 1
+      if (!matches) this.rejected += 1
+      return matches
+    }
+    return (listed) => {
+      const matches = test(listed)
+      return matches instanceof Promise ? matches.then(count) : count(matches)
+    }
+  }
+
+  /** The same finder, with a `review` between its pages when that is due. */
+  watching(finder: RowFinder): RowFinder {
+    return { ...finder, rows: (limit) => this.reviewed(finder.rows(limit)) }
+  }
+
+  get isDue(): boolean {
+    return !this.hasEnded && this.rejected > fewRows
+  }
+
+  /** Ends the trial. Throws BetterPlanFound if another source is cheaper. */
+  async review(): Promise<void> {
+    this.end()
+    const plan = await this.planAgain(this.rowsRead)
+    if (plan.source !== this.source) throw new BetterPlanFound(plan)
+  }
+
+  end(): void {
+    this.hasEnded = true
+  }
+
+  private async *reviewed(pages: Pages<Listed>): Pages<Listed> {
+    for await (const page of pages) {
+      yield page
+      if (this.isDue) await this.review()
+    }
+  }
+}
