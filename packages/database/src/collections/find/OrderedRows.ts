@@ -82,9 +82,9 @@ export class OrderedRows {
   }
 
   /** All matching rows, in the order of the source. */
-  unsorted(source: Source): Pages<Listed> {
+  unsorted(source: Source, rows = this.reader.finderOf(source)): Pages<Listed> {
     const selection = { offset: 0, limit: unlimited, where: this.testOf(source) }
-    return selectRows(this.watched(this.reader.finderOf(source)), selection)
+    return selectRows(this.watched(rows), selection)
   }
 
   /** The rows of the source that have these values in these fields. */

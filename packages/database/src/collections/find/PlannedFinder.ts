@@ -16,7 +16,6 @@ import {
   type PlanInput,
   type Planning,
   planPage,
-  planReport,
   planScan,
   planTotal,
   rowCostOf,
@@ -25,7 +24,7 @@ import {
 } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
-import { BetterPlanFound, Trial } from "./Trial.ts"
+import { BetterPlanFound, plannedIfLong, Trial } from "./Trial.ts"
 
 /** A walk compares its cost with that of a sort each time that it has grown by this factor. */
 const budgetGrowth = 4
@@ -96,7 +95,23 @@ export class PlannedFinder implements RowFinder {
   reportAll<Answer>(report: Report<Answer>): Promise<Answer> | undefined {
     const { limit, offset } = this.selection
     if (limit !== unlimited || offset > 0 || this.after !== undefined) return undefined
-    return this.scan(planReport, unlimited, (rows, source) => report(rows.unsorted(source)))
+    const narrowest = this.input.mayCount ? narrowestOf(this.input.sources) : undefined
+    if (narrowest !== undefined && narrowest.used.length > 0) return this.reportFrom(narrowest, report)
+    return this.scan(planScan, unlimited, (rows, source) => report(rows.unsorted(source)))
+  }
+
+  /** Like a page, a total begins with the narrowest source at once, and keeps one that a page would walk. */
+  private async reportFrom<Answer>(narrowest: Source, report: Report<Answer>): Promise<Answer> {
+    const { input, reader } = this
+    const rows = this.orderedRows(unlimited)
+    if (walksWithoutCount(narrowest)) return report(rows.unsorted(narrowest))
+    const choose = async (): Promise<Plan> => ({ source: await reader.run(planScan(input)), method: "sort" })
+    try {
+      return await report(rows.unsorted(narrowest, plannedIfLong(narrowest, reader.finderOf(narrowest), choose)))
+    } catch (error) {
+      if (!(error instanceof BetterPlanFound)) throw error
+      return report(rows.unsorted(error.plan.source))
+    }
   }
 
   /** Computes an answer from one source. It starts again if a trial finds a better source. */
@@ -159,25 +174,12 @@ export class PlannedFinder implements RowFinder {
     const source = narrowestOf(input.sources)
     if (source === undefined || source.used.length === 0 || input.hasTotal)
       return yield* this.rowsByPlan(await choose(), page)
-    const finder = reader.finderOf(source)
-    let other: Plan | undefined
-    const rows = async function* (): Pages<Listed> {
-      let count = 0
-      for await (const found of finder.rows(unlimited)) {
-        if (count <= fewRows && count + found.length > fewRows) {
-          const plan = await choose()
-          if (plan.source !== source) other = plan
-          if (other !== undefined) return
-        }
-        count += found.length
-        yield found
-      }
+    try {
+      yield* this.sort(page, page.sorted(source, plannedIfLong(source, reader.finderOf(source), choose)))
+    } catch (error) {
+      if (!(error instanceof BetterPlanFound)) throw error
+      yield* this.rowsByPlan(error.plan, page)
     }
-    for await (const found of this.sort(page, page.sorted(source, { ...finder, rows }))) {
-      if (other !== undefined) break
-      yield found
-    }
-    if (other !== undefined) yield* this.rowsByPlan(other, page)
   }
 
   private rowsByPlan({ method, source }: Plan, page: OrderedRows, input = this.input): Pages<Listed> {

@@ -20,6 +20,22 @@ export class BetterPlanFound extends Error {
   }
 }
 
+/** For a query that may estimate at once: asks `choose` only if the source has more than `fewRows` rows. */
+export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => Promise<Plan>): RowFinder => ({
+  ...finder,
+  rows: async function* (limit) {
+    let count = 0
+    for await (const page of finder.rows(limit)) {
+      if (count <= fewRows && count + page.length > fewRows) {
+        const plan = await choose()
+        if (plan.source !== source) throw new BetterPlanFound(plan)
+      }
+      count += page.length
+      yield page
+    }
+  }
+})
+
 export class Trial {
   private readonly source: Source
   private readonly planAgain: (rowsRead: number) => Promise<Plan>

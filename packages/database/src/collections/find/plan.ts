@@ -103,15 +103,6 @@ export function* planScan({ mayCount, sources }: PlanInput): Planning<Source> {
   return ((yield* cheapestOf(complete, Number.POSITIVE_INFINITY)) as Estimate).source
 }
 
-/** As `planScan`, but an index that a page would read without further counts is not compared with the table. */
-export function* planReport(input: PlanInput): Planning<Source> {
-  const source = narrowestOf(input.sources)
-  if (input.mayCount && source?.path.name !== undefined && source.used.length > 0) {
-    if (walksWithoutCount(source) || (yield { source, limit: fewRows + 1 }) <= fewRows) return source
-  }
-  return yield* planScan(input)
-}
-
 /** A list of whole keys and an index on paths are counted by reading their rows. */
 const countsWithoutRows = (source: Source): boolean =>
   source.path.name === undefined ? !isLookup(source) : !source.path.fields.some(isPath)

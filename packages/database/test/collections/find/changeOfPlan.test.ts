@@ -101,6 +101,15 @@ test("a total reads each row once, unless the order decides which rows count", a
   expect(await find({ cursor: (await find({ limit: 198 }).page()).cursor }).sum("id")).toBe(958 + 959)
 })
 
+test("a total that leaves a wide range of an index for the table counts each row once", async () => {
+  expect(
+    await db
+      .in(invoices)
+      .find({}, { to: { customer: 30 } })
+      .sum("cents")
+  ).toBe(600)
+})
+
 test("an index that covers many values is counted", async () => {
   const find = (limit) => db.in(invoices).find({}, { anyOf: { customer: range(30) }, limit })
   expect([await find().count(), rowsRead]).toEqual([600, 0])
