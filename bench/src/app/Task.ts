@@ -5,6 +5,7 @@ import type { RowName, SuiteName, SystemName } from "./suites.ts"
 export type Phase =
   | "load"
   | "stream"
+  | "sql"
   | "use"
   | "aged"
   | "clear"

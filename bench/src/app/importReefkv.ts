@@ -1,4 +1,6 @@
+import { existsSync } from "node:fs"
 import type * as Reefkv from "reefkv"
+import type * as ReefkvSql from "reefkv/sql"
 import { portOf, type Task } from "./Task.ts"
 
 /** The package of the task's checkout, and a function that opens the task's database with it. */
@@ -9,4 +11,10 @@ export const importReefkv = async (task: Task) => {
       ? reefkv.connect(`127.0.0.1:${portOf(task)}`, options)
       : reefkv.open(task.dataDirectory, task.system === "reefkv-rocksdb" ? { ...options, engine: "rocksdb" } : options)
   return { collection: reefkv.collection, queue: reefkv.queue, unchecked: reefkv.unchecked, openDatabase }
+}
+
+/** Undefined for the package of a checkout without SQL. */
+export const importSql = async ({ reefkvModule }: Task): Promise<typeof ReefkvSql | undefined> => {
+  const path = reefkvModule.replace(/index(?=\.[jt]s$)/, "sql")
+  return existsSync(path) ? import(path) : undefined
 }

@@ -8,7 +8,16 @@ import { spawnChild } from "../process/child.ts"
 import { endedChildrenCpuMs } from "../process/procfs.ts"
 import { peersFolder } from "./peers.ts"
 import { choosePorts, type Launcher, type Ports, startServer } from "./servers.ts"
-import { isAboutClear, isAboutStream, isAged, isReefkv, type Plan, type RowName, type SystemName } from "./suites.ts"
+import {
+  isAboutClear,
+  isAboutStream,
+  isAged,
+  isReefkv,
+  isSql,
+  type Plan,
+  type RowName,
+  type SystemName
+} from "./suites.ts"
 import type { Phase, Result, Task } from "./Task.ts"
 
 export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkvModule" | "scale" | "seconds"> {
@@ -57,9 +66,10 @@ const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
   if (suite === "hot-row" || suite === "order-entry") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
   if (suite === "jobs") return [{ phases: [suite], rows, size }]
-  const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row) && !isAged(row))
+  const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row) && !isAged(row) && !isSql(row))
   const passes: ReadonlyArray<Pass> = [
     { phases: others.every((row) => loadRows.includes(row)) ? ["load"] : ["load", "use"], rows: others, size },
+    { phases: ["load", "sql"], rows: rows.filter(isSql), size },
     { phases: ["aged"], rows: rows.filter(isAged), size },
     { phases: ["stream"], rows: rows.filter(isAboutStream), size },
     { phases: ["load", "clear"], rows: rows.filter(isAboutClear), size: clearSize }

@@ -41,7 +41,9 @@ const reads = [
   "sort-20",
   "sum",
   "group",
-  "admin-list"
+  "admin-list",
+  "sql-first",
+  "sql"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 
@@ -108,6 +110,9 @@ export const isAboutStream = (row: RowName): boolean => row === "stream" || row 
 
 /** And so do these. */
 export const isAged = (row: RowName): boolean => row.startsWith("aged-")
+
+/** These rows get a database of their own, because a copy that follows would add to the cost of writes and to the memory. */
+export const isSql = (row: RowName): boolean => row === "sql-first" || row === "sql"
 
 /** What the flags ask for. Undefined stands for the default. */
 export interface Choice {

@@ -198,6 +198,18 @@ export const useOrders = async (task: Task): Promise<void> => {
   await shop.close()
 }
 
+export const reportBySql = async (task: Task): Promise<void> => {
+  const meter = new Meter(task)
+  const shop = await (await importShop(task))()
+  const report = shop.openSqlReport === undefined ? shop.revenueByCity : await shop.openSqlReport()
+  if (report !== undefined) {
+    const call = async () => present((await report())[0]).total
+    meter.report("sql-first", await meter.time("sql-first", 1, call))
+    await meter.repeat("sql", { calls: Math.min(30, Math.ceil(900_000 / task.size)), callers: 1, call })
+  }
+  await shop.close()
+}
+
 export const clearOrders = async (task: Task): Promise<void> => {
   const meter = new Meter(task)
   const shop = await (await importShop(task))()

@@ -5,12 +5,13 @@ import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
 import { measureJobs } from "./jobRows.ts"
 import { measureOrderEntry } from "./orderEntryRows.ts"
-import { clearOrders, loadOrders, streamOrders, useOrders } from "./orderRows.ts"
+import { clearOrders, loadOrders, reportBySql, streamOrders, useOrders } from "./orderRows.ts"
 import { ownDirectory } from "./ownDirectory.ts"
 
 const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   load: loadOrders,
   stream: streamOrders,
+  sql: reportBySql,
   use: useOrders,
   aged: readAged,
   clear: clearOrders,

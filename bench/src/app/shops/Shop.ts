@@ -48,6 +48,8 @@ export interface Shop {
   revenue?(): Answer<number>
   /** The number of orders and the sum of their totals in each city, with the highest sum first. */
   revenueByCity?(): Answer<ReadonlyArray<{ readonly count: number; readonly total: number }>>
+  /** Returns `revenueByCity` as a query in SQL, unless the store has no SQL. Absent if `revenueByCity` is such a query. */
+  openSqlReport?(): Promise<Shop["revenueByCity"]>
   /** The newest 25 orders that pass the filters, and the number of all that do. Older checkouts lack it. */
   adminList?(filters: AdminFilters): ReturnType<Shop["page"]>
   insert(id: string, order: Order): Answer<unknown>

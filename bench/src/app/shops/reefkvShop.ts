@@ -1,9 +1,12 @@
 /** The shop on ReefKV's collections. */
 import { z } from "zod"
-import { importReefkv } from "../importReefkv.ts"
+import { importReefkv, importSql } from "../importReefkv.ts"
 import type { Task } from "../Task.ts"
 import { firstAmount, type Order, orderSchema, range, smallTableRowsOf } from "./orders.ts"
 import { type OpenShop, present, type Shop } from "./Shop.ts"
+
+/** The first query of a large table waits for its whole build. */
+const buildTimeoutMs = 3_600_000
 
 /** The package of an older checkout refuses a newer option. */
 const ifSupported = <A>(define: () => A): A | undefined => {
@@ -85,6 +88,14 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
             .list()
             .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
       }),
+      openSqlReport: async () => {
+        const sql = (await importSql(task))?.openSql(db, [orders], { timeoutMs: buildTimeoutMs })
+        return (
+          sql &&
+          (() => sql<{ count: number; total: number }>`select city, count(*) as count, sum(total) as total
+          from orders group by city order by 3 desc, city`)
+        )
+      },
       ...("find" in db.in(orders) && {
         adminList: async ({ customer, status }) => {
           const optional = { customer, status }
