@@ -35,9 +35,15 @@ describe.skipIf(!canInstall)("from the tarball (on Linux x64)", () => {
   afterEach(() => workshop.stopAll(), buildTimeoutMs)
   afterAll(() => workshop.remove(), buildTimeoutMs)
 
-  slow("Next.js with webpack ships no threads and no library for locks, and says what a node needs", () => {
+  slow("Next.js with webpack ships no threads and no library for locks, and says what a node and SQL need", () => {
     const node = expect.stringContaining('serverExternalPackages: ["reefkv"]')
-    return worksAlone(workshop, {}, ["--webpack"], { ...allParts, hasLocks: false, thread: "none was started", node })
+    return worksAlone(workshop, {}, ["--webpack"], {
+      ...allParts,
+      hasLocks: false,
+      thread: "none was started",
+      node,
+      sql: node
+    })
   })
 
   slow("Next.js with webpack and the package as an external", () =>
