@@ -1,7 +1,7 @@
 /** Converts values and stored rows to what SQLite stores. */
 import { errorIn } from "@reefkv/database/internal"
 import { type Host, readValue } from "@reefkv/database/internal/rows"
-import { type Row, rowsOf, unpackKey } from "@reefkv/format"
+import { kindOf, type Row, rowsOf, unpackKey } from "@reefkv/format"
 import type { Table } from "./layout.ts"
 import type { Cell, Column, Layout, Page } from "./protocol.ts"
 import type { ColumnType } from "./types.ts"
@@ -9,14 +9,19 @@ import type { ColumnType } from "./types.ts"
 /** A stored key, and its row or undefined for a delete. */
 export type Change = readonly [key: Uint8Array, row: Row | undefined]
 
+/** Unlike `instanceof`, these accept values of another realm, such as a Buffer in jest. */
+const isBytes = (value: unknown): value is Uint8Array => ArrayBuffer.isView(value) && kindOf(value) === "Uint8Array"
+const isDate = (value: object): value is Date => kindOf(value) === "Date"
+
 function inJson(this: Record<string, unknown>, name: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value)
-  if (typeof value !== "object") return value
+  if (typeof value !== "object" || value === null) return value
   // For a Buffer, `value` is the result of its `toJSON`.
   const original = this[name]
-  if (original instanceof Uint8Array) return Buffer.from(original).toString("hex")
-  if (value instanceof RegExp) return String(value)
-  return value instanceof Map || value instanceof Set ? [...value] : value
+  if (isBytes(original)) return Buffer.from(original).toString("hex")
+  const kind = kindOf(value)
+  if (kind === "RegExp") return String(value)
+  return kind === "Map" || kind === "Set" ? [...(value as Iterable<unknown>)] : value
 }
 
 /** Converts both stored values and parameters, so that they compare as equal. */
@@ -26,9 +31,9 @@ export const cellOf = (value: unknown, type: ColumnType = "any"): Cell => {
     if (typeof value === "string" || typeof value === "number") return value
     if (typeof value === "boolean") return value ? 1 : 0
     if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? value : String(value)
-    if (value instanceof Date) return Number.isNaN(value.getTime()) ? null : value.toISOString()
+    if (isDate(value)) return Number.isNaN(value.getTime()) ? null : value.toISOString()
     // A view would take its whole buffer to the thread.
-    if (value instanceof Uint8Array) return new Uint8Array(value)
+    if (isBytes(value)) return new Uint8Array(value)
   }
   return JSON.stringify(value, inJson) ?? null
 }
