@@ -22,7 +22,7 @@ const exampleCounts = {
   [guide("jobs")]: 5,
   [guide("live")]: 1,
   [guide("simulate")]: 1,
-  [guide("sql")]: 1,
+  [guide("sql")]: 2,
   [guide("transactions")]: 3,
   [guide("watches")]: 1
 }
