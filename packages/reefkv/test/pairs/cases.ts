@@ -92,19 +92,21 @@ const waysOf = (threshold: string, salt: string): ReadonlyArray<Way> => {
 const sizedCases = (seed: number): Array<Case> => {
   const partners = paired.filter((name) => !features[name]!.needsArchive)
   return Object.entries(thresholds).flatMap(([threshold, [unit, ...sized]]) =>
-    sized.flatMap((name) =>
-      waysOf(threshold, `${seed} ${name}`).flatMap((way) =>
-        positionsOf(unit).map((position): Case => {
-          const [partner] = shuffled(partners, `${seed} ${way} ${name} ${position} ${threshold}`)
-          // Large messages must also meet small ones on their connection, whichever partner was drawn.
-          return {
-            way,
-            names: [name, partner!, ...(isOfBytes(unit) ? ["read-loop"] : [])],
-            size: { position, threshold }
-          }
-        })
+    sized
+      .filter((name) => name in features)
+      .flatMap((name) =>
+        waysOf(threshold, `${seed} ${name}`).flatMap((way) =>
+          positionsOf(unit).map((position): Case => {
+            const [partner] = shuffled(partners, `${seed} ${way} ${name} ${position} ${threshold}`)
+            // Large messages must also meet small ones on their connection, whichever partner was drawn.
+            return {
+              way,
+              names: [name, partner!, ...(isOfBytes(unit) ? ["read-loop"] : [])],
+              size: { position, threshold }
+            }
+          })
+        )
       )
-    )
   )
 }
 

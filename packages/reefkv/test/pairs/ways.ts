@@ -70,7 +70,8 @@ export const failOnProblems = (): void => {
 
 const onEvent = (event: DatabaseEvent): void => {
   const isPlanned = event.type === "job-failed" && event.error instanceof PlannedFailure
-  if (!isPlanned && !harmless.includes(event.type)) fail(event)
+  const isFirstBuild = event.type === "sql-build" && event.cause === "first-use"
+  if (!isPlanned && !isFirstBuild && !harmless.includes(event.type)) fail(event)
 }
 
 const optionsOf = ({ archive }: Site): OpenOptions => ({

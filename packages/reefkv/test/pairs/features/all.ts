@@ -6,6 +6,16 @@ import { coordination } from "./coordination.ts"
 import { copies } from "./copies.ts"
 import { reads } from "./reads.ts"
 import { schemas } from "./schemas.ts"
+import { sql } from "./sql.ts"
 import { writes } from "./writes.ts"
 
-export const features: Features = { ...copies, ...writes, ...reads, ...schemas, ...changes, ...coordination, ...bytes }
+export const features: Features = {
+  ...copies,
+  ...writes,
+  ...reads,
+  ...schemas,
+  ...changes,
+  ...coordination,
+  ...bytes,
+  ...sql
+}
