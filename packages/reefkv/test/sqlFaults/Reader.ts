@@ -3,6 +3,7 @@ import { expect } from "bun:test"
 import type { Database } from "../../src/index.ts"
 import { openSql, type Sql } from "../../src/sql.ts"
 import { checking, type newSavings, type savings } from "./accounts.ts"
+import { repeatDuring } from "./repeatDuring.ts"
 
 export type Count = (what: string, amount?: number) => void
 
@@ -43,20 +44,13 @@ export class Reader {
 
   /** Compares until `work` has ended. Meanwhile a call may fail, but only for one of these reasons. */
   async compareDuring(work: Promise<unknown>, reasons: ReadonlyArray<string> = []): Promise<void> {
-    let isOver = false
-    const ended = Promise.allSettled([work]).then(() => {
-      isOver = true
-    })
-    const loop = async (pauseMs: number) => {
-      for (; !isOver; await Bun.sleep(pauseMs)) {
-        await this.compare().catch((error) => {
-          if (!reasons.includes(error.reason)) throw error
-          this.count(`failed with ${error.reason}`)
-        })
-      }
-    }
+    const compare = () =>
+      this.compare().catch((error) => {
+        if (!reasons.includes(error.reason)) throw error
+        this.count(`failed with ${error.reason}`)
+      })
     // Two callers, so that queries also wait for each other.
-    await Promise.all([work, loop(20), loop(70)]).finally(() => ended)
+    await Promise.all([repeatDuring(work, 20, compare), repeatDuring(work, 70, compare)])
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -20,6 +20,9 @@ const noteOf = (rng: Rng): string => `w${rng.below(4)} w${rng.below(4)}`
 const rowOf = (rng: Rng) => ({ cents: rng.below(1_000_000), note: noteOf(rng) })
 export const rowsOf = (rng: Rng, count: number) => Array.from({ length: count }, (_, key) => [key, rowOf(rng)] as const)
 
+/** What a kill, a deploy or another writer can cause. */
+const expectedReasons = ["unavailable", "undetermined", "conflict", "other-shape"]
+
 export const writeSomething = (db: Database, rng: Rng): Promise<unknown> => {
   const [table, key, row] = [db.in(rng.pick([checking, savings])), rng.below(keyCount), rowOf(rng)]
   const writeBoth = () =>
@@ -27,15 +30,19 @@ export const writeSomething = (db: Database, rng: Rng): Promise<unknown> => {
       await tx.in(checking).put(key, row)
       await tx.in(savings).put(key, row)
     })
-  return rng.weighted<() => Promise<unknown>>([
-    [writeBoth, 12],
-    [() => table.put(key, row), 3],
-    [() => table.put(key, row, { ttl: `${rng.between(1, 500)}ms` }), 4],
-    // The stores keep a long value apart from its commit.
-    [() => table.put(key, { ...row, note: row.note.padEnd(3_000) }), 2],
-    [() => table.delete(key), 3],
-    [() => table.expire(key, rng.pick([null, "100ms"] as const)), 2],
-    [() => table.load(rowsOf(rng, key), { overwrite: true }), 1],
-    [() => table.clear({ from: [key], to: [key + 5] }), 1]
-  ])()
+  return rng
+    .weighted<() => Promise<unknown>>([
+      [writeBoth, 12],
+      [() => table.put(key, row), 3],
+      [() => table.put(key, row, { ttl: `${rng.between(1, 500)}ms` }), 4],
+      // The stores keep a long value apart from its commit.
+      [() => table.put(key, { ...row, note: row.note.padEnd(3_000) }), 2],
+      [() => table.delete(key), 3],
+      [() => table.expire(key, rng.pick([null, "100ms"] as const)), 2],
+      [() => table.load(rowsOf(rng, key), { overwrite: true }), 1],
+      [() => table.clear({ from: [key], to: [key + 5] }), 1]
+    ])()
+    .catch((error) => {
+      if (!expectedReasons.includes(error.reason)) throw error
+    })
 }

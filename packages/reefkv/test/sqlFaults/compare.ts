@@ -1,5 +1,5 @@
 /**
- * Compares SQL with `list` while another process writes and faults happen. Each round restores the backup of the
+ * Compares SQL with `list` beside random writes and faults. Each round restores the backup of the
  * previous one into a new database whose SQL copy exists already, and then runs the steps. The seed chooses the writes,
  * the order of the steps and their targets, but not the timing of the processes. After each step, queries must succeed.
  */
@@ -10,10 +10,11 @@ import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/process/testin
 import { jsonAt } from "../../../ctl/test/support/runCtl.ts"
 import { Rng } from "../../../sim-world/src/world/Rng.ts"
 import { type Database, open } from "../../src/index.ts"
-import { checking, keyCount, newSavings, rowsOf, savings } from "./accounts.ts"
+import { checking, keyCount, newSavings, rowsOf, savings, writeSomething } from "./accounts.ts"
 import { openPlace } from "./openPlace.ts"
 import { ownCheckout, Processes } from "./Processes.ts"
 import { type Count, Reader } from "./Reader.ts"
+import { repeatDuring } from "./repeatDuring.ts"
 
 /** Its servers know nothing of SQL. */
 export const release = "7d13fa79"
@@ -36,12 +37,8 @@ const steps = {
       ["unavailable"]
     )
   },
-  // In a directory, the writer may have become the owner.
   "kill-writer": ({ processes, reader, rng }) =>
-    reader.compareDuring(
-      processes.kill(["writer"]).then(() => processes.startWriter(rng.u32())),
-      ["unavailable"]
-    ),
+    reader.compareDuring(processes.startWriter(rng.u32()).then(() => processes.kill(["writer"]))),
   split: async ({ processes: { place }, reader, rng }) => {
     // With its second part, the key is not the start of a region yet.
     const keys = [checking, savings].map(({ name }) =>
@@ -68,16 +65,14 @@ const steps = {
     const changed = change()
     await Promise.all([newer.compareDuring(changed), reader.compareDuring(changed, ["other-shape"])])
   },
-  // The copy has seen commits that the nodes then forget. No comparison spans that, because `list` changes its answer.
+  // The copy has seen commits that the nodes then forget. No call spans that, because `list` changes its answer.
   "older-directories": async ({ db, processes, reader, rng }) => {
-    await processes.kill(["writer"])
     const putBack = await processes.copyDirectories()
     await reader.compare()
     await db.in(checking).putMany(rowsOf(rng, 2 * keyCount))
     await reader.compare()
     await putBack()
     await reader.compare()
-    await processes.startWriter(rng.u32())
   }
 } satisfies Record<string, (round: Round) => Promise<void>>
 
@@ -129,17 +124,17 @@ export const compareUnderFaults = async (plan: Plan): Promise<void> => {
     // After the restore, `list` refuses a timestamp from before its end.
     await reader.compareDuring(db.restore(backupOf(round)), ["too-old"])
     await reader.compare()
-    await processes.startWriter(rng.u32())
     for (const step of rng.shuffle(plan.steps)) {
       count(step)
-      await steps[step]({ db, reader, processes, rng, count })
+      const writes = new Rng(`writes ${rng.u32()}`)
+      const running = steps[step]({ db, reader, processes, rng, count })
+      await (step === "older-directories" ? running : repeatDuring(running, 5, () => writeSomething(db, writes)))
       for (let i = 0; i < comparisonsAfterStep; i++) {
         await db.in(checking).put(-1, { cents: rng.u32(), note: step })
         await reader.compare()
       }
     }
     if (round + 1 < plan.rounds) await reader.compareDuring(db.backup(backupOf(round + 1)))
-    await processes.kill(["writer"])
   }
   expect(totals["states"]).toBeGreaterThan(plan.rounds * plan.steps.length * comparisonsAfterStep)
 }

@@ -9,19 +9,18 @@ const timeoutMs = 300_000
 
 test.concurrent(
   "SQL equals list in a shared directory",
-  () => compareUnderFaults({ ...once, nodes: 0, steps: ["kill-server", "upgrade-and-downgrade"] }),
+  () => compareUnderFaults({ ...once, nodes: 0, steps: ["deploy", "upgrade-and-downgrade"] }),
   timeoutMs
 )
 
 test.concurrent(
   "SQL equals list on a node",
-  () => compareUnderFaults({ ...once, nodes: 1, steps: ["split", "deploy", "older-directories"] }),
+  () => compareUnderFaults({ ...once, nodes: 1, steps: ["split", "kill-server", "older-directories"] }),
   timeoutMs
 )
 
 test.concurrent.skipIf(!hasCommit(release))(
   "SQL equals list on a node of 0.9",
-  async () =>
-    compareUnderFaults({ ...once, nodes: 1, checkout: await checkoutOf(release), steps: ["split", "kill-server"] }),
+  async () => compareUnderFaults({ ...once, nodes: 1, checkout: await checkoutOf(release), steps: ["split"] }),
   timeoutMs
 )

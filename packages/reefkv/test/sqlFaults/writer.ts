@@ -5,13 +5,11 @@ import { openPlace } from "./openPlace.ts"
 
 const db = await openPlace(JSON.parse(process.argv[2]!))
 const rng = new Rng(process.argv[3]!)
-/** What a kill, a deploy or another writer can cause. */
-const expected = ["unavailable", "undetermined", "deadline", "conflict", "other-shape"]
-for (let writes = 0; ; await Bun.sleep(5)) {
-  try {
+let writes = 0
+const write = async () => {
+  for (;;) {
     await writeSomething(db, rng)
-    if (++writes === 1) console.log("writes")
-  } catch (error) {
-    if (!expected.includes(error.reason)) throw error
+    if (++writes === 20) console.log("writes")
   }
 }
+await Promise.all([write(), write(), write()])
