@@ -62,12 +62,15 @@ test.each([
 test("a live query runs again for a new match, but not for a row that only the estimate has counted", async () => {
   const sums = []
   const query = async (view) => sums.push(await listOf(view, 35).sum("cents"))
-  for await (const runs of db.live(query)) {
-    if (runs > 1) break
-    await put(db, 530.5, 99)
-    await world.clock.pause(1_000)
-    await put(db, 2_035, 35)
-  }
+  const results = db.live(query)[Symbol.asyncIterator]()
+  await results.next()
+  // A query runs again only while its next result is awaited.
+  const second = results.next()
+  await put(db, 530.5, 99)
+  await world.clock.pause(1_000)
+  await put(db, 2_035, 35)
+  await second
+  await results.return()
   expect(sums).toEqual([20, 21])
 })
 
