@@ -1,8 +1,12 @@
 import { expect, spyOn, test } from "bun:test"
 import { Worker } from "node:worker_threads"
+import { embeddedOf } from "@reefkv/database/internal"
+import { rowsOf as prefixOfRows, tuplesWith } from "@reefkv/format"
+import { Effect } from "effect"
 import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock } from "../../reefkv/src/testing.ts"
+import { kvrpcpb, services } from "../../wire/src/index.ts"
 import { Calls, waitingCallsMax } from "../src/Calls.ts"
 import { SqlThread } from "../src/SqlThread.ts"
 import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
@@ -192,4 +196,20 @@ test("the number of waiting calls is bounded", async () => {
   resolve(1)
   await Promise.all(waiting)
   expect(await calls.run(() => promise)).toBe(1)
+})
+
+test("a range deletion, which leaves no changes to apply, causes a rebuild", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [items])
+  await db.in(items).putMany(many(3))
+  await sql.ready()
+  const { pd, stores } = embeddedOf.get(db.raw).parts.at(-1)
+  const [{ id }] = await Effect.runPromise(pd.allStores(Infinity))
+  // In an embedded store, transactional keys begin with "x" and the keyspace.
+  const range = tuplesWith(prefixOfRows("items"))
+  const [startKey, endKey] = [range.start, range.end].map((key) => Buffer.concat([Buffer.from("x\0\0\0"), key]))
+  const request = kvrpcpb.UnsafeDestroyRangeRequest.create({ startKey, endKey })
+  await Effect.runPromise(stores.connected(id).call(services.Tikv.methods.UnsafeDestroyRange, request))
+  expect(await compare(db, sql, items)).toEqual([])
+  expect(builds).toEqual(["items first-use", "items feed-failed"])
 })

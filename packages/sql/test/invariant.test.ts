@@ -35,6 +35,21 @@ test("rows and their search table follow puts, deletes and expiries", async () =
   expect(builds).toEqual(["items first-use"])
 })
 
+test("a key that is not an integer can appear during the build or later", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [{ collection: items, search: ["t"], index: ["n"] }, others])
+  await db.in(others).putMany([...many(520), [Infinity, { n: 1 }]])
+  await db.in(items).put(-7, { n: 1, t: "red" }, { ttl: "1h" })
+  expect(await compare(db, sql, items, others)).toHaveLength(522)
+  const search = "select _key from items_search('red') s left join items i on i.rowid = s.rowid order by 1"
+  await db.in(items).put(1.5, { n: 2, t: "red" })
+  expect(await rowsOf(sql, search)).toEqual([[-7], [1.5]])
+  advanceClock(db, "2h")
+  expect(await rowsOf(sql, search)).toEqual([[1.5]])
+  expect(await rowsOf(sql, "select n from items indexed by items_by_n")).toEqual([[2]])
+  expect(builds).toHaveLength(2)
+})
+
 const transferBesideQueries = async (db) => {
   for (const one of [items, others]) await db.in(one).put(0, { n: 0 })
   const sql = openSql(db, [items, others])

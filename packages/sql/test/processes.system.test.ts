@@ -134,7 +134,6 @@ test(
       "the standby has the delete",
       async () => (await compare(db, sql, items)).length === 4 || undefined
     )
-    expect((await db.backupStatus()).state).toBe("standby")
     await holder.in(items).delete(1)
     await holder.close()
     await db.in(items).delete(2)

@@ -2,7 +2,7 @@
 import type { Database, Statement } from "better-sqlite3"
 import type { Cell, FileOptions, Layout, Page } from "../protocol.ts"
 import { toSqlite } from "./integers.ts"
-import { affinities, expirySql, type NewName, rowSql, searchSql } from "./tableSql.ts"
+import { affinities, expirySql, hasNumericKey, type NewName, rowSql, searchSql } from "./tableSql.ts"
 
 /** With SQLite's 2,000 columns, this stays below its limit of 32,766 parameters. */
 const rowsPerInsert = 16
@@ -11,6 +11,7 @@ const never = Number.POSITIVE_INFINITY
 export class TableWriter {
   private readonly db: Database
   private readonly options: FileOptions
+  private readonly layout: Layout
   private readonly rows: ReturnType<typeof rowSql>
   private readonly expiries: ReturnType<typeof expirySql>
   private readonly search: ReturnType<typeof searchSql>
@@ -19,6 +20,7 @@ export class TableWriter {
   /** The positions of the columns that would keep a whole number as a float. */
   private readonly untyped: ReadonlyArray<number>
   private readonly statements = new Map<string, Statement>()
+  private keyIsRowid = false
   private writtenRows = 0
   private analyzedRows = 0
 
@@ -26,6 +28,7 @@ export class TableWriter {
     const columns = [...layout.keys, ...layout.fields]
     this.db = db
     this.options = options
+    this.layout = layout
     this.rows = rowSql(layout, newName)
     this.expiries = expirySql(layout, newName)
     this.search = searchSql(layout, newName)
@@ -37,12 +40,14 @@ export class TableWriter {
   create(): void {
     this.db.exec(this.rows.create)
     if (this.options.followsChanges) this.db.exec(this.expiries.create)
+    this.keyIsRowid = hasNumericKey(this.layout)
     this.writtenRows = 0
     this.analyzedRows = 0
   }
 
   load({ cells, expiresMs }: Page): void {
     this.convertIntegers(cells)
+    if (!this.acceptsKeys(cells)) this.separateRowid()
     let at = 0
     for (const count of [rowsPerInsert, 1]) {
       const [insert, step] = [this.prepared(this.rows.insert(count)), count * this.width]
@@ -66,6 +71,10 @@ export class TableWriter {
 
   apply({ cells, expiresMs }: Page): number {
     this.convertIntegers(cells)
+    if (!this.acceptsKeys(cells)) {
+      this.separateRowid()
+      this.finish()
+    }
     let hasExpiries = this.nextExpiryMs() !== never
     for (const [i, ms] of expiresMs.entries()) {
       const key = this.keyAt(cells, i)
@@ -89,6 +98,20 @@ export class TableWriter {
 
   drop(): void {
     this.db.exec(this.search.drop).exec(this.expiries.drop).exec(this.rows.drop)
+  }
+
+  /** A rowid must be an integer, but a key can be any number. */
+  private acceptsKeys(cells: ReadonlyArray<Cell>): boolean {
+    for (let at = 0; this.keyIsRowid && at < cells.length; at += this.width)
+      if (!Number.isSafeInteger(cells[at])) return false
+    return true
+  }
+
+  /** Leaves the table without what `finish` adds. */
+  private separateRowid(): void {
+    this.db.exec(this.search.drop).exec(this.rows.separateRowid)
+    this.keyIsRowid = false
+    this.analyzedRows = 0
   }
 
   private convertIntegers(cells: Array<Cell>): void {
