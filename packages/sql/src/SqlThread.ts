@@ -79,7 +79,7 @@ export class SqlThread {
   readonly write: Write = (method, ...args) => this.enqueue([method, ...args], undefined)
 
   select(statements: ReadonlyArray<BoundStatement>, call: Call): Promise<Array<SqlResult>> {
-    call.activity = "waiting for earlier statements or a build in the SQLite thread"
+    call.activity = "waiting for the SQLite thread, in which an earlier statement or a build is still running"
     return this.enqueue(["select", statements], call)
   }
 

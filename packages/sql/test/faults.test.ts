@@ -1,8 +1,10 @@
 import { expect, spyOn, test } from "bun:test"
 import { Worker } from "node:worker_threads"
-import { embeddedOf } from "@reefkv/database/internal"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeKv } from "@reefkv/client/parts"
+import { makeDatabase } from "@reefkv/database/internal"
 import { rowsOf as prefixOfRows, tuplesWith } from "@reefkv/format"
-import { Effect } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock } from "../../reefkv/src/testing.ts"
@@ -199,11 +201,15 @@ test("the number of waiting calls is bounded", async () => {
 })
 
 test("a range deletion, which leaves no changes to apply, causes a rebuild", async () => {
-  const { builds, db } = await start()
+  const scope = Scope.makeUnsafe()
+  const clients = await Effect.runPromise(Scope.provide(makeEmbeddedClient({}), scope))
+  const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
+  const causes = []
+  await using db = makeDatabase(store, { leaseMs: 60_000, onEvent: ({ cause }) => causes.push(cause) })
   const sql = openSql(db, [items])
   await db.in(items).putMany(many(3))
   await sql.ready()
-  const { pd, stores } = embeddedOf.get(db.raw).parts.at(-1)
+  const { pd, stores } = clients.embedded.parts.at(-1)
   const [{ id }] = await Effect.runPromise(pd.allStores(Infinity))
   // In an embedded store, transactional keys begin with "x" and the keyspace.
   const range = tuplesWith(prefixOfRows("items"))
@@ -211,5 +217,5 @@ test("a range deletion, which leaves no changes to apply, causes a rebuild", asy
   const request = kvrpcpb.UnsafeDestroyRangeRequest.create({ startKey, endKey })
   await Effect.runPromise(stores.connected(id).call(services.Tikv.methods.UnsafeDestroyRange, request))
   expect(await compare(db, sql, items)).toEqual([])
-  expect(builds).toEqual(["items first-use", "items feed-failed"])
+  expect(causes).toEqual(["first-use", "feed-failed"])
 })
