@@ -9,8 +9,9 @@ import { type City, readCities } from "./cities.ts"
 
 const populationMin = 2_000_000
 
-const countries = collection("countries", { key: [String], value: unchecked<{ code: string; country: string }>() })
-const cities = collection("cities", {
+// The prefix keeps the plain names free for programs that are tried on this cluster.
+const countries = collection("demo_countries", { key: [String], value: unchecked<{ code: string; country: string }>() })
+const cities = collection("demo_cities", {
   key: [Number],
   value: unchecked<{ city: string; code: string; population: number }>()
 })

@@ -7,8 +7,8 @@ const sample = [
   { name: "Gore", country: "NZ", population: 12_000 },
   { name: "Lima", country: "PE", population: 7_000_000 }
 ]
-const cities = collection("cities", { key: [Number], value: unchecked() })
-const countries = collection("countries", { key: [String], value: unchecked() })
+const cities = collection("demo_cities", { key: [Number], value: unchecked() })
+const countries = collection("demo_countries", { key: [String], value: unchecked() })
 
 test("the large cities and their countries are filled once", async () => {
   await using db = await open()
