@@ -51,6 +51,12 @@ export class Progress {
     this.out.write(`\r\u001b[K${text.slice(0, (this.out.columns || 80) - 1)}`)
   }
 
+  /** Erases the line, so that a result can take its place. */
+  clear(): void {
+    if (this.isDrawn) this.out.write("\r\u001b[K")
+    this.isDrawn = false
+  }
+
   /** What follows starts on a line of its own. */
   end(): void {
     if (this.isDrawn) this.out.write("\n")

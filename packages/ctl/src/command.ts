@@ -26,6 +26,7 @@ import { removeNode } from "./commands/removeNode.ts"
 import { restore } from "./commands/restore.ts"
 import { salvage } from "./commands/salvage.ts"
 import { pause, resume, schedulers } from "./commands/schedulers.ts"
+import { sql } from "./commands/sql.ts"
 import { status } from "./commands/status.ts"
 import { keepStore, label, removeStore, store, stores } from "./commands/stores.ts"
 import { token } from "./commands/token.ts"
@@ -70,6 +71,7 @@ const groups = [
       collections,
       rows,
       row,
+      sql,
       queues,
       queue,
       checkIndexes,

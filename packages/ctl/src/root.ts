@@ -47,7 +47,7 @@ export const pdApi = Effect.gen(function* () {
   if (Option.isNone(data)) return yield* makePdApi(pd)
   return yield* new CtlError({
     message:
-      "this command is for a cluster; --data works with status, collections, rows, row, queues, queue, backup, restore, compare, export, import, get, put, delete and scan",
+      "this command is for a cluster; --data works with status, collections, rows, row, sql, queues, queue, backup, restore, compare, export, import, get, put, delete and scan",
     exitCode: 2
   })
 })

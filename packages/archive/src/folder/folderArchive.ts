@@ -10,8 +10,11 @@ import { dirname, join, resolve } from "node:path"
 import {
   codeOf,
   createEmptyFile,
+  draftIn,
   ensureFolder,
   isDenied,
+  isDraft,
+  publish,
   syncDataLater,
   syncDirectoryLater
 } from "@reefkv/disk/internal"
@@ -26,7 +29,6 @@ import {
   type ListedObject
 } from "../Archive.ts"
 import { chunksOf } from "../chunks.ts"
-import { draftIn, isDraft, publish } from "./drafts.ts"
 import { type AskVolume, Root } from "./Root.ts"
 
 const readBytes = 1024 * 1024

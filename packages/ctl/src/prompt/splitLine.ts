@@ -3,8 +3,7 @@
  * character, so that keys can be copied from logs: `get a\000\377`.
  */
 
-/** Undefined if a quote is not closed. */
-export const splitLine = (line: string): ReadonlyArray<string> | undefined => {
+const splitWords = (line: string): ReadonlyArray<string> | undefined => {
   const words: Array<string> = []
   let word: string | undefined
   let quote: string | undefined
@@ -22,4 +21,14 @@ export const splitLine = (line: string): ReadonlyArray<string> | undefined => {
   }
   if (word !== undefined) words.push(word)
   return quote === undefined ? words : undefined
+}
+
+/** All flags of `sql` have a value, except `--json`. */
+const flags = String.raw`(?:(?:--json|--(?!json\s)[a-z]+(?:=|\s+)(?:[^\s"']|"[^"]*"|'[^']*')+)\s+)*`
+const unquotedSql = new RegExp(String.raw`^(\s*${flags}sql\s+${flags})([^\s"'-].*)$`, "s")
+
+/** Undefined if a quote is not closed. An unquoted query of `sql` is the rest of the line, and keeps its own quotes. */
+export const splitLine = (line: string): ReadonlyArray<string> | undefined => {
+  const [, start = line, query] = unquotedSql.exec(line) ?? []
+  return splitWords(start)?.concat(query ?? [])
 }

@@ -10,8 +10,14 @@ import { BadInput } from "./FileRow.ts"
 const isCollection = (value: unknown): value is AnyCollection =>
   isFields(value) && typeof value["name"] === "string" && Array.isArray(value["keyTypes"]) && "schema" in value
 
+interface Definitions {
+  readonly names: ReadonlyArray<string>
+  /** Throws unless exactly one collection has this name. */
+  get(name: string): AnyCollection
+}
+
 /** `module` is a path, with `#` and the name of an export if several define the collection. */
-export const loadDefinition = async (module: string, name: string): Promise<AnyCollection> => {
+export const loadDefinitions = async (module: string): Promise<Definitions> => {
   const [, path = module, chosen] = existsSync(module) ? [] : (/^(.+)#([^#]+)$/.exec(module) ?? [])
   const wrong = (problem: string) => new BadInput(`--definition ${module}: ${problem}`)
   if (!existsSync(path)) throw wrong("there is no such file")
@@ -25,13 +31,21 @@ export const loadDefinition = async (module: string, name: string): Promise<AnyC
         isFields(entry[1]) && !isCollection(entry[1]) ? Object.entries(entry[1]) : [entry]
     )
     .flatMap(([exported, one]) => (isCollection(one) && (chosen ?? exported) === exported ? [{ exported, one }] : []))
-  const found = candidates.filter(({ one }) => one.name === name)
-  const [first] = found
-  if (first === undefined) {
-    const names = new Set(candidates.map(({ one }) => shown(one.name)))
-    throw wrong(`it exports no collection ${shown(name)}; it has ${[...names].join(", ") || "none"}`)
+  const names = [...new Set(candidates.map(({ one }) => one.name))]
+  const get = (name: string): AnyCollection => {
+    const found = candidates.filter(({ one }) => one.name === name)
+    const [first] = found
+    if (first === undefined) {
+      throw wrong(
+        `it exports no collection ${shown(name)}; it has ${names.map((one) => shown(one)).join(", ") || "none"}`
+      )
+    }
+    if (found.every(({ one }) => one === first.one)) return first.one
+    const rivals = found.map(({ exported }) => exported).join(" and ")
+    throw wrong(`${rivals} define ${shown(name)}. Choose one, as in ${path}#${first.exported}`)
   }
-  if (found.every(({ one }) => one === first.one)) return first.one
-  const names = found.map(({ exported }) => exported).join(" and ")
-  throw wrong(`${names} define ${shown(name)}. Choose one, as in ${path}#${first.exported}`)
+  return { names, get }
 }
+
+export const loadDefinition = async (module: string, name: string): Promise<AnyCollection> =>
+  (await loadDefinitions(module)).get(name)

@@ -33,7 +33,11 @@ const typeOf = (value: unknown): CellType => {
   return value instanceof Uint8Array ? "bytes" : "json"
 }
 
-const cellOf = (value: unknown, type: CellType = typeOf(value)): string => {
+/** Without the last line end. Other delimiters are quoted too, so that an import finds the right one. */
+export const csvLines = (records: Array<ReadonlyArray<string>>, delimiter: string): string =>
+  stringify(records, { delimiter, eof: false, quoted_match: /[,;|\t\r\n]|^\s|\s$/ })
+
+export const cellOf = (value: unknown, type: CellType = typeOf(value)): string => {
   if (type === "json") {
     const json = JSON.stringify(toTagged(value))
     return typeof value === "number" ? json : guarded(json)
@@ -103,7 +107,7 @@ export class CsvWriter {
       ...(this.hasEmpties && !this.isWhole ? [own.empty] : []),
       ...(this.notes() === undefined ? [] : [own.export])
     ]
-    return this.text([names.map(guarded)])
+    return csvLines([names.map(guarded)], this.delimiter)
   }
 
   lines(rows: ReadonlyArray<ExportedRow>): string {
@@ -111,7 +115,10 @@ export class CsvWriter {
     // Each row has the notes, because a spreadsheet may sort or filter the rows.
     const notesOf = ({ digests, value }: ExportedRow) =>
       notes === undefined ? [] : [guarded(JSON.stringify({ ...notes, digests, buffers: this.buffersIn(value) }))]
-    return this.text(rows.map((row) => [...this.cellsOf(row), ...notesOf(row)]))
+    return csvLines(
+      rows.map((row) => [...this.cellsOf(row), ...notesOf(row)]),
+      this.delimiter
+    )
   }
 
   /** The cell of a `Buffer` looks like that of a `Uint8Array`. */
@@ -159,10 +166,5 @@ export class CsvWriter {
       ...(this.hasExpiries ? [Number.isFinite(expiresMs) ? cellOf(new Date(expiresMs)) : ""] : []),
       ...(this.hasEmpties && !this.isWhole ? [empties.length === 0 ? "" : cellOf(Object.fromEntries(empties))] : [])
     ]
-  }
-
-  /** Without the last line end. Other delimiters are quoted too, so that an import finds the right one. */
-  private text(records: Array<ReadonlyArray<string>>): string {
-    return stringify(records, { delimiter: this.delimiter, eof: false, quoted_match: /[,;|\t\r\n]|^\s|\s$/ })
   }
 }

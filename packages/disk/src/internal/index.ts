@@ -1,6 +1,7 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
 export { isDenied } from "../codeOf.ts"
 export { DescriptorRoom, descriptorLimit } from "../DescriptorRoom.ts"
+export { draftIn, isDraft, publish } from "../drafts.ts"
 export { expandHome } from "../expandHome.ts"
 export { failedReadAdvice, mayBeFailedRead } from "../failedRead.ts"
 export { fileIdentity } from "../fileIdentity.ts"

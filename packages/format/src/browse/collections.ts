@@ -114,7 +114,7 @@ const shapeIn = (bytes: Uint8Array): Required<Shape> | undefined => {
   return { key: textsIn(stored["key"]), unique: wholeNames(true), index: wholeNames(false), indexes }
 }
 
-const findShape = (reads: Reads, name: string): Effect.Effect<Required<Shape> | undefined, KvError> =>
+export const findShape = (reads: Reads, name: string): Effect.Effect<Required<Shape> | undefined, KvError> =>
   Effect.map(valueAt(reads, shapeKey(name)), (bytes) => bytes && shapeIn(bytes))
 
 export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect<boolean, KvError> =>

@@ -1,5 +1,5 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
-export { collectionNamed, findNames, indexNamed } from "../browse/collections.ts"
+export { collectionNamed, findNames, findShape, indexNamed, isQueue, readsAtOnce } from "../browse/collections.ts"
 export type { Count } from "../browse/counts.ts"
 export { timeText } from "../browse/forPeople.ts"
 export { GroupSearch } from "../browse/GroupSearch.ts"
@@ -19,6 +19,7 @@ export {
   statusOfQueue
 } from "../browse/queues.ts"
 export type { ReadPlan } from "../browse/ReadPlan.ts"
+export type { Reads } from "../browse/ranges.ts"
 export { rowAt, scanRows } from "../browse/rows.ts"
 export { sourceInFull, sourceLine } from "../browse/sourceText.ts"
 export { queueKeyIn, type StoredMessage } from "../browse/storedMessage.ts"

@@ -1,8 +1,8 @@
-/** An object is written as a hidden draft beside its place, and gets its name when it is complete and on the disk. */
+/** A file is written as a hidden draft beside its place, and gets its name when it is complete and on the disk. */
 import { randomBytes } from "node:crypto"
 import { linkSync, lstatSync, mkdirSync, renameSync, rmdirSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
-import { codeOf } from "@reefkv/disk/internal"
+import { codeOf } from "./codeOf.ts"
 
 /** The lock of `renameUnlessTaken` is held for two system calls. One of this age is that of a killed process. */
 const lockMsMax = 60_000

@@ -1,0 +1,81 @@
+/** Opens the database, copies one snapshot to SQLite, and closes the database. The copy lives as long as the caller's scope. */
+import { holdInScope, plural } from "@reefkv/backup/internal/data"
+import { clusterLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
+import type { OnEvent } from "@reefkv/database/internal/api"
+import { shapeKey } from "@reefkv/format/internal"
+import { copySnapshot, type SqlTable } from "@reefkv/sql/internal"
+import { terminalLine } from "@reefkv/wire"
+import { Console, Effect, Scope } from "effect"
+import { failureOf, openRowStore, usageError } from "../rowFiles/common.ts"
+import { progressInScope } from "../rowFiles/progressInScope.ts"
+import { loadDefinitions } from "../transfer/loadDefinition.ts"
+import { chooseTables, type Wanted } from "./chooseTables.ts"
+import { asStored, findColumns } from "./findColumns.ts"
+
+const attempt = <A>(work: (signal: AbortSignal) => Promise<A>) => Effect.tryPromise({ try: work, catch: failureOf })
+
+/** All reads of `db` and `reads` have one timestamp, so the names, the columns and the rows fit together. */
+const openSnapshot = Effect.gen(function* () {
+  const { reads, rowStore } = yield* openRowStore({ mayCreate: false })
+  const timestamp = yield* reads.timestamp
+  const store = { ...rowStore.store, snapshot: () => rowStore.store.snapshot({ timestamp }) }
+  const warn = makeWarn()
+  // That advice is for the program, and wrong for the stand-in migrations of `asStored`.
+  const onEvent: OnEvent = (event) => (event.type === "value-not-stored" ? undefined : warn(event))
+  const db = yield* Effect.acquireRelease(
+    Effect.sync(() => makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent })),
+    (opened) => Effect.promise(() => opened.close())
+  )
+  return { db, reads }
+})
+
+const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted, module?: string, file?: string) {
+  const definitions = module === undefined ? undefined : yield* attempt(() => loadDefinitions(module))
+  if (definitions?.names.length === 0) return yield* usageError(`--definition ${module}: it exports no collection`)
+  const defined = definitions?.names ?? []
+  const { db, reads } = yield* openSnapshot
+  const { catalog, chosen } = yield* chooseTables(reads, wanted, defined)
+  // A hold reads its key, which must be within the client's rights.
+  if (chosen[0] !== undefined) yield* holdInScope(reads, shapeKey(chosen[0]))
+  const plain = chosen.filter((name) => !defined.includes(name))
+  const notes: Array<string> = []
+  if (plain.length > 0) {
+    const why = module === undefined ? "--definition applies them" : `${module} has no such definition`
+    notes.push(`${plain.join(", ")}: read as stored, without defaults and migrations. ${why}`)
+  }
+  const progress = yield* progressInScope("sql")
+  const show = (step: string, name: string, rows: number): void =>
+    progress?.count(`${step} ${terminalLine(name)}: ${plural(rows, "row")}`)
+  const tables: Array<SqlTable> = []
+  for (const name of chosen) {
+    const { note, table } = yield* attempt(async (signal) => {
+      const collection = definitions?.names.includes(name) ? definitions.get(name) : await asStored(db, name)
+      return findColumns(db, collection, signal, (rows) => show("finding the columns of", name, rows))
+    })
+    tables.push(table)
+    if (note !== undefined) notes.push(note)
+  }
+  const counts = new Map(chosen.map((name) => [name, 0]))
+  const onProgress = (name: string, rows: number): void => {
+    counts.set(name, rows)
+    show("copying", name, rows)
+  }
+  // An interrupted build must end before its file is deleted. The database closes first, which ends its reads.
+  const signal = yield* Effect.abortSignal
+  const { building } = yield* Effect.acquireRelease(
+    Effect.sync(() => ({ building: copySnapshot(db, tables, { file, onProgress, signal }) })),
+    Effect.fnUntraced(function* (started) {
+      const [built] = yield* Effect.promise(() => Promise.allSettled([started.building]))
+      if (built.status === "fulfilled") yield* Effect.promise(() => built.value.close())
+    })
+  ).pipe(Scope.provide(scope))
+  const copy = yield* attempt(() => building)
+  progress?.clear()
+  return { catalog, copy, counts, notes }
+}, Effect.scoped)
+
+export const buildCopy = Effect.fnUntraced(function* (wanted: Wanted, module: string | undefined, file?: string) {
+  const { notes, ...built } = yield* copyInto(yield* Effect.scope, wanted, module, file)
+  for (const note of notes) yield* Console.error(`note: ${terminalLine(note)}`)
+  return built
+})
