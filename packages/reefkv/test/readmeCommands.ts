@@ -25,4 +25,7 @@ export const gitInstalls = {
 export const runExample = "node app.mts"
 
 export const wordsOf = (command: string): Array<string> =>
-  command.split(" ").map((word) => (word === "bun" ? process.execPath : word))
+  Array.from(
+    command.matchAll(/"([^"]*)"|\S+/g),
+    ([word, quoted]) => quoted ?? (word === "bun" ? process.execPath : word)
+  )

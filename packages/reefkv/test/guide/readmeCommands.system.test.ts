@@ -54,7 +54,13 @@ test("the tested commands are those of the README", () => {
   expect([...readmeCommands].sort()).toEqual([...tested, ...elsewhere].sort())
 })
 
-testCommands(["bun start", "bun run ctl status", "bun run ctl get city/NZ/Gore/093560"], async (start, status, get) => {
+const onPlayground = [
+  "bun start",
+  "bun run ctl status",
+  "bun run ctl get city/NZ/Gore/093560",
+  'bun run ctl sql "select city, country from demo_cities join demo_countries using (code) limit 5"'
+]
+testCommands(onPlayground, async (start, status, get, sql) => {
   const playground = start("--port 0")
   const [, address] = await playground.waitForLine(
     /^The cluster is up\. Any TiKV client can connect to (\S+);/,
@@ -64,6 +70,7 @@ testCommands(["bun start", "bun run ctl status", "bun run ctl get city/NZ/Gore/0
   await playground.waitForLine(/^\d{2,} regions on 3 stores$/)
   expect(await stdoutOf(status("", { REEFKV_PD: address }))).toMatch(/regions/)
   expect(JSON.parse(await stdoutOf(get("", { REEFKV_PD: address })))).toMatchObject({ name: "Gore", country: "NZ" })
+  expect(await stdoutOf(sql("", { REEFKV_PD: address }))).toMatch(/^Shanghai +China$/m)
   expect((await fetch(`http://${address}/dashboard/`)).status).toBe(200)
   expect(await playground.stop("SIGINT")).toMatchObject({ code: 0 })
 })
