@@ -3,6 +3,7 @@ import { holdInScope, plural } from "@reefkv/backup/internal/data"
 import { clusterLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { shapeKey } from "@reefkv/format/internal"
+import { findShape } from "@reefkv/format/internal/browse"
 import { copySnapshot, type SqlTable } from "@reefkv/sql/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Scope } from "effect"
@@ -52,7 +53,10 @@ const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted
       const collection = definitions?.names.includes(name) ? definitions.get(name) : await asStored(db, name)
       return findColumns(db, collection, signal, (rows) => show("finding the columns of", name, rows))
     })
-    tables.push(table)
+    // Without the stored indexes, a correlated subquery would scan its table once for each outer row.
+    const { indexes = [] } = (plain.includes(name) ? yield* findShape(reads, name) : undefined) ?? {}
+    const isColumn = (field: string): boolean => Object.hasOwn(table.columns ?? {}, field)
+    tables.push({ ...table, index: indexes.map(({ fields }) => fields).filter((fields) => fields.every(isColumn)) })
     if (note !== undefined) notes.push(note)
   }
   const counts = new Map(chosen.map((name) => [name, 0]))

@@ -27,7 +27,8 @@ const runQuery = Effect.fnUntraced(function* (query: string, format: ResultForma
     try: (signal) => copy.select([{ sql: query }], { signal }),
     catch: (error) => {
       // The copy knows only the tables that the query names.
-      const [, name] = /^sql: no such table: (.*?)(?:[.;] [Tt]he\b.*)?$/s.exec(messageOf(error)) ?? []
+      const [, name] =
+        /^sql: no such table: (.*?); (?:the tables are|there are no tables)/s.exec(messageOf(error)) ?? []
       return name === undefined ? failureOf(error) : unknownTable(name, catalog)
     }
   }).pipe(Effect.onInterrupt(() => abandonStatement))

@@ -15,7 +15,7 @@ const command = ["--data", join(folder, "db"), "sql"]
 const defined = ["--definition", join(import.meta.dir, "definitions.ts")]
 const sql = async (...args: Array<string>) => [await runAt(usualAddress, ...command, ...args)].flat().join("\n")
 const csv = (...args: Array<string>) => sql("--format", "csv", ...args)
-const named = (name: string) => collection(name, { key: [Number], value: unchecked() })
+const named = (name: string) => collection(name, { key: [Number], value: unchecked(), index: ["userId"] })
 const stored = {
   'a "b"': [{ "=\u001b[2J": "=1\n\u009b", big: 2n ** 63n - 1n, bytes: Uint8Array.of(255) }],
   cased: [{ id: 1, ID: 2 }],
@@ -107,6 +107,7 @@ test("--out saves an ordinary SQLite file with a table for each collection", asy
   using saved = new Sqlite(file, { readonly: true })
   const tables = saved.query("select name from sqlite_schema where type = 'table' and name not like 'sqlite%'")
   expect(tables.values().flat()).toEqual(Object.keys(stored))
+  expect(saved.query("explain query plan select * from orders where userId = 1").get().detail).toContain("USING INDEX")
   expect(saved.query("select sum(cents) from orders").values()).toEqual([[325]])
 })
 
