@@ -18,6 +18,8 @@ export interface Catalog {
 
 /** SQLite's comments, strings, three kinds of quoted names, and words. */
 const tokens = /--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|[\w$\x80-\uffff]+/gs
+/** These describe other tables, so they need all of them. */
+const schemaTable = /^(sqlite_(master|schema)$|pragma_(table|index)_)/i
 /** A longer word would exceed the size of a key. */
 const wordLengthMax = 1_000
 
@@ -83,7 +85,7 @@ export const chooseTables = Effect.fnUntraced(function* (
   const matching = (name: string): ReadonlyArray<string> =>
     tables.includes(name) ? [name] : tables.filter((table) => folded(table) === folded(name))
   const chosen = [...new Set(named.flatMap(matching))]
-  if ("query" in wanted) return { catalog, chosen }
+  if ("query" in wanted) return { catalog, chosen: named.some((name) => schemaTable.test(name)) ? tables : chosen }
   const unknown = named.find((name) => matching(name).length === 0)
   if (unknown !== undefined) return yield* unknownTable(unknown, catalog)
   if (named.length > 0) return { catalog, chosen }

@@ -74,6 +74,12 @@ test("irregular rows lose no value", async () => {
   )
 })
 
+test("SQLite's schema table lists all collections", async () => {
+  expect(await csv("select count(*) as n from sqlite_schema where type = 'table' and name not like 'sqlite%'")).toBe(
+    "n\n6"
+  )
+})
+
 test("--definition applies defaults and migrations", async () => {
   const query = "select title, role, (select count(text) from unwritten) as n from users"
   expect(await csv(...defined, query)).toBe("title,role,n\nADA,guest,0\nBO,guest,0")
