@@ -70,6 +70,7 @@ export const paths = async (db: Database): Promise<[number, Date | null, string 
   // @ts-expect-error: not a number
   await list.sum("price.unit")
   await list.sum("price.cents")
+  // @ts-expect-error: a join takes no path
   await table.join([{ item: { id: 1 } }], { on: "item.id", as: "found" })
   const [all] = await list.groupBy(() => ({}), {
     sum: ["price.cents"],

@@ -101,10 +101,10 @@ export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey
 
 /** The options of `join`. */
 export interface JoinOptions<Key extends ReadonlyArray<KeyPart>, Row, As extends string> {
-  /** The field or path of each object that holds the key. For a key of several parts, it is an array with one for each part. */
+  /** The field of each object that holds the key. For a key of several parts, it is an array with a field for each part. */
   readonly on:
-    | (Key["length"] extends 1 ? FieldOrPath<Row, Key[0] | null | undefined> : never)
-    | { readonly [At in keyof Key]: FieldOrPath<Row, Key[At] | null | undefined> }
+    | (Key["length"] extends 1 ? FieldOfType<Row, Key[0] | null | undefined> : never)
+    | { readonly [At in keyof Key]: FieldOfType<Row, Key[At] | null | undefined> }
   /** The name of the field that gets the row. It replaces a field with the same name. */
   readonly as: As
 }

@@ -72,7 +72,7 @@ export class Positions {
     const valueOf = (column: unknown): Part => this.valueOf(column, position)
     // A cursor is not bound to the conditions. If it contradicts one, it has no place in this source.
     for (const column of [...this.terms.map(({ on }) => on), ...path.keyColumns]) {
-      const fixed = fixedValueOf(conditions, column)
+      const fixed = fixedValueOf(conditions, this.terms, column)
       if (fixed !== undefined && compareParts(fixed, valueOf(column)) !== 0) return all
     }
     const index = this.reader.stored.get(path)
@@ -89,7 +89,7 @@ export class Positions {
     if (termAt >= 0) return parts[termAt] as Part
     const keyAt = this.source.path.keyColumns.indexOf(column as IndexColumn)
     if (keyAt >= 0) return unpackKey(key, keyTypes, sharedRowsOf(name).length)[keyAt] as Part
-    return fixedValueOf(this.source.conditions, column) as Part
+    return fixedValueOf(this.source.conditions, this.terms, column) as Part
   }
 }
 

@@ -6,7 +6,7 @@ import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.
 import { valuesMax } from "../queries/queryByAny.ts"
 import type { Part } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
-import { type Condition, type Conditions, isArrayPath, onlyValueOf } from "./conditions.ts"
+import { type Condition, type Conditions, isPath, onlyValueOf } from "./conditions.ts"
 
 /** A field, or the position of a key part that has no field. */
 export type IndexColumn = string | number
@@ -74,9 +74,13 @@ export const accessPathsOf = memoized((definition: AnyCollection): ReadonlyArray
   ]
 })
 
-/** The value that all matching rows have in a column or a sort term. A term with `[]` is a plain name. */
-export const fixedValueOf = (conditions: Conditions, on: unknown): Part | undefined =>
-  typeof on === "string" && !isArrayPath(on) ? onlyValueOf(conditions.get(on)) : undefined
+/** Conditions and indexes follow this path, but a sort takes it as a plain name, so their values can differ. */
+export const differsInSort = (terms: ReadonlyArray<Term>, field: string): boolean =>
+  isPath(field) && (hasElements(field) || terms.some(({ on, path }) => on === field && path === undefined))
+
+/** The value that all matching rows have in a column or a sort term. */
+export const fixedValueOf = (conditions: Conditions, terms: ReadonlyArray<Term>, on: unknown): Part | undefined =>
+  typeof on === "string" && !differsInSort(terms, on) ? onlyValueOf(conditions.get(on)) : undefined
 
 const orderOf = (
   { columns: all, fields, ignoreCase, keyColumns }: AccessPath,
@@ -84,11 +88,12 @@ const orderOf = (
   conditions: Conditions,
   terms: ReadonlyArray<Term>
 ): Order | undefined => {
-  if (start < fields.length && (ignoreCase || (all !== keyColumns && fields.slice(start).some(isArrayPath))))
+  const differs = (field: string): boolean => differsInSort(terms, field)
+  if (start < fields.length && (ignoreCase || (all !== keyColumns && fields.slice(start).some(differs))))
     return undefined
   const columns: Array<IndexColumn> = []
   const isOpen = (on: unknown): boolean =>
-    !columns.includes(on as IndexColumn) && fixedValueOf(conditions, on) === undefined
+    !columns.includes(on as IndexColumn) && fixedValueOf(conditions, terms, on) === undefined
   let reverse: boolean | undefined
   for (let at = start; at < all.length; at++) {
     const column = all[at] as IndexColumn

@@ -1,5 +1,5 @@
 /** Checks the conditions of a `find`, and tests rows against them. */
-import { hasElements, kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
+import { kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
 import { errorIn } from "../../common/errors.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import { memoized } from "../../schemas/Part.ts"
@@ -50,8 +50,6 @@ const typesOf = (definition: AnyCollection, field: string): TypedField | undefin
 
 export const isPath = (field: string): boolean =>
   (field.includes(".") || field.includes("[]")) && stepsOf(field) !== undefined
-
-export const isArrayPath = (field: string): boolean => field.includes("[]") && hasElements(field)
 
 /** Undefined unless the condition allows exactly one value. */
 export const onlyValueOf = (condition: Condition | undefined): Part | undefined =>

@@ -4,9 +4,9 @@ import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../reports/terms.ts"
-import { isArrayPath, isPath, onlyValueOf } from "./conditions.ts"
+import { isPath, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
-import { accessPathOf, accessPathsOf, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
+import { accessPathOf, accessPathsOf, differsInSort, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
 
 const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
 
@@ -47,9 +47,9 @@ export const adviceFor = (
   // An index can have only one array.
   const array = [...conditions.keys()].find(hasElements)
   const all = [...conditions.values()].filter(({ field }) => field === array || !hasElements(field))
-  const open = terms.filter(({ on }) => fixedValueOf(conditions, on) === undefined)
+  const open = terms.filter(({ on }) => fixedValueOf(conditions, terms, on) === undefined)
   const end = open.findIndex(
-    ({ on, reverse }) => typeof on !== "string" || isArrayPath(on) || reverse !== open[0]?.reverse
+    ({ on, reverse }) => typeof on !== "string" || differsInSort(terms, on) || reverse !== open[0]?.reverse
   )
   const sorted = open.slice(0, end < 0 ? undefined : end).map(({ on }) => on as string)
   // Each entry ends with the key anyway.

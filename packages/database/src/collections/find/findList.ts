@@ -73,7 +73,7 @@ class FindQuery implements RowQuery {
     this.definition = definition
     this.selection = selectionOf(definition, options, access.shapes.missing)
     this.hasSort = isSorted(options)
-    this.terms = this.hasSort ? termsOf(definition.name, options.sort) : []
+    this.terms = this.hasSort ? termsOf(definition.name, options.sort, definition.schema) : []
     this.declared = sourcesOf(definition, conditionsOf(definition, equals, options), this.terms)
     this.after = options.cursor === undefined ? undefined : this.cursors(options.cursor).after
   }

@@ -62,7 +62,7 @@ export const sortedQuery = (
   options: Options
 ): { readonly query: Query; readonly selection: Selection } => {
   const { name: collection } = definition
-  const terms = termsOf(collection, options.sort)
+  const terms = termsOf(collection, options.sort, definition.schema)
   if (options.reverse) {
     throw errorIn(
       collection,

@@ -2,7 +2,7 @@
 import { type FieldPicker, fieldOf, fieldPickerOf, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
 import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
 import { partOf as schemaPartOf } from "../../schemas/libraries.ts"
-import { isUnchecked, mayHaveDefaults } from "../../schemas/parts.ts"
+import { isUnchecked, mayHaveDefaults, type Schema } from "../../schemas/parts.ts"
 import { requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
@@ -23,9 +23,12 @@ export interface Column {
 const notSynchronous = (collection: string, label: string) =>
   errorIn(collection, `${label} must be synchronous, but it returned a promise`)
 
-/** Checks `on`. `place` names the argument, and `call` is what precedes the name of a field in errors. */
-export const columnOf = (collection: string, on: unknown, place: string, call: string): Column => {
-  if (typeof on === "string") return { on, label: `${call} ${shown(on)}`, path: valuePathOf(on) }
+/**
+ * Checks `on`. `place` names the argument, and `call` is what precedes the name of a field in errors. Only rows have a
+ * `schema`, and so paths; groups have neither.
+ */
+export const columnOf = (collection: string, on: unknown, place: string, call: string, schema?: Schema): Column => {
+  if (typeof on === "string") return { on, label: `${call} ${shown(on)}`, path: schema && valuePathOf(schema, on) }
   if (typeof on !== "function")
     throw errorIn(collection, `${place} must be a field name or a function, got ${shown(on)}`)
   const label = `the function of ${place}`

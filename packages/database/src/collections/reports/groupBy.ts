@@ -46,7 +46,11 @@ interface Group {
 
 type Result = Record<string, unknown>
 
-const aggregatesOf = (collection: string, kind: Aggregate["kind"], given: unknown): ReadonlyArray<Aggregate> => {
+const aggregatesOf = (
+  { name: collection, schema }: AnyCollection,
+  kind: Aggregate["kind"],
+  given: unknown
+): ReadonlyArray<Aggregate> => {
   if (given === undefined) return []
   const wrong = () =>
     errorIn(
@@ -61,7 +65,7 @@ const aggregatesOf = (collection: string, kind: Aggregate["kind"], given: unknow
   if (pairs.length > columnsMax) throw errorIn(collection, `groupBy: ${kind} accepts at most ${columnsMax} fields`)
   return pairs.map(([name, on]) => {
     if (typeof name !== "string") throw wrong()
-    return { ...columnOf(collection, on, `${kind} ${shown(name)}`, `${kind} of`), kind, name }
+    return { ...columnOf(collection, on, `${kind} ${shown(name)}`, `${kind} of`, schema), kind, name }
   })
 }
 
@@ -84,7 +88,7 @@ export const grouping = (
     throw errorIn(collection, `groupBy needs a function, such as (row) => ({ status: row.status }), got ${shown(by)}`)
   const byColumn = columnOf(collection, by, "groupBy", "groupBy")
   checkOptions(`${collection}: groupBy`, options, ["max", "min", "sort", "sum"])
-  const aggregates = kinds.flatMap((kind) => aggregatesOf(collection, kind, options[kind]))
+  const aggregates = kinds.flatMap((kind) => aggregatesOf(definition, kind, options[kind]))
   const terms = options.sort === undefined ? [] : termsOf(collection, options.sort)
   checkDistinct(collection, ["count", ...aggregates.map(({ name }) => name)])
   return async (rows) => {

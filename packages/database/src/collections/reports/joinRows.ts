@@ -6,18 +6,11 @@ import { TimeSlices } from "../../common/TimeSlices.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { idOf, typeNameOf } from "./order.ts"
-import { nestedValueOf, type ValuePath, valuePathOf } from "./paths.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
 /** Undefined if a part is null or missing. */
-const keyIn = (
-  definition: AnyCollection,
-  fields: ReadonlyArray<string>,
-  paths: ReadonlyArray<ValuePath | undefined>,
-  row: unknown,
-  at: number
-): Key | undefined => {
+const keyIn = (definition: AnyCollection, fields: ReadonlyArray<string>, row: unknown, at: number): Key | undefined => {
   const { keyTypes, name: collection } = definition
   if (!isFields(row)) {
     const advice = Array.isArray(row) ? ". Pass the values() of a list, not its toArray()" : ""
@@ -26,17 +19,11 @@ const keyIn = (
       `join needs an array of objects, but element ${at} is of type ${typeNameOf(row)}${advice}`
     )
   }
-  const wrong = (part: number, problem: string): Error =>
-    new CollectionError("invalid-key", `join: ${shown(fields[part])} of element ${at}: ${problem}`, { collection })
-  const key: ReadonlyArray<unknown> = fields.map((field, part) => {
-    const value = fieldOf(row, field)
-    const path = paths[part]
-    if (value !== undefined || path === undefined) return value ?? null
-    return nestedValueOf(path, fieldOf(row, path.parent), (problem) => wrong(part, problem)) ?? null
-  })
+  const key: ReadonlyArray<unknown> = fields.map((field) => fieldOf(row, field) ?? null)
   for (let i = 0; i < key.length; i++) {
     const problem = key[i] === null ? undefined : problemOf(key[i], keyTypes[i])
-    if (problem !== undefined) throw wrong(i, problem)
+    if (problem === undefined) continue
+    throw new CollectionError("invalid-key", `join: ${shown(fields[i])} of element ${at}: ${problem}`, { collection })
   }
   return key.includes(null) ? undefined : (key as Key)
 }
@@ -62,11 +49,10 @@ export const joinRows = async (
   if (typeof as !== "string") throw errorIn(collection, `join: as must be the name of the new field, got ${shown(as)}`)
 
   const rows: ReadonlyArray<object> = Array.from(given)
-  const paths = fields.map(valuePathOf)
   const keys: Array<Key> = []
   const placesById = new Map<unknown, number>()
   const places = rows.map((row, at) => {
-    const key = keyIn(definition, fields, paths, row, at)
+    const key = keyIn(definition, fields, row, at)
     if (key === undefined) return undefined
     const id = idOf(key)
     if (!placesById.has(id)) placesById.set(id, keys.push(key) - 1)

@@ -1,5 +1,9 @@
 /** The paths that name one value of a row, such as `price.cents`. */
 import { hasElements, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
+import { orElse } from "../../schemas/compare.ts"
+import type { Outputs } from "../../schemas/Output.ts"
+import type { Schema } from "../../schemas/Part.ts"
+import { statedOutputsOf } from "../../schemas/statedOutputs.ts"
 
 export interface ValuePath {
   readonly name: string
@@ -8,10 +12,20 @@ export interface ValuePath {
   readonly steps: ReadonlyArray<string>
 }
 
-/** Undefined for a plain name, and for a path with `[]`. */
-export const valuePathOf = (name: string): ValuePath | undefined => {
+/** A transform may turn "x.y" into a nested value, so its input counts only if it has that field beside `x`. */
+const declares = (outputs: Outputs, path: ValuePath, isInput = false): boolean =>
+  outputs().some((one) =>
+    one.type === "object"
+      ? one.fields.has(path.name) && (!isInput || one.fields.has(path.parent))
+      : one.type === "unknown" && one.input !== undefined && declares(one.input, path, true)
+  )
+
+/** Undefined for a plain name, for a path with `[]`, and for a top-level field that the schema declares. */
+export const valuePathOf = (schema: Schema, name: string): ValuePath | undefined => {
   const steps = name.includes(".") && !hasElements(name) ? stepsOf(name) : undefined
-  return steps && { name, parent: steps[0] as string, steps }
+  if (steps === undefined) return undefined
+  const path = { name, parent: steps[0] as string, steps }
+  return orElse(() => declares(statedOutputsOf(schema), path), false) ? undefined : path
 }
 
 /** Follows the path as an index does, from the value of its top-level field. */

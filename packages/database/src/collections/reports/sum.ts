@@ -27,7 +27,9 @@ export type Report<Answer> = (rows: Pages<Listed>) => Promise<Answer>
 
 /** Checks the argument. */
 export const summing = (shapes: Shapes, definition: AnyCollection, on: unknown): Report<number> => {
-  const reader = new ColumnReader(shapes, definition, [columnOf(definition.name, on, "sum", "sum of")])
+  const reader = new ColumnReader(shapes, definition, [
+    columnOf(definition.name, on, "sum", "sum of", definition.schema)
+  ])
   return async (rows) => {
     const sum = new Sum()
     await reader.forEach(rows, (key) => sum.add(reader.numberAt(0, key)))

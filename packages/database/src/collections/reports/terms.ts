@@ -2,6 +2,7 @@
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import { errorIn } from "../../common/errors.ts"
+import type { Schema } from "../../schemas/Part.ts"
 import { type Column, columnOf } from "./columns.ts"
 import { compareParts, type Part } from "./order.ts"
 
@@ -14,17 +15,18 @@ export const columnsMax = 64
 
 const termOf = ({ label, on, path }: Column, reverse: boolean): Term => ({ on, label, path, reverse })
 
-export const termsOf = (collection: string, sort: unknown): ReadonlyArray<Term> => {
+export const termsOf = (collection: string, sort: unknown, schema?: Schema): ReadonlyArray<Term> => {
   if (!Array.isArray(sort)) throw errorIn(collection, `sort must be an array, such as ["name"], got ${shown(sort)}`)
   if (sort.length > columnsMax) throw errorIn(collection, `sort accepts at most ${columnsMax} terms`)
   return [...sort].map((term: unknown, i): Term => {
     const place = `sort[${i}]`
-    if (typeof term !== "object" || term === null) return termOf(columnOf(collection, term, place, "sort by"), false)
+    if (typeof term !== "object" || term === null)
+      return termOf(columnOf(collection, term, place, "sort by", schema), false)
     const { on, reverse = false } = term as { readonly on?: unknown; readonly reverse?: unknown }
     if (typeof reverse !== "boolean" && !Array.isArray(term))
       throw errorIn(collection, `${place}.reverse must be a boolean, got ${shown(reverse)}`)
     checkOptions(`${collection}: ${place}`, term, ["on", "reverse"])
-    return termOf(columnOf(collection, on, `${place}.on`, "sort by"), reverse === true)
+    return termOf(columnOf(collection, on, `${place}.on`, "sort by", schema), reverse === true)
   })
 }
 

@@ -1,4 +1,4 @@
-/** Paths in sorts, sums, groups and joins. */
+/** Paths in sorts, sums and groups. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { z } from "zod"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
@@ -42,13 +42,31 @@ test("totals follow a path, and see nested defaults", async () => {
   expect(await tableOf("totals", { value }).list().sum(on)).toBe(115)
 })
 
-test("a join follows a path", async () => {
-  const table = await filled("joined")
-  const joined = await table.join([{ a: { id: 1 } }, { "a.id": 0, a: { id: 1 } }, { a: null }], {
-    on: "a.id",
-    as: "row"
-  })
-  expect(joined.map(({ row }) => row)).toEqual([rows[1], rows[0], undefined])
+const declared = z.object({ [on]: z.int().optional(), price: z.any() })
+
+test.each([
+  ["object", declared],
+  ["union", z.union([declared, z.string()])],
+  ["transform", declared.transform((row) => row)]
+])("a field that the schema (%s) declares is no path, also in rows that lack it", async (name, value) => {
+  const table = tableOf(name, { value, index: [{ on, nulls: true }] })
+  await table.putMany([...[{ [on]: 5, price: {} }, { price: { cents: 9 } }, { price: { cents: 5 } }].entries()])
+  const sorted = async (equals) => (await table.find(equals, { sort: [on] }).keys()).flat()
+  expect(await sorted({})).toEqual([1, 2, 0])
+  expect(await sorted({ [on]: 5 })).toEqual([2, 0])
+  expect(await table.list().groupBy(() => ({}), { max: [on] })).toEqual([{ count: 3, [on]: 5 }])
+
+  const arrays = tableOf(`${name}Arrays`, { value })
+  await arrays.put(0, { price: [{ cents: 1 }] })
+  expect(await arrays.list().sum(on)).toBe(0)
+  expect(await table.join(await arrays.list().values(), { on, as: "row" })).toEqual([{ price: [{ cents: 1 }] }])
+})
+
+test("a path finds the value that a transform has nested", async () => {
+  const value = z.object({ [on]: z.int() }).transform((form) => ({ price: { cents: form[on] } }))
+  const table = tableOf("forms", { value })
+  await table.put(0, { [on]: 5 })
+  expect(await table.list().sum(on)).toBe(5)
 })
 
 test("a path through an array is refused with the row's key", async () => {
