@@ -273,7 +273,8 @@ export class OrderedRows {
   private testOf({ conditions, residual }: Source): Selection["where"] {
     const { definition, mayHaveNewerRows, shapes } = this.reader
     const tested = mayHaveNewerRows ? [...conditions.values()] : residual
-    const test = rowTestOf(shapes, definition, tested, this.selection.where)
+    const { where } = this.selection
+    const test = rowTestOf(shapes, definition, tested, where && (this.trial?.remembering(where) ?? where))
     return test && (this.trial?.counting(test) ?? test)
   }
 }

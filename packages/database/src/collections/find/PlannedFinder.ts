@@ -1,10 +1,10 @@
 /** Plans a `find` in one view, and runs the plan. A plan that turns out to be expensive is replaced on the way. */
+import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../common/errors.ts"
 import { keyReadsOf } from "../../common/read.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import type { Position } from "../reports/FirstRows.ts"
-import type { Report } from "../reports/sum.ts"
 import type { Term } from "../reports/terms.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import {
@@ -28,6 +28,13 @@ import { BetterPlanFound, plannedIfLong, Trial } from "./Trial.ts"
 
 /** A walk compares its cost with that of a sort each time that it has grown by this factor. */
 const budgetGrowth = 4
+
+const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder => ({
+  ...finder,
+  rows: async function* (limit) {
+    for await (const page of finder.rows(limit)) yield page.filter(([key]) => !keys.has(mapKey(key)))
+  }
+})
 
 export const emptyFinder: RowFinder = {
   rows: async function* () {},
@@ -82,58 +89,67 @@ export class PlannedFinder implements RowFinder {
   async skip(): Promise<undefined> {}
 
   count(limit: number): Promise<number | undefined> {
-    return this.scan(planTotal, limit, (rows, source) => rows.sorted(source).count(limit))
+    return this.scan(limit, (rows, source) => rows.sorted(source).count(limit))
   }
 
   async total(): Promise<number> {
     const totalOf = async (sort: RowFinder): Promise<number> => (await sort.total?.()) as number
     if (this.completeSort !== undefined) return totalOf(this.completeSort)
-    return this.scan(planTotal, unlimited, (rows, source) => totalOf(rows.sorted(source)))
+    return this.scan(unlimited, (rows, source) => totalOf(rows.sorted(source)))
   }
 
-  /** Undefined if the order decides which rows count. */
-  reportAll<Answer>(report: Report<Answer>): Promise<Answer> | undefined {
+  unordered(): Pages<Listed> | undefined {
     const { limit, offset } = this.selection
-    if (limit !== unlimited || offset > 0 || this.after !== undefined) return undefined
-    const narrowest = this.input.mayCount ? narrowestOf(this.input.sources) : undefined
-    if (narrowest !== undefined && narrowest.used.length > 0) return this.reportFrom(narrowest, report)
-    return this.scan(planScan, unlimited, (rows, source) => report(rows.unsorted(source)))
+    return limit === unlimited && offset === 0 && this.after === undefined ? this.eachRowOnce() : undefined
   }
 
-  /** Like a page, a total begins with the narrowest source at once, and keeps one that a page would walk. */
-  private async reportFrom<Answer>(narrowest: Source, report: Report<Answer>): Promise<Answer> {
+  /** A better plan leaves out the rows that the first one has yielded, so the program's functions get no row twice. */
+  private async *eachRowOnce(): Pages<Listed> {
     const { input, reader } = this
-    const rows = this.orderedRows(unlimited)
-    if (walksWithoutCount(narrowest)) return report(rows.unsorted(narrowest))
     const choose = async (): Promise<Plan> => ({ source: await reader.run(planScan(input)), method: "sort" })
+    // Like a page, a total begins with the narrowest source at once, and keeps one that a page would walk.
+    const narrowest = input.mayCount ? narrowestOf(input.sources) : undefined
+    const beginsAtOnce = narrowest !== undefined && narrowest.used.length > 0
+    const source = beginsAtOnce ? narrowest : (await choose()).source
+    const plansLate = beginsAtOnce && !walksWithoutCount(source)
+    const [rows, first] = [this.orderedRows(unlimited), reader.finderOf(source)]
+    rows.trial = this.trialOf(source, planScan)
+    const yielded = new Set<string>()
     try {
-      return await report(rows.unsorted(narrowest, plannedIfLong(narrowest, reader.finderOf(narrowest), choose)))
+      for await (const page of rows.unsorted(source, plansLate ? plannedIfLong(source, first, choose) : first)) {
+        const mayChange = plansLate ? yielded.size + page.length <= fewRows : rows.trial?.hasEnded === false
+        if (mayChange) for (const [key] of page) yielded.add(mapKey(key))
+        yield page
+      }
     } catch (error) {
       if (!(error instanceof BetterPlanFound)) throw error
-      return report(rows.unsorted(error.plan.source))
+      yield* rows.unsorted(error.plan.source, without(yielded, reader.finderOf(error.plan.source)))
     }
   }
 
-  /** Computes an answer from one source. It starts again if a trial finds a better source. */
+  /** Computes a count from one source. It starts again if a trial finds a better source. */
   private async scan<Answer>(
-    choose: (input: PlanInput) => Planning<Source>,
     limit: number,
     compute: (rows: OrderedRows, source: Source) => Promise<Answer>
   ): Promise<Answer> {
-    const { input, reader } = this
-    const source = await reader.run(choose(input))
-    const [rows, second] = [this.orderedRows(limit), this.secondInputOf(source)]
-    if (second === undefined) return compute(rows, source)
-    rows.trial = new Trial(source, async (rowsRead) => ({
-      source: await reader.run(afterReading(source, rowsRead, choose(second))),
-      method: "sort"
-    }))
+    const source = await this.reader.run(planTotal(this.input))
+    const rows = this.orderedRows(limit)
+    rows.trial = this.trialOf(source, planTotal)
     try {
       return await compute(rows, source)
     } catch (error) {
       if (!(error instanceof BetterPlanFound)) throw error
-      return compute(this.orderedRows(limit), error.plan.source)
+      return compute(rows, error.plan.source)
     }
+  }
+
+  private trialOf(source: Source, choose: (input: PlanInput) => Planning<Source>): Trial | undefined {
+    const second = this.secondInputOf(source)
+    if (second === undefined) return undefined
+    return new Trial(source, async (rowsRead) => ({
+      source: await this.reader.run(afterReading(source, rowsRead, choose(second))),
+      method: "sort"
+    }))
   }
 
   /** A better plan continues after the last row that the first one has taken. */

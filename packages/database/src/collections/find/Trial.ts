@@ -5,8 +5,10 @@
  * The rows that were read until then stay recorded, and so do all that the next plan reads. Only the estimates are
  * not, and no answer depends on them.
  */
+import { mapKey } from "@reefkv/wire"
 import type { Selection } from "../lists/selectRows.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { keptMax } from "../reports/order.ts"
 import { fewRows, type Plan } from "./plan.ts"
 import type { Source } from "./Source.ts"
 
@@ -37,11 +39,13 @@ export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => P
 })
 
 export class Trial {
+  hasEnded = false
   private readonly source: Source
   private readonly planAgain: (rowsRead: number) => Promise<Plan>
   private rowsRead = 0
   private rejected = 0
-  private hasEnded = false
+  /** The results of `where` during the trial, by key. */
+  private readonly results = new Map<string, boolean | Promise<boolean>>()
 
   constructor(source: Source, planAgain: (rowsRead: number) => Promise<Plan>) {
     this.source = source
@@ -51,13 +55,24 @@ export class Trial {
   /** The same test, whose results are counted. */
   counting(test: NonNullable<Selection["where"]>): Selection["where"] {
     const count = (matches: boolean): boolean => {
-      this.rowsRead += 1
+      // This bounds the keys that are remembered for the next plan.
+      if (++this.rowsRead === keptMax) this.end()
       if (!matches) this.rejected += 1
       return matches
     }
     return (listed) => {
       const matches = test(listed)
       return matches instanceof Promise ? matches.then(count) : count(matches)
+    }
+  }
+
+  /** The same `where`, which the next plan does not call again for a row of the first one. */
+  remembering(where: NonNullable<Selection["where"]>): Selection["where"] {
+    return (listed) => {
+      const key = mapKey(listed[0])
+      const result = this.results.get(key) ?? where(listed)
+      if (!this.hasEnded) this.results.set(key, result)
+      return result
     }
   }
 

@@ -125,7 +125,7 @@ export const listOf = <Key, Value>(
     }, hasTotal)
 
   const reported = <Answer>(report: Report<Answer>): Promise<Answer> =>
-    read(async (finder) => finder.reportAll?.(report) ?? report(selectRows(...(await skipping(finder, selection)))))
+    read(async (finder) => report(finder.unordered?.() ?? selectRows(...(await skipping(finder, selection)))))
 
   const iterate = () =>
     new PageItems(tracked(selectRows), (listed: Listed) => {

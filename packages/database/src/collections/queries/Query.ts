@@ -25,8 +25,8 @@ export interface RowFinder {
   count(limit: number): Promise<number | undefined>
   /** A finder that applies `where` and `offset` itself counts the `total` of a page too. */
   total?(): Promise<number>
-  /** Computes a total of all rows, which may come in any order. `report` can be interrupted and called again. */
-  reportAll?<Answer>(report: (rows: Pages<Listed>) => Promise<Answer>): Promise<Answer> | undefined
+  /** Each row once, in any order. Undefined if the order decides which rows the list has. */
+  unordered?(): Pages<Listed> | undefined
   /** Passes as many of the first `count` rows as it can without reading values. */
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: RowFinder } | undefined>
 }

@@ -113,6 +113,22 @@ test("a total that leaves a wide range of an index for the table counts each row
   ).toBe(600)
 })
 
+test("a change of plan gives the program's functions no row twice", async () => {
+  const callsOf = async (use) => {
+    let calls = 0
+    await use(() => ++calls)
+    return calls
+  }
+  const wide = db.in(invoices).find({}, { to: { customer: 30 } })
+  expect(await callsOf((counted) => wide.sum(counted))).toBe(600)
+  await db.transaction(async (tx) => {
+    expect(await callsOf((counted) => listOf(tx, 7).sum(counted))).toBe(20)
+    const find = (where) => tx.in(invoices).find({ tenant: "a", customer: 7 }, { where, sort: ["cents"] })
+    expect(await callsOf((where) => find(where).count())).toBe(20)
+    expect(await callsOf((where) => find(where).values())).toBe(20)
+  })
+})
+
 test("an index that covers many values is counted", async () => {
   const find = (limit) => db.in(invoices).find({}, { anyOf: { customer: range(30) }, limit })
   expect([await find().count(), rowsRead]).toEqual([600, 0])
