@@ -1,4 +1,6 @@
-/** The calls that wait for a result: their limit, timeouts and signals. A call can end before the work that it began. */
+/**
+ * The calls that wait for a result: their limit, timeouts and signals. A call can end before the work that it began.
+ */
 import { hold } from "@reefkv/client"
 import { checkOptions } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"

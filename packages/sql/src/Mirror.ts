@@ -1,6 +1,7 @@
 /**
- * One copy of one collection: a snapshot, and then its commits. After `advance(ts)`, the table has exactly the rows that
- * `list` returns at `ts`. Any doubt ends the mirror for good. Its last write drops the table, so a successor starts afresh.
+ * One copy of one collection: a snapshot, and then its commits. After `advance(ts)`, the table has exactly the rows
+ * that `list` returns at `ts`. Any doubt ends the mirror for good. Its last write drops the table, so a successor
+ * starts afresh.
  */
 import { type CommitFeed, type Commits, openClients, openCommitFeedOf, yieldToEventLoop } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"

@@ -1,10 +1,10 @@
 /**
  * A table is at one timestamp at a time, so queries take turns. Those that wait for the same tables share a round:
  *
- *   wait for the earlier rounds of these tables ─▶ take a timestamp ─▶ advance the tables to it ─▶ queue the statements
+ *   wait for earlier rounds of the tables ─▶ take a timestamp ─▶ advance the tables ─▶ queue the statements
  *
- * A query joins a round only before the timestamp is taken. The next round need not wait for the statements, because its
- * writes are behind them in the thread's queue. Rounds without a common table do not wait for each other.
+ * A query joins a round only before the timestamp is taken. The next round need not wait for the statements, because
+ * its writes are behind them in the thread's queue. Rounds without a common table do not wait for each other.
  */
 import { setMaxListeners } from "node:events"
 import type { Mirror } from "./Mirror.ts"

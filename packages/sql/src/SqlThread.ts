@@ -10,7 +10,9 @@ import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request }
 import { findThreadProgram, threadAdvice } from "./threadProgram.ts"
 import type { SqlResult } from "./types.ts"
 
-/** Other queries wait for an abandoned statement until it has run this long. Cancelling a short one must not fail them. */
+/**
+ * Other queries wait for an abandoned statement until it has run this long. Cancelling a short one must not fail them.
+ */
 const abandonedMsMax = 500
 /** The thread keeps nothing of a request, so a small young generation is enough. */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 }

@@ -16,8 +16,8 @@ export interface CopyOptions {
   readonly onProgress?: ((collection: string, rows: number) => void) | undefined
   readonly signal?: AbortSignal | undefined
   /**
-   * Builds an ordinary SQLite file at this path, which must be absent or empty. The file is complete but not synced when
-   * the copy is returned. After a failure it is closed, and the caller deletes it.
+   * Builds an ordinary SQLite file at this path, which must be absent or empty. The file is complete but not synced
+   * when the copy is returned. After a failure it is closed, and the caller deletes it.
    */
   readonly file?: string | undefined
 }

@@ -91,7 +91,7 @@ const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
 const keysOf = ({ keyFields, keyTypes }: AnyCollection): Array<Column> =>
   keyTypes.map((type, i) => ({
     name: keyFields?.[i] ?? (keyTypes.length === 1 ? "_key" : `_key${i}`),
-    type: type === "number" ? "integer" : type === "bytes" ? "any" : type
+    type: type === "number" ? "integer" : type === "bytes" ? "any" : (type as ColumnType)
   }))
 
 const fieldsOf = (

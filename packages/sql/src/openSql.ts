@@ -12,8 +12,8 @@ import type { Sql, SqlCollection, SqlOptions, SqlTable } from "./types.ts"
 
 /**
  * Returns a template function that runs read-only SQL on a private SQLite copy of these collections. The first query
- * that names a table builds it. A query takes a timestamp after it is called. Each table that it reads holds exactly the
- * rows that `list` returns at that timestamp, or else the query fails.
+ * that names a table builds it. A query takes a timestamp after it is called. Each table that it reads holds exactly
+ * the rows that `list` returns at that timestamp, or else the query fails.
  */
 export const openSql = (
   db: Database,

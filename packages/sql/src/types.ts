@@ -11,7 +11,10 @@ export interface SqlCollection {
 
 export interface SqlTable {
   readonly collection: SqlCollection
-  /** Types that the schema does not state, or false to leave a field out. Without any field, the column `value` has the whole value. */
+  /**
+   * Types that the schema does not state, or false to leave a field out. Without any field, the column `value` has the
+   * whole value.
+   */
   readonly columns?: Readonly<Record<string, ColumnType | false>>
   /** Indexes that only the copy has, beside those of the collection. */
   readonly index?: ReadonlyArray<string | ReadonlyArray<string>>
@@ -30,7 +33,9 @@ export interface SqlResult {
 }
 
 export interface SqlOptions {
-  /** The timeout of a query in milliseconds, including its wait for a build. The default is the database's `timeoutMs`. */
+  /**
+   * The timeout of a query in milliseconds, including its wait for a build. The default is the database's `timeoutMs`.
+   */
   readonly timeoutMs?: number | undefined
 }
 

@@ -7,7 +7,6 @@ export { folded, mentions } from "../names.ts"
 export { openSql } from "../openSql.ts"
 export type { Cell, Column, Layout } from "../protocol.ts"
 export { searchWords } from "../searchWords.ts"
-export { boundStatementsOf } from "../statements.ts"
 export type {
   ColumnType,
   Sql,
