@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
 import type { Database } from "better-sqlite3"
+import { canStartThread } from "./canStartThread.ts"
 import { defaults } from "./options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
 import { writerStatements } from "./writerStatements.ts"
@@ -119,7 +120,7 @@ export class FileWorker {
   private start(): Worker | undefined {
     if (!this.enabled || this.worker !== undefined) return this.worker
     const program = findProgram()
-    if (program === undefined) {
+    if (program === undefined || !canStartThread()) {
       this.enabled = false
       return undefined
     }

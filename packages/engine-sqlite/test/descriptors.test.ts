@@ -7,6 +7,8 @@ import { EngineError, WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { BulkLoad } from "../src/BulkLoad.ts"
+import { connect } from "../src/connection.ts"
+import { FileWorker } from "../src/FileWorker.ts"
 import { makeSqliteStore } from "../src/index.ts"
 import { journalPath, removeJournal } from "../src/journal/JournalFiles.ts"
 import { RecordFile } from "../src/journal/RecordFile.ts"
@@ -116,3 +118,27 @@ test("a close needs no free descriptor to delete a journal", () =>
       expect(readdirSync(directory)).toEqual([])
     })
   ))
+
+test.each([
+  ["EMFILE", false],
+  ["EACCES", true]
+])("if opens fail with %s, a check starts a thread: %p", (code, startsThread) =>
+  runScoped(
+    Effect.gen(function* () {
+      const path = yield* newPath
+      createFile(path, dataRole, "id")
+      const db = connect(path, { cacheBytes: 65_536, readonly: false })
+      const worker = new FileWorker(path, db, true)
+      yield* Effect.addFinalizer(() =>
+        Effect.callback((resume) => worker.close(() => resume(Effect.sync(() => db.close()))))
+      )
+      const answer = yield* Effect.callback((resume) => {
+        using _opening = spyOn(fs, "openSync").mockImplementation(() => {
+          throw Object.assign(new Error("open"), { code })
+        })
+        worker.request({ type: "checkPages" }, (given) => resume(Effect.succeed(given)))
+      })
+      expect([answer.type, worker.hasThread]).toEqual(["done", startsThread])
+    })
+  )
+)

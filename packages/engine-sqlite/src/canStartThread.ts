@@ -1,0 +1,22 @@
+import { closeSync, openSync } from "node:fs"
+import { isShortage } from "@reefkv/disk/internal"
+
+/** For the thread's event loop, its modules and its connection. */
+const threadDescriptors = 8
+
+/**
+ * Bun ends the whole process if a new thread gets no file descriptor, whereas Node reports an error. The descriptors
+ * cannot be reserved, so this misses a shortage that begins during the thread's start.
+ */
+export const canStartThread = (): boolean => {
+  if (process.versions["bun"] === undefined) return true
+  const opened: Array<number> = []
+  try {
+    while (opened.length < threadDescriptors) opened.push(openSync(process.execPath, "r"))
+    return true
+  } catch (cause) {
+    return !isShortage(cause)
+  } finally {
+    for (const fd of opened) closeSync(fd)
+  }
+}
