@@ -93,6 +93,33 @@ test.each(["pages", "rows"])("a lack of descriptors neither confirms nor clears 
   )
 )
 
+test("checks of pages without descriptors do not count towards the failures that prove damage", () =>
+  runTest(
+    Effect.gen(function* () {
+      const pages = withPages(shortage)
+      const store = yield* startOneStore({ engine: pages.engine, config })
+      yield* store.router.onFailedPageCheck(ofPages(true))
+      yield* store.until("many checks have failed", () => pages.checks > failedChecksMax, 30_000)
+      const { checks } = pages
+      pages.failure = ofPages(true)
+      yield* store.until("two reads have failed", () => pages.checks >= checks + 2, 30_000)
+      expect(reportsOf(store)).toEqual([])
+    })
+  ))
+
+test("a stop without descriptors does not confirm a failed read of rows", () =>
+  runTest(
+    Effect.gen(function* () {
+      let failure: EngineError | undefined
+      const store = yield* startOneStore({ engine: withScans((cf) => (cf === "lock" ? failure : undefined)), config })
+      failure = shortage
+      store.router.onDamage(unreadable, store.region("k").id)
+      yield* store.until("a check is due", () => store.state.rechecks.size > 0)
+      yield* store.stop
+      expect(reportsOf(store)).toEqual([])
+    })
+  ))
+
 test("intact rows do not clear a failed check of pages, but that check does", () =>
   runTest(
     Effect.gen(function* () {
