@@ -2,6 +2,7 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
 import { Memory } from "@reefkv/wire/internal/memory"
 import * as differences from "../../../backup/src/handover/differences.ts"
 import { openWithBackup } from "../../src/backup/openWithBackup.ts"
@@ -56,3 +57,29 @@ test.each(["an earlier", "the same"])(
     expect(await next.transaction((tx) => tx.get("between"))).toEqual(new TextEncoder().encode("1"))
   }
 )
+
+test("a durable database does not search for unsent commits after its restore", async () => {
+  using files = scratch()
+  const search = await prepare(files.root)
+  const directory = join(files.root, "db")
+  const options = { to: join(files.root, "archive"), durable: true }
+  await using store = (
+    await openWithBackup(options, directory, () => openStore({ directory }), onEvent, Memory.defaultValue())
+  ).store
+  await put(store, "new")
+  expect(search).not.toHaveBeenCalled()
+})
+
+test("a start searches if the gate has seen only the second phase of a later commit", async () => {
+  using files = scratch()
+  const search = await prepare(files.root)
+  const directory = join(files.root, "db")
+  const opening = async () => {
+    const opened = await openStore({ directory })
+    gateOf(opened.embedded).gate.newestCommitTs = await opened.snapshot().timestamp()
+    return opened
+  }
+  await using store = (await start(files.root, directory, opening)).store
+  await put(store, "new")
+  expect(search).toHaveBeenCalled()
+})
