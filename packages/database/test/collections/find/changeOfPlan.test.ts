@@ -135,3 +135,16 @@ test("an index that covers many values is counted", async () => {
   expect((await find(3).page({ total: true })).total).toBe(600)
   expect(rowsRead).toBeLessThan(10)
 })
+
+test("a transaction keeps a wide index, although the whole table would be cheaper", async () => {
+  const points = collection("points", { key: [Number], value: unchecked(), index: ["x", "y"] })
+  await db.in(points).putMany(range(1_500).map((id) => [id, { x: id, y: 1_499 - id }]))
+  const list = (tx) => tx.in(points).find({}, { to: { x: 1_300, y: 1_300 } })
+  const writeOutside = () => db.in(points).put(2_000, { x: 2_000, y: 2_000 })
+  expect(await answersBeside((tx) => list(tx).count(), writeOutside)).toEqual([1_100])
+})
+
+test("a transaction keeps a source that it has nearly read", async () => {
+  const list = (tx) => tx.in(invoices).find({ tenant: "a", customer: 7 }, { to: { id: 140 } })
+  expect([await db.transaction((tx) => list(tx).sum("cents")), rowsRead]).toEqual([3, 140])
+})
