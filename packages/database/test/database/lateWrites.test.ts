@@ -97,12 +97,12 @@ test("an awaited task that outlives a failed Promise.all is not reported", async
   const { promise, resolve } = Promise.withResolvers<void>()
   let task: Promise<unknown>
   const failed = db.transaction((tx) => {
-    task = promise.then(() => tx.in(items).delete(1)).catch(({ reason }) => reason)
+    task = promise.then(() => tx.in(items).delete(1)).catch(({ message }) => message)
     return Promise.all([task, Promise.reject(new Error("sold out"))])
   })
   expect(await failed.catch(({ message }) => message)).toBe("sold out")
   resolve()
-  expect([await task, events]).toEqual(["invalid-argument", []])
+  expect([await task, events]).toEqual([expect.stringContaining("or has failed"), []])
 })
 
 test("a late job.done is reported", async () => {

@@ -113,7 +113,7 @@ const shownError = (error: kvrpcpb.KeyError): string =>
 
 export const hasEnded = (): KvError =>
   invalidArgument(
-    "the transaction has ended; is an `await` missing in its body? This call came too late, and the transaction went on without it"
+    "the transaction has ended; is an `await` missing in its body? This call came too late: the transaction went on without it, or has failed"
   )
 
 export const existsAlready = (key: Uint8Array): KvError => {
