@@ -12,6 +12,8 @@ import type { OnLateWrite } from "./lateWrites.ts"
 interface Part {
   /** Unset when the part has ended, because a timer that it has started keeps its context. */
   order: CallOrder | undefined
+  /** The calls of a queue's schema wait for earlier calls, like those of the program. */
+  readonly isInLine: boolean
 }
 
 /**
@@ -46,8 +48,6 @@ export class CallOrder {
   private hasFunctionEnded = false
   /** A call has ended after the function, so the function has left a task running. */
   private hasTask = false
-  /** The asynchronous schemas of queues that are running. They are not parts, so their calls look like the program's. */
-  private messageChecks = 0
   private readonly onLateWrite: OnLateWrite | undefined
 
   constructor(onLateWrite?: OnLateWrite) {
@@ -60,7 +60,12 @@ export class CallOrder {
   }
 
   private get isInPart(): boolean {
-    return openParts > 0 && context?.getStore()?.order === this
+    return this.callingPart?.isInLine === false
+  }
+
+  private get callingPart(): Part | undefined {
+    const part = openParts > 0 ? context?.getStore() : undefined
+    return part?.order === this ? part : undefined
   }
 
   /** Call it for each read of the transaction. */
@@ -70,17 +75,16 @@ export class CallOrder {
 
   /** Call it when the program starts a write, and not for the further writes that this one consists of. */
   onWrite(collection: string | undefined): void {
-    if (this.onLateWrite === undefined || this.isInPart || this.messageChecks > 0) return
+    if (this.onLateWrite === undefined || this.callingPart !== undefined) return
     // The function's return is noticed in a microtask. That one runs before this one exactly if the return came first.
     void resolved.then(() => {
       if (this.hasFunctionEnded) this.onLateWrite?.(collection)
     })
   }
 
-  onMessageCheck(checking: Promise<unknown>): void {
-    const end = (): void => void this.messageChecks--
-    this.messageChecks++
-    checking.then(end, end)
+  /** Runs the schema of a queue, so that `onWrite` can tell its writes from those of the program. */
+  asMessageCheck<A>(check: () => A): A {
+    return this.isInPart ? check() : this.asPart(check, true)
   }
 
   /** Runs `call` after the earlier calls, and before the later ones. */
@@ -99,9 +103,9 @@ export class CallOrder {
   }
 
   /** Runs the part of a write that can call functions of the program. */
-  asPart<A>(work: () => A): A {
+  asPart<A>(work: () => A, isInLine = false): A {
     context ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<Part>()
-    const part: Part = { order: this }
+    const part: Part = { order: this, isInLine }
     const end = (): void => {
       part.order = undefined
       if (--openParts === 0 && contextSlowsPromises) context?.disable()

@@ -139,11 +139,7 @@ export const callsOf = (table: object): CallOrder | undefined => {
 
 /** Checks a value of the program, and returns what a message or a schedule stores of it. Adds to `dropped` what it loses. */
 export const storedValue = async (
-  {
-    calls,
-    shapes,
-    write
-  }: { readonly calls?: CallOrder | undefined; readonly shapes: Shapes; readonly write: Transact },
+  { shapes, write }: { readonly shapes: Shapes; readonly write: Transact },
   queue: Queue<unknown, unknown>,
   given: unknown,
   dropped: Array<DroppedField>,
@@ -151,10 +147,7 @@ export const storedValue = async (
 ): Promise<Pick<Message, "value" | "version">> => {
   const details = { collection: queue.name }
   const copy = (output: unknown) => decodeValue(encoded(output, details, messageLimits))
-  const wait: Wait = (checking) => {
-    calls?.onMessageCheck(checking)
-    return inTime(write, checking)
-  }
+  const wait: Wait = (checking) => inTime(write, checking)
   const value = await (isFresh
     ? validated(queue.schema, given, details, copy, wait)
     : sentValue(queue.schema, given, details, copy, wait, (found) => dropped.push(...found)))

@@ -22,6 +22,7 @@ import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import type { DroppedField } from "../schemas/droppedFields.ts"
+import { isUnchecked } from "../schemas/parts.ts"
 import { freshIn } from "../schemas/rewritten.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { callingJobSerial } from "./jobContext.ts"
@@ -96,7 +97,8 @@ export const makeWriter = <Input, Output>(
     const caller: Serial | undefined =
       id === undefined ? undefined : (Reflect.get(options, sentBy) ?? callingJobSerial())
     const dropped: Array<DroppedField> = []
-    const storing = storedValue({ calls, shapes, write }, queue, value, dropped, freshIn(queue.name, options))
+    const check = () => storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
+    const storing = calls === undefined || isUnchecked(queue.schema) ? check() : calls.asMessageCheck(check)
     // The call reports the rejection when the calls before it have ended.
     storing.catch(() => {})
     const send = (message: Message) =>

@@ -93,6 +93,31 @@ test.each(["collection", "queue"])("a write by the schema of a %s is not reporte
   expect([events, await db.in(items).get(1)]).toEqual([[], { id: 1, kind }])
 })
 
+test("a late write of the program is reported while the schema of a queue is running", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const validate = (value) => promise.then(() => ({ value }))
+  const slowMails = queue("slowMails", { value: { "~standard": { version: 1, vendor: "test", validate } } })
+  await db.transaction((tx) => {
+    const table = tx.in(items)
+    void tx.in(slowMails).send(1)
+    void table.count().then(() => table.delete(1).finally(resolve))
+  })
+  expect(events).toMatchObject([{ collection: "items" }])
+})
+
+test("the schema of a queue reads the earlier writes of its transaction", async () => {
+  let seen: unknown
+  await db.transaction((tx) => {
+    const validate = async (value) => {
+      seen = await tx.in(items).get(1)
+      return { value }
+    }
+    void tx.in(items).patch(1, { n: 2 })
+    void tx.in(queue("readingMails", { value: { "~standard": { version: 1, vendor: "test", validate } } })).send(1)
+  })
+  expect(seen).toEqual({ id: 1, n: 2 })
+})
+
 test("an awaited task that outlives a failed Promise.all is not reported", async () => {
   const { promise, resolve } = Promise.withResolvers<void>()
   let task: Promise<unknown>
