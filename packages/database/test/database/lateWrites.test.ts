@@ -1,5 +1,6 @@
 /** A write that starts after its transaction's function has returned sends the event `task-not-awaited`. */
 import { afterAll, beforeAll, beforeEach, describe, expect, spyOn, test } from "bun:test"
+import { callingTransaction } from "@reefkv/client/internal"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { makeWarn } from "../../src/common/events.ts"
@@ -138,6 +139,13 @@ test("a late job.done is reported", async () => {
   await promise
   await consumer.stop()
   expect(events).toMatchObject([{ collection: "jobs" }])
+})
+
+test("the listener runs outside the transaction", async () => {
+  const inside: Array<boolean> = []
+  db = world.process({ onEvent: () => void inside.push(callingTransaction() !== undefined) })
+  await afterRead((tx) => tx.in(items).delete(1))
+  expect(inside).toEqual([false])
 })
 
 test("the default warning names the collection and Promise.all", async () => {

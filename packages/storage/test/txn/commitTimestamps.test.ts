@@ -168,6 +168,13 @@ describe("calculated timestamps after a change of leaders", () => {
     expect(commits.unready).toBe(0)
   })
 
+  test("a read by another replica keeps its mark as a given timestamp", () => {
+    const { commits, memory } = makeLeaders()
+    commits.onReplicaRead(7, 500n, () => {}, true)
+    commits.onReplicaRead(7, 600n, () => {})
+    expect(memory.givenTs).toBe(500n)
+  })
+
   test("a read by another replica waits for the commits under way, and later commits are above it", () => {
     const { commits, memory } = makeLeaders()
     const ends: Array<string> = []

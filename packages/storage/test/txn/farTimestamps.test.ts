@@ -376,11 +376,12 @@ describe.each([
   ["KvGet", { key }],
   ["KvBatchGet", { keys: [key] }],
   ["KvScan", { limit: 1 }],
-  ["KvRead", { keys: [key] }]
-])("a marked %s that is 61 s ahead hides no commit", (name, fields) => {
-  const read = (s) => {
+  ["KvRead", { keys: [key] }],
+  ["KvRead", { limit: 1 }]
+])("a marked %s that is about a minute ahead hides no commit", (name, fields) => {
+  const read = (s, aheadMs = 61_000) => {
     s.world.clock.seconds = s.scheduler.ms / 1_000
-    return s.send(name, { ...fields, version: s.ahead(61_000), context: given })
+    return s.send(name, { ...fields, version: s.ahead(aheadMs), context: given })
   }
   const passTime = (s) => {
     s.scheduler.ms += 2_000
@@ -392,6 +393,12 @@ describe.each([
     expect(reply.errors).toEqual([])
     expect(reply.onePcCommitTs).toBeLessThanOrEqual(s.now())
   }
+
+  stageTest("if it is near at once", async (s) => {
+    await read(s, 59_000)
+    passTime(s)
+    await expectNoFutureCommit(s)
+  })
 
   stageTest("if it becomes near while it waits for a commit", async (s) => {
     s.world.clock.seconds = s.scheduler.ms / 1_000
