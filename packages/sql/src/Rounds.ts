@@ -6,7 +6,6 @@
  * A query joins a round only before the timestamp is taken. The next round need not wait for the statements, because
  * its writes are behind them in the thread's queue. Rounds without a common table do not wait for each other.
  */
-import { setMaxListeners } from "node:events"
 import type { Mirror } from "./Mirror.ts"
 
 interface Member {
@@ -49,7 +48,6 @@ export class Rounds {
     for (const round of this.joinable)
       if (round.mirrors.length === mirrors.length && round.mirrors.every((one, i) => one === mirrors[i])) return round
     const round: Round = { mirrors, members: new Set(), deserted: new AbortController() }
-    setMaxListeners(mirrors.length, round.deserted.signal)
     this.joinable.add(round)
     const ended = Promise.all(mirrors.map((mirror) => this.lastRounds.get(mirror))).then(() => this.run(round))
     for (const mirror of mirrors) this.lastRounds.set(mirror, ended)
@@ -60,10 +58,15 @@ export class Rounds {
     const { deserted, members, mirrors } = round
     this.joinable.delete(round)
     if (members.size === 0) return
+    // Node warns of many listeners on one signal, and its `setMaxListeners` refuses a signal of jsdom.
+    const stops = mirrors.map(() => new AbortController())
+    deserted.signal.addEventListener("abort", () => {
+      for (const stop of stops) stop.abort(deserted.signal.reason)
+    })
     let advances: Array<Promise<void>> = []
     try {
       const ts = await this.timestamp()
-      advances = mirrors.map((mirror) => mirror.advance(ts, deserted.signal))
+      advances = mirrors.map((mirror, i) => mirror.advance(ts, stops[i]!.signal))
       await Promise.all(advances)
       // One mirror can have ended while another was advancing, and its successor can be half built.
       for (const mirror of mirrors) mirror.throwIfEnded()

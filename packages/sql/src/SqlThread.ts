@@ -5,6 +5,7 @@
 import { Worker } from "node:worker_threads"
 import { errorIn } from "@reefkv/database/internal"
 import type { Clock } from "@reefkv/database/internal/rows"
+import { runtimeProblem } from "@reefkv/engine"
 import type { Call } from "./Calls.ts"
 import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request } from "./protocol.ts"
 import { findThreadProgram, threadAdvice } from "./threadProgram.ts"
@@ -42,6 +43,13 @@ const cannotStart = (why: unknown): Error =>
   errorIn("sql", `the SQLite thread cannot start: ${why}. ${threadAdvice}`, "refused")
 
 const startWorker = (workerData: FileOptions): Worker => {
+  // On an old Node, loading better-sqlite3 would crash the whole process.
+  if (runtimeProblem() !== undefined)
+    throw errorIn(
+      "sql",
+      `SQLite needs Node 22.14, 23.6 or later, or Bun; this is Node ${process.versions.node}`,
+      "refused"
+    )
   const program = findThreadProgram()
   if (program === undefined) throw cannotStart("its program sqlWorker.js is missing")
   try {

@@ -9,4 +9,4 @@ export const findThreadProgram = (): URL | undefined =>
 
 /** Ends the error of a thread that cannot start. */
 export const threadAdvice =
-  'In a bundled program, keep the package reefkv out of the bundle, as an external (in Next.js: serverExternalPackages: ["reefkv"]). SQL also needs the package better-sqlite3, and Node 22.14 or later, Bun or Deno'
+  'In a bundled program, keep the package reefkv out of the bundle, as an external (in Next.js: serverExternalPackages: ["reefkv"]). SQL also needs the package better-sqlite3'

@@ -180,7 +180,7 @@ for (const { path, version } of nodes) {
     test(`Node ${version} runs a database in memory, and every other entry names the version that it needs`, async () => {
       const needs = `needs Node ${oldestNode}`
       expect(await outputOf([path], "oldNode.mjs")).toBe(
-        `memory works\ncluster ${needs}\nconnect ${needs}\nsimulate ${needs}\n`
+        `memory works\ncluster ${needs}\nconnect ${needs}\nsql ${needs}\nsimulate ${needs}\n`
       )
     })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)

@@ -1,5 +1,6 @@
 // What each entry does on a Node that is too old.
-import { connect, open, queue, unchecked } from "reefkv"
+import { collection, connect, open, queue, unchecked } from "reefkv"
+import { openSql } from "reefkv/sql"
 import { simulate } from "reefkv/testing"
 
 const entries = {
@@ -12,6 +13,7 @@ const entries = {
   },
   cluster: () => open("unused", { cluster: { host: "127.0.0.1", peers: "127.0.0.1" } }),
   connect: () => connect("127.0.0.1:1"),
+  sql: async () => openSql(await open(), [collection("rows", { key: [Number], value: unchecked() })])`select 1`,
   simulate: () => simulate({ processes: { one: async () => {} } })
 }
 for (const [name, use] of Object.entries(entries)) {
