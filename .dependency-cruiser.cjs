@@ -168,7 +168,7 @@ module.exports = {
     only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "wire"]),
     only("format", "packages/format", ["wire"]),
     only("database", "packages/database", ["client", "format", "wire"]),
-    only("sql", "packages/sql", ["client", "database", "engine", "format"]),
+    only("sql", "packages/sql", ["client", "database", "disk", "engine", "format"]),
     only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "database", "disk", "engine", "format", "process", "sim-world", "sql", "wire"]),
     only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),

@@ -4,8 +4,8 @@
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
+import { canStartThread } from "@reefkv/disk/internal"
 import type { Database } from "better-sqlite3"
-import { canStartThread } from "./canStartThread.ts"
 import { defaults } from "./options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
 import { writerStatements } from "./writerStatements.ts"

@@ -5,6 +5,7 @@
 import { Worker } from "node:worker_threads"
 import { errorIn } from "@reefkv/database/internal"
 import type { Clock } from "@reefkv/database/internal/rows"
+import { canStartThread } from "@reefkv/disk/internal"
 import { runtimeProblem } from "@reefkv/engine"
 import type { Call } from "./Calls.ts"
 import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request } from "./protocol.ts"
@@ -43,6 +44,8 @@ const cannotStart = (why: unknown): Error =>
   errorIn("sql", `the SQLite thread cannot start: ${why}. ${threadAdvice}`, "refused")
 
 const startWorker = (workerData: FileOptions): Worker => {
+  if (!canStartThread())
+    throw errorIn("sql", "the SQLite thread cannot start, because the process has too many open files", "unavailable")
   // On an old Node, loading better-sqlite3 would crash the whole process.
   if (runtimeProblem() !== undefined)
     throw errorIn(

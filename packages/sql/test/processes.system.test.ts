@@ -43,6 +43,27 @@ test(
 )
 
 test(
+  "a lack of file descriptors fails only the query, and the next one works",
+  async () => {
+    const code = `
+    import { closeSync, openSync } from "node:fs"
+    const sql = openSql(await open(), [items])
+    const opened = []
+    try {
+      for (;;) opened.push(openSync(".", "r"))
+    } catch (error) {
+      console.log(error.code)
+    }
+    await show(sql, "select 1")
+    for (const fd of opened) closeSync(fd)
+    await show(sql, "select 1")`
+    await using child = spawn(code, ["sh", "-c", 'ulimit -n 2048 && exec "$@"', "sh"])
+    expect(await linesOf(child)).toEqual(["EMFILE", expect.stringContaining("too many open files"), "1"])
+  },
+  timeoutMs
+)
+
+test(
   "beside an endless statement, the database serves, closes and frees its directory",
   async () => {
     await using child = spawn(`

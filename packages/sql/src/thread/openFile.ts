@@ -24,7 +24,7 @@ const namesBeside = (layouts: ReadonlyArray<Layout>): NewName => {
 export const openFile = (options: FileOptions): FileCalls => {
   const { layouts, path = "" } = options
   const db = new Database(path)
-  // After a crash or a failed write, nobody reads the file again.
+  // After a crash or a failed write, the file is never read again.
   db.exec("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF")
   const newName = namesBeside(layouts)
   const writers = new Map(layouts.map((layout) => [layout.name, new TableWriter(db, options, layout, newName)]))

@@ -1,5 +1,5 @@
 import { closeSync, openSync } from "node:fs"
-import { isShortage } from "@reefkv/disk/internal"
+import { isShortage } from "./shortage.ts"
 
 /** For the thread's event loop, its modules and its connection. */
 const threadDescriptors = 8
