@@ -46,6 +46,7 @@ const roomRules = [
   ...rooms("collections", "packages/database/src/collections", [
     ["definitions"],
     ["contract", "keys", "shapes"],
+    ["references"],
     ["rows"],
     ["queries", "writes", "schemaChanges"],
     ["reports"],

@@ -7,6 +7,7 @@ import { newerVersion, olderNameOf, oldestVersionOf } from "../../schemas/upgrad
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
+import { unchangedSince } from "../definitions/references.ts"
 import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -44,12 +45,7 @@ export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
   if (known !== undefined) return known
   demandsByProcess.set(localProcess, demands)
   const names = [...definition.unique, ...definition.index].map(nameOf)
-  const migrationsOf = (field: string) =>
-    definition.migrations.findLastIndex(
-      (one) =>
-        typeof one === "function" ||
-        !fieldsOf(field).every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
-    ) + 1
+  const migrationsOf = (field: string) => unchangedSince(definition.migrations, fieldsOf(field))
   const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => ({
     defaults: all.map((one) => ({ ...one, migrations: migrationsOf(one.field) })),
     needs: names.map((field, i) => {
@@ -75,14 +71,19 @@ export const asStored = (own: FieldDefault, need: Need, index: string): FieldDef
   field: fieldsOf(index)[fieldsOf(need.field).indexOf(own.field)] ?? own.field
 })
 
-/** Throws if the definition cannot use a collection with this shape. */
-export const checkFit = (stored: StoredShape, { keyTypes, migrations, name: collection }: AnyCollection): void => {
+export const checkKeyTypes = (stored: StoredShape, { keyTypes, name: collection }: AnyCollection): void => {
   if (stored.key.join() !== keyTypes.join()) {
     const problem = `its keys are stored as [${stored.key.join(", ")}], and defined as [${keyTypes.join(", ")}]`
     throw new CollectionError("other-shape", `${problem}. Copy the rows to a collection with a new name`, {
       collection
     })
   }
+}
+
+/** Throws if the definition cannot use a collection with this shape. */
+export const checkFit = (stored: StoredShape, definition: AnyCollection): void => {
+  const { migrations, name: collection } = definition
+  checkKeyTypes(stored, definition)
   if (stored.migrations > migrations.length) throw newerVersion(stored.migrations, migrations.length, { collection })
 }
 

@@ -1,0 +1,125 @@
+/** The option `references`: its types, its checks and its stored form. */
+import { optionsOfIndex, shown, stepsOf } from "@reefkv/format/internal"
+import { type Migrations, oldestVersionOf } from "../../schemas/upgraded.ts"
+import type { IndexPath, ValueAt } from "./IndexOn.ts"
+import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+
+export type Parent = "self" | { readonly keyTypes: ReadonlyArray<string>; readonly "~key"?: unknown }
+
+type PathFor<Value, Part, Path = IndexPath<Value>> = unknown extends Value
+  ? string
+  : Path extends unknown
+    ? NonNullable<ValueAt<Value, Path>> extends Part
+      ? Path
+      : never
+    : never
+
+type PathsFor<Value, Key> =
+  | { readonly [At in keyof Key]: PathFor<Value, Key[At]> }
+  | (Key extends readonly [infer Only] ? PathFor<Value, Only> : never)
+
+/** `on` has a field or path for each part of the key of `to`. */
+export type References<Value, OwnKey, Parents> = {
+  readonly [At in keyof Parents]: {
+    readonly to: Parents[At]
+    readonly on: NoInfer<PathsFor<Value, Parents[At] extends { readonly "~key"?: infer Key } ? Key : OwnKey>>
+  }
+}
+
+export interface StoredReference {
+  readonly fields: ReadonlyArray<string>
+  readonly parent: string
+  /** The fields are the first parts of the child's key, so no index is needed. */
+  readonly isInKey: boolean
+  /** The oldest version in which the fields have the values of the newest. */
+  readonly migrations: number
+}
+
+export interface Reference<To> {
+  readonly stored: StoredReference
+  readonly to: To
+}
+
+/** The members of `Collection` that the checks need. That type depends on this file. */
+interface Definition {
+  readonly name: string
+  readonly keyTypes: ReadonlyArray<string>
+  readonly keyFields?: ReadonlyArray<string>
+  readonly unique: ReadonlyArray<IndexFields>
+  readonly index: ReadonlyArray<IndexFields>
+  readonly migrations: Migrations
+}
+
+const beginsWith = (all: ReadonlyArray<string>, first: ReadonlyArray<string>): boolean =>
+  first.every((field, at) => all[at] === field)
+
+export const hasFields = ({ fields }: StoredReference, others: ReadonlyArray<string>): boolean =>
+  fields.length === others.length && beginsWith(fields, others)
+
+export const isSameReference = (a: StoredReference, b: StoredReference): boolean =>
+  a.parent === b.parent && hasFields(a, b.fields)
+
+/** Whether the children of one parent are one range of the index. */
+export const serves = (index: string, fields: ReadonlyArray<string>): boolean =>
+  !optionsOfIndex(index).ignoreCase && beginsWith(fieldsOf(index), fields)
+
+/** The fields as a definition has them. */
+export const shownFields = (fields: ReadonlyArray<string>): string => {
+  const list = fields.map((field) => JSON.stringify(field)).join(", ")
+  return fields.length === 1 ? list : `[${list}]`
+}
+
+export const shownReference = ({ fields, parent }: Pick<StoredReference, "fields" | "parent">): string =>
+  `the reference on ${shownFields(fields)} to ${parent}`
+
+/** The oldest version in which the fields have the values of the newest. */
+export const unchangedSince = (migrations: Migrations, fields: ReadonlyArray<string>): number =>
+  migrations.findLastIndex(
+    (one) =>
+      typeof one === "function" ||
+      !fields.every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
+  ) + 1
+
+const storedFormOf = (
+  child: Definition,
+  fields: ReadonlyArray<string>,
+  { keyTypes, name: parent }: Definition,
+  wrong: (problem: string) => Error
+): StoredReference => {
+  const refusal = (problem: string): Error => wrong(`${shownReference({ fields, parent })} ${problem}`)
+  if (fields.length !== keyTypes.length) throw refusal(`needs a field for each key part: [${keyTypes.join(", ")}]`)
+  if (beginsWith(child.keyFields ?? [], fields)) {
+    if (!beginsWith(child.keyTypes, keyTypes)) throw refusal(`needs key parts of the types [${keyTypes.join(", ")}]`)
+    return { fields, parent, isInKey: true, migrations: 0 }
+  }
+  if (![...child.unique, ...child.index].some((index) => serves(nameOf(index), fields))) {
+    const line = `index: [${shownFields(fields)}]`
+    throw refusal(`needs keyFields, or an index without ignoreCase, beginning with its fields. Add ${line}`)
+  }
+  const migrations = unchangedSince(child.migrations, fields)
+  if (migrations > oldestVersionOf(child.migrations))
+    throw refusal(`needs its fields in keeps of migration ${migrations}, because that migration has a down`)
+  return { fields, parent, isInKey: false, migrations }
+}
+
+/** Checks the option, and throws what `wrong` returns. */
+export const referencesOf = <To extends Definition>(
+  child: To,
+  given: unknown,
+  wrong: (problem: string) => Error
+): ReadonlyArray<Reference<To>> => {
+  const form = 'references must be an array like [{ on: "userId", to: users }]'
+  if (!Array.isArray(given)) throw wrong(`${form}, got ${shown(given)}`)
+  return Array.from(given, (one: unknown) => {
+    if (typeof one !== "object" || one === null) throw wrong(`${form}, but it contains ${shown(one)}`)
+    const { on, to: named, ...others } = one as { on?: unknown; to?: To | "self" }
+    const unknown = Object.keys(others).join(", ")
+    if (unknown !== "") throw wrong(`unknown option ${unknown} in references; valid options are on and to`)
+    const fields: ReadonlyArray<unknown> = [on].flat()
+    if (!fields.every((field) => typeof field === "string")) throw wrong(`${form}, but on is ${shown(on)}`)
+    const to = named === "self" ? child : named
+    if (to === undefined || !Array.isArray(to?.keyTypes))
+      throw wrong(`to in references must be "self" or a collection that is already defined, got ${shown(to)}`)
+    return { to, stored: storedFormOf(child, fields, to, wrong) }
+  })
+}

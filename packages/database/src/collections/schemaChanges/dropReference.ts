@@ -1,0 +1,45 @@
+/** Removes a reference from the shapes of the child and the parent. */
+import { type FieldNames, shown } from "@reefkv/format/internal"
+import { errorIn } from "../../common/errors.ts"
+import { hasFields, isSameReference, shownReference } from "../definitions/references.ts"
+import type { AnyCollection } from "../shapes/fitShape.ts"
+import { readShape, writeShape } from "../shapes/storedShape.ts"
+import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+
+/** A shape without references has neither member. */
+const unlessEmpty = <A>(all: ReadonlyArray<A> | undefined): ReadonlyArray<A> | undefined =>
+  all?.length === 0 ? undefined : all
+
+/** Ends when no program enforces the reference. Returns false if none is stored on these fields. */
+export const dropReference = async (work: ShapeWork, definition: AnyCollection, on: FieldNames): Promise<boolean> => {
+  const { name, references: declared = [] } = definition
+  const fields = [on].flat()
+  if (fields.length === 0 || !fields.every((field) => typeof field === "string"))
+    throw errorIn(name, `dropReference needs a field or an array of fields, got ${shown(on)}`)
+  await work.shapes.check(definition)
+  const parents = await work.store.transaction(async (txn) => {
+    const child = await readShape(txn, name)
+    const all = child?.references ?? []
+    const gone = all.filter(
+      (one) => hasFields(one, fields) && !declared.some(({ stored }) => isSameReference(one, stored))
+    )
+    if (child === undefined || gone.length === 0) return []
+    const kept = all.filter((one) => !gone.includes(one))
+    writeShape(txn, name, { ...child, references: unlessEmpty(kept), changes: child.changes + 1 })
+    for (const { parent } of gone) {
+      const shape = kept.some((one) => one.parent === parent) ? undefined : await readShape(txn, parent)
+      if (shape === undefined) continue
+      const referencedBy = unlessEmpty(shape.referencedBy?.filter((one) => one !== name))
+      writeShape(txn, parent, { ...shape, referencedBy, changes: shape.changes + 1 })
+    }
+    return gone.map(({ parent }) => parent)
+  })
+  if (parents.length === 0) {
+    const own = declared.find(({ stored }) => hasFields(stored, fields))
+    if (own === undefined) return false
+    throw errorIn(name, `dropReference: the definition declares ${shownReference(own.stored)}; remove it there first`)
+  }
+  work.shapes.onReferencesChanged([name, ...parents])
+  await outlastLease(work)
+  return true
+}

@@ -1,0 +1,50 @@
+/** References in stored shapes. The child's shape has them, and the parent's shape has the names of its children. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { errorIn } from "../../common/errors.ts"
+import { isSameReference, type Reference, type StoredReference, serves, shownReference } from "../definitions/references.ts"
+import { type AnyCollection, checkKeyTypes, type Demands, demandsOf, firstShapeOf, isFreshIn } from "./fitShape.ts"
+import { indexesIn, isDroppedIn, readShape, type StoredIndex, type StoredShape, writeShape } from "./storedShape.ts"
+
+export const hasReference = ({ references = [] }: StoredShape, wanted: StoredReference): boolean =>
+  references.some(
+    (one) => isSameReference(one, wanted) && one.migrations >= wanted.migrations && (one.isInKey || !wanted.isInKey)
+  )
+
+/** The checks see only stored values, so a read must not supply a parent. */
+export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defaults }: Demands): void => {
+  for (const { stored } of references) {
+    const found = stored.isInKey ? undefined : defaults.find(({ field }) => stored.fields.includes(field))
+    if (found === undefined) continue
+    const problem = `${found.field} must not get its value from a default, or from a transform of its object`
+    throw errorIn(name, `${problem}, because it is in ${shownReference(stored)}`)
+  }
+}
+
+/** Adds what the shapes of the child and its parents lack. A parent without a shape gets its first one. */
+export const addReferences = async (txn: KvTransaction, definition: AnyCollection, references: ReadonlyArray<Reference<AnyCollection>>): Promise<void> => {
+  const { name } = definition
+  const shapeOf = async (one: AnyCollection): Promise<StoredShape> =>
+    (await readShape(txn, one.name)) ?? firstShapeOf(one, await demandsOf(one))
+  for (const { stored, to } of references) {
+    const parent = await shapeOf(to)
+    checkKeyTypes(parent, to)
+    const { referencedBy = [] } = parent
+    if (!referencedBy.includes(name))
+      writeShape(txn, to.name, { ...parent, referencedBy: [...referencedBy, name], changes: parent.changes + 1 })
+    const child = await shapeOf(definition)
+    if (hasReference(child, stored)) continue
+    const others = child.references?.filter((one) => !isSameReference(one, stored)) ?? []
+    writeShape(txn, name, { ...child, references: [...others, stored], changes: child.changes + 1 })
+  }
+}
+
+/** The indexes that have the children of a parent in one range, or will when they are filled. */
+export const indexesFor = (shape: StoredShape, { fields }: StoredReference): ReadonlyArray<StoredIndex> =>
+  indexesIn(shape).filter((index) => serves(index.field, fields) && !isDroppedIn(shape, index))
+
+/** The indexes that have an entry for every child. */
+export const readyIndexesFor = (shape: StoredShape, reference: StoredReference): ReadonlyArray<StoredIndex> =>
+  indexesFor(shape, reference).filter(
+    ({ field, state }) =>
+      state === "whole" && isFreshIn(shape, { field, migrations: reference.migrations, hasDefault: false })
+  )
