@@ -94,6 +94,7 @@ test("the same holds on TiKV, which gets no request that it does not know", asyn
 
 test("simulate is refused by name", async () => {
   const failure = await failureOf(
+    // Fixed seed: the refusal does not depend on it.
     simulate({ seed: 1, processes: { report: (db) => openSql(db, [items])`select 1` }, check: () => {} })
   )
   expect(failure).toContain("SQL cannot be used in simulate")
