@@ -1,6 +1,6 @@
 /** Checks a caller's statements before any table is built for them, and converts their parameters. */
 import { errorIn } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
+import { kindOf, shown } from "@reefkv/format"
 import { cellOf } from "./cells.ts"
 import type { BoundStatement, Cell } from "./protocol.ts"
 import type { SqlResult, SqlStatement } from "./types.ts"
@@ -8,13 +8,24 @@ import type { SqlResult, SqlStatement } from "./types.ts"
 const spaceAndComments = /^(?:\s+|--[^\n]*|\/\*[\s\S]*?\*\/)*/
 const readingStart = /^(?:explain\s+query\s+plan\s+)?(?:select|with|values)\b/i
 
-const parameterOf = (value: unknown, index: number): Cell => {
-  const name = `parameter ${index + 1}`
+const checkParameter = (name: string, value: unknown): void => {
   if (value === undefined) throw errorIn("sql", `${name} is undefined. Pass null for NULL`)
   if (value instanceof Promise) throw errorIn("sql", `${name} is a promise. Await it first; queries cannot be nested`)
   if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
+}
+
+/** `json_each` must return a bigint as its column holds it. The string that stored JSON has would match no row. */
+const elementOf = (value: unknown): Cell =>
+  typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")
+
+const parameterOf = (value: unknown, index: number): Cell => {
+  const name = `parameter ${index + 1}`
+  checkParameter(name, value)
+  const isList = Array.isArray(value) || (typeof value === "object" && value !== null && kindOf(value) === "Set")
+  const list = isList ? [...(value as Iterable<unknown>)] : []
+  for (const element of list) checkParameter(`an element of ${name}`, element)
   try {
-    return cellOf(value)
+    return isList ? `[${list.map(elementOf).join()}]` : cellOf(value)
   } catch (error) {
     throw errorIn("sql", `${name} cannot be converted to JSON: ${error}`)
   }

@@ -53,7 +53,15 @@ test("parameters are bound, and large integers stay exact", async () => {
   expect(Object.entries((await sql`select 1 as __proto__`)[0])).toEqual([["__proto__", 1]])
 })
 
+test("the elements of a list equal the same values as parameters", async () => {
+  const values = [5n, -(2n ** 63n), 2n ** 53n + 1n, 2n ** 63n, 1.5, 'a"', true, new Date(0), null, { a: 1n }]
+  const single = await Promise.all(values.map((value) => sql`select ${value} as value`))
+  for (const list of [values, new Set(values)])
+    expect(await sql`select value from json_each(${list})`).toEqual(single.flat())
+})
+
 test.each([
+  ["an element of parameter 1 is undefined", () => sql`select ${[1, undefined]}`],
   ["parameter 2 is undefined", () => sql`select ${1}, ${undefined}`],
   ["parameter 1 is undefined", () => sql.batch([{ sql: "select ?", params: Array(1) }])],
   ["parameter 1 is a promise", () => sql`select ${Promise.resolve(1)}`],
