@@ -17,6 +17,10 @@ const searchSuffixes = ["", "_config", "_content", "_data", "_docsize", "_idx"]
 export const reservedNamesOf = ({ name, search }: Layout): Array<string> =>
   search.length === 0 ? [name] : [name, ...searchSuffixes.map((suffix) => searchTableOf(name) + suffix)]
 
+/** True if the text names one of SQLite's own tables that describe or sample the others, and so need all of them. */
+export const mentionsSchema = (text: string): boolean =>
+  /\b(?:sqlite_(?:master|schema|stat\d)|dbstat|pragma_(?:table|index)_\w+)\b/i.test(text)
+
 /** Inside a quoted name, one kind of quote is doubled. */
 const comparable = (text: string): string => folded(text).replace(/(["'`])\1+/g, "$1")
 

@@ -5,7 +5,7 @@ import { withCaller } from "@reefkv/database/internal/rows"
 import { type Call, Calls, checkTimeout } from "./Calls.ts"
 import { checkCaller, findHost } from "./host.ts"
 import { layoutsOf } from "./layout.ts"
-import { mentions } from "./names.ts"
+import { mentions, mentionsSchema } from "./names.ts"
 import { Replica } from "./Replica.ts"
 import { boundStatementsOf, objectsOf, statementOfTemplate } from "./statements.ts"
 import type { Sql, SqlCollection, SqlOptions, SqlTable } from "./types.ts"
@@ -31,7 +31,7 @@ export const openSql = (
   const batch: Sql["batch"] = async (statements, callOptions) => {
     checkCaller(host)
     const bound = boundStatementsOf(statements)
-    const named = all.filter(({ layout }) => bound.some(({ sql }) => mentions(sql, layout.name)))
+    const named = all.filter(({ layout }) => bound.some(({ sql }) => mentions(sql, layout.name) || mentionsSchema(sql)))
     const select = (call: Call): ReturnType<Sql["batch"]> =>
       replica.read(named, call, async (thread, timestamp) => ({ results: await thread.select(bound, call), timestamp }))
     return await withCaller(calls.run(select, callOptions, timeoutMs))

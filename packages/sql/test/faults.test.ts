@@ -87,7 +87,10 @@ test("a lost store causes a rebuild only for a query, and the old build writes n
   release()
   expect(await compared).toHaveLength(1_099)
   loseStore()
-  expect(await sql`select name from sqlite_schema where name not like 'sqlite%'`).toEqual([])
+  // A query of sqlite_schema would build the table. Without tables, only the schema and the statistics have a page.
+  expect(await rowsOf(sql, "select page_count - freelist_count from pragma_page_count, pragma_freelist_count")).toEqual(
+    [[3]]
+  )
   expect(builds).toEqual(["items first-use", "items store-lost"])
 
   let outcome: Promise<string> | undefined

@@ -117,3 +117,14 @@ test("a collection that is created with other keys after the build fails as its 
   await db.in(define("items", { key: [String] })).put("a", { n: 1 })
   expect(await failureOf(sql`select * from items`)).toStartWith("other-shape")
 })
+
+test.each([
+  ["select name from sqlite_schema where name = ?", "others"],
+  ["select name from pragma_table_info(?) limit 1", "_key"],
+  ["select tbl from sqlite_stat1 where tbl = ?", "others"]
+])("%s does not depend on which tables earlier queries have built", async (text, expected) => {
+  const { db } = await start()
+  await db.in(others).put(1, { n: 1 })
+  const { results } = await openSql(db, [items, others]).batch([{ sql: text, params: ["others"] }])
+  expect(results[0].rows).toEqual([[expected]])
+})

@@ -1,7 +1,7 @@
 /** Decides which collections to copy. A client with rights to only some collections cannot list them, but can name them. */
 import type { KvError } from "@reefkv/client"
 import { findNames, findShape, isQueue, type Reads, readsAtOnce } from "@reefkv/format/internal/browse"
-import { folded } from "@reefkv/sql/internal"
+import { folded, mentionsSchema } from "@reefkv/sql/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -18,8 +18,6 @@ export interface Catalog {
 
 /** SQLite's comments, strings, three kinds of quoted names, and words. */
 const tokens = /--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|[\w$\x80-\uffff]+/gs
-/** These describe other tables, so they need all of them. */
-const schemaTable = /^(sqlite_(master|schema)$|pragma_(table|index)_)/i
 /** A longer word would exceed the size of a key. */
 const wordLengthMax = 1_000
 
@@ -85,7 +83,7 @@ export const chooseTables = Effect.fnUntraced(function* (
   const matching = (name: string): ReadonlyArray<string> =>
     tables.includes(name) ? [name] : tables.filter((table) => folded(table) === folded(name))
   const chosen = [...new Set(named.flatMap(matching))]
-  if ("query" in wanted) return { catalog, chosen: named.some((name) => schemaTable.test(name)) ? tables : chosen }
+  if ("query" in wanted) return { catalog, chosen: named.some(mentionsSchema) ? tables : chosen }
   const unknown = named.find((name) => matching(name).length === 0)
   if (unknown !== undefined) return yield* unknownTable(unknown, catalog)
   if (named.length > 0) return { catalog, chosen }

@@ -3,7 +3,7 @@
 export { cellOf } from "../cells.ts"
 export { type CopyOptions, copySnapshot, type SnapshotCopy } from "../copySnapshot.ts"
 export { layoutOf } from "../layout.ts"
-export { folded, mentions } from "../names.ts"
+export { folded, mentions, mentionsSchema } from "../names.ts"
 export { openSql } from "../openSql.ts"
 export type { Cell, Column, Layout } from "../protocol.ts"
 export { searchWords } from "../searchWords.ts"
