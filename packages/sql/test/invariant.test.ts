@@ -35,6 +35,18 @@ test("rows and their search table follow puts, deletes and expiries", async () =
   expect(builds).toEqual(["items first-use"])
 })
 
+test("many changes of the same searched rows are applied in order", async () => {
+  const { db } = await start()
+  const sql = openSql(db, [{ collection: items, search: ["t"] }])
+  await sql.ready()
+  for (const t of ["red", "green", "red", "blue"]) await db.in(items).putMany(many(5, t))
+  await db.in(items).delete(4)
+  for (const t of ["blue", "green", "blue", "red"]) await db.in(items).putMany(many(4, t))
+  expect(await compare(db, sql, items)).toHaveLength(4)
+  expect(await rowsOf(sql, "select rowid from items_search('red')")).toEqual([[0], [1], [2], [3]])
+  expect(await rowsOf(sql, "select rowid from items_search('green OR blue')")).toEqual([])
+})
+
 test("a key that is not an integer can appear during the build or later", async () => {
   const { builds, db } = await start()
   const sql = openSql(db, [{ collection: items, search: ["t"], index: ["n"] }, others])

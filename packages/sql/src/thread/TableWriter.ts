@@ -75,11 +75,10 @@ export class TableWriter {
       this.separateRowid()
       this.finish()
     }
+    this.changeRows({ cells, expiresMs })
     let hasExpiries = this.nextExpiryMs() !== never
     for (const [i, ms] of expiresMs.entries()) {
       const key = this.keyAt(cells, i)
-      if (ms === 0) this.prepared(this.rows.remove).run(...key)
-      else this.prepared(this.rows.put).run(...cells.slice(i * this.width, (i + 1) * this.width))
       if (ms !== 0 && ms !== never) {
         this.prepared(this.expiries.put).run(...key, ms)
         hasExpiries = true
@@ -98,6 +97,20 @@ export class TableWriter {
 
   drop(): void {
     this.db.exec(this.search.drop).exec(this.expiries.drop).exec(this.rows.drop)
+  }
+
+  /** FTS5 writes a segment for each statement, so consecutive puts share one. SQLite applies its rows in order. */
+  private changeRows({ cells, expiresMs }: Page): void {
+    const groupRows = this.layout.search.length > 0 ? rowsPerInsert : 1
+    const [putOne, putGroup] = [this.prepared(this.rows.put(1)), this.prepared(this.rows.put(groupRows))]
+    for (let i = 0; i < expiresMs.length; ) {
+      const isGroup =
+        groupRows > 1 && i + groupRows <= expiresMs.length && !expiresMs.subarray(i, i + groupRows).includes(0)
+      const end = i + (isGroup ? groupRows : 1)
+      if (expiresMs[i] === 0) this.prepared(this.rows.remove).run(...this.keyAt(cells, i))
+      else (isGroup ? putGroup : putOne).run(...cells.slice(i * this.width, end * this.width))
+      i = end
+    }
   }
 
   /** A rowid must be an integer, but a key can be any number. */

@@ -58,7 +58,8 @@ export const rowSql = (layout: Layout, newName: NewName) => {
     // With the default, ABORT, SQLite would keep a journal for each statement.
     insert: (count: number): string => `INSERT OR FAIL INTO ${table} VALUES ${Array(count).fill(row).join()}`,
     // Without the alias, a table named excluded would keep its old values.
-    put: `INSERT INTO ${table} AS stored VALUES ${row} ON CONFLICT DO ${update}`,
+    put: (count: number): string =>
+      `INSERT INTO ${table} AS stored VALUES ${Array(count).fill(row).join()} ON CONFLICT DO ${update}`,
     remove: `DELETE FROM ${table} WHERE (${keyOf(keys)}) = ${marks(keys.length)}`,
     analyze: `ANALYZE main.${table}`,
     drop: `DROP TABLE IF EXISTS ${table}`
