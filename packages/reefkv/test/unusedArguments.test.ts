@@ -162,6 +162,8 @@ test.each([
     () => closed(open(":memory:", {}, odd)),
     () => expect(connect(1, {}, odd)).rejects.toThrow("endpoints"),
     () => db.checkIndexes(users, {}, odd),
+    () => db.checkReferences(users, odd),
+    () => db.dropReference(users, "team", odd),
     () => table.putMany([], {}, odd),
     () => table.insertMany([], {}, odd),
     () => table.copyFrom(db.snapshot().in(users), {}, odd),

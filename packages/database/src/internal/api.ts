@@ -51,6 +51,7 @@ export {
   unchecked
 } from "../collections/definitions/Collection.ts"
 export type { IndexableField, IndexName, IndexOn, ValueAt } from "../collections/definitions/IndexOn.ts"
+export type { Orphan, ReferenceReport } from "../collections/references/findOrphans.ts"
 export type { DowngradeOptions } from "../collections/schemaChanges/changeVersion.ts"
 export { migration, type StoredValue } from "../collections/schemaChanges/migration.ts"
 export type {

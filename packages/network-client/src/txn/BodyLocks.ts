@@ -86,7 +86,8 @@ export class BodyLocks {
         if (!open.isOpen) return yield* open.endedError()
         const txn = {
           ...open.writing(startTs, (left[0] as KeyItem).key),
-          minCommitTs: open.isolation === "serializable" ? 0n : this.forUpdateTs + 1n,
+          minCommitTs:
+            open.isolation === "serializable" || open.call.contention.wasOvertaken ? 0n : this.forUpdateTs + 1n,
           takesNewer: true,
           isFirstLock: !open.blocksOthers
         }

@@ -5,6 +5,8 @@ import { KvError } from "../contract/KvError.ts"
 export class Contention {
   /** The runs of the function so far. */
   attempts = 0
+  /** Readers kept pushing the commit timestamp of an attempt, so later attempts take locks that cannot be pushed. */
+  wasOvertaken = false
   /** Where the call has lost or waited last. Undefined if it has met no other transaction. */
   key: Uint8Array | undefined
   /** The time of the waits, and of the attempts that were lost. */

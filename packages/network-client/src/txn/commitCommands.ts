@@ -29,7 +29,7 @@ export interface Prewriting extends Writing {
   readonly isSmall: boolean
   /** False unless the stores are known to be ReefKV's: TiKV lets a client that does not know async commit roll one back. */
   readonly allowsAsyncCommit: boolean
-  /** The transaction is serializable, and its reads must be checked before its primary key is committed. */
+  /** The transaction has recorded reads, which must be checked before its primary key is committed. */
   readonly checksReads: boolean
   /** With `checksReads`: the store can check these, and commit in one phase. */
   readonly onlyRead?: OnlyRead | undefined

@@ -262,6 +262,8 @@ export const database: Examples = {
   indexed: (a, { rows }) => a.indexed(rows),
   checkIndexes: (a, { rows }) => a.checkIndexes(rows, { repair: true }),
   dropIndex: (a, { rows }) => a.dropIndex(rows, "tags"),
+  checkReferences: (a, { rows }) => a.checkReferences(rows),
+  dropReference: (a, { rows }) => a.dropReference(rows, "user"),
   upgrade: (a, { rows }) => Promise.all([a.upgrade(rows), a.upgrade(jobs)]),
   downgrade: (a, { rows }) => Promise.all([rows, jobs].map((one) => a.downgrade(one, { migrations: 0 }))),
   // A database on virtual time refuses these two. listeners.test.ts closes a real one during them.

@@ -18,11 +18,13 @@ type PathsFor<Value, Key> =
   | { readonly [At in keyof Key]: PathFor<Value, Key[At]> }
   | (Key extends readonly [infer Only] ? PathFor<Value, Only> : never)
 
+type KeyOfParent<To, OwnKey> = To extends "self" ? OwnKey : To extends { readonly "~key"?: infer Key } ? Key : never
+
 /** `on` has a field or path for each part of the key of `to`. */
 export type References<Value, OwnKey, Parents> = {
   readonly [At in keyof Parents]: {
     readonly to: Parents[At]
-    readonly on: NoInfer<PathsFor<Value, Parents[At] extends { readonly "~key"?: infer Key } ? Key : OwnKey>>
+    readonly on: NoInfer<PathsFor<Value, KeyOfParent<Parents[At], OwnKey>>>
   }
 }
 
@@ -68,6 +70,10 @@ export const shownFields = (fields: ReadonlyArray<string>): string => {
   const list = fields.map((field) => JSON.stringify(field)).join(", ")
   return fields.length === 1 ? list : `[${list}]`
 }
+
+/** The `field` of a CollectionError. */
+export const errorFieldOf = ({ fields }: StoredReference): string =>
+  fields.length === 1 ? fields.join() : JSON.stringify(fields)
 
 export const shownReference = ({ fields, parent }: Pick<StoredReference, "fields" | "parent">): string =>
   `the reference on ${shownFields(fields)} to ${parent}`

@@ -25,9 +25,8 @@ export interface ParentLink {
 }
 
 /** Whether the row exists and has no TTL. */
-export const isPermanent = (row: Row | undefined): boolean => row?.expiresMs === Number.POSITIVE_INFINITY
-
-export const canBeParent = (bytes: Uint8Array | undefined): boolean => isPermanent(bytes && decodeRow(bytes))
+export const canBeParent = (bytes: Uint8Array | undefined): boolean =>
+  bytes !== undefined && decodeRow(bytes).expiresMs === Number.POSITIVE_INFINITY
 
 /** As in SQL, a null or absent field names no parent. A caller that has decoded the row passes its value. */
 export const parentLinksOf = (

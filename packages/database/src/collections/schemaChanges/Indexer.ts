@@ -8,8 +8,10 @@ import { refuseWhileRestoring } from "../../common/isRestoring.ts"
 import { fenced } from "../../locks/fenced.ts"
 import { withLock } from "../../locks/lock.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
+import { serves, shownReference } from "../definitions/references.ts"
 import { type AnyCollection, demandsOf, isComplete, needsOf } from "../shapes/fitShape.ts"
 import { shared } from "../shapes/shapes.ts"
+import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
   type IndexKind,
   indexesIn,
@@ -88,12 +90,19 @@ export class Indexer {
     }
     await shapes.check(definition)
     // The old index keeps the values unique until the declared one does. It stays if the rows do not fit that one.
-    if (isReplaced && declared.unique) await this.indexed(definition)
+    // In the same way it serves the references until then.
+    if (isReplaced && (declared.unique || before.references !== undefined)) await this.indexed(definition)
     const isUnwanted = (one: IndexKind) =>
       hasOtherOptions(one) || (one.field === declared?.field && one.unique && !declared.unique)
     const isFound = await updateShape(store, collection, (shape) => {
       const found = kindsIn(shape).filter(isUnwanted)
       if (found.length === 0) return undefined
+      for (const reference of referencesNeeding(shape, (index) => isUnwanted(kindOf(index)))) {
+        // A unique index is rebuilt as a plain one below.
+        if (declared !== undefined && serves(declared.field, reference.fields)) continue
+        const advice = "Call db.dropReference first, or db.indexed with another index that begins with those fields"
+        throw errorIn(collection, `dropIndex: ${field} is the last index of ${shownReference(reference)}. ${advice}`)
+      }
       const others = (shape.dropped ?? []).filter((one) => declared === undefined || !isSameKind(one, declared))
       return { dropped: [...others, ...found.filter((kind) => !isDroppedIn(shape, kind))] }
     })
@@ -164,5 +173,6 @@ export class Indexer {
 
 const isSameKind = (a: IndexKind, b: IndexKind): boolean => a.field === b.field && a.unique === b.unique
 
-const kindsIn = (shape: StoredShape): ReadonlyArray<IndexKind> =>
-  indexesIn(shape).map(({ field, unique }) => ({ field: declaredNameOf(field), unique }))
+const kindOf = ({ field, unique }: IndexKind): IndexKind => ({ field: declaredNameOf(field), unique })
+
+const kindsIn = (shape: StoredShape): ReadonlyArray<IndexKind> => indexesIn(shape).map(kindOf)

@@ -16,6 +16,7 @@ import { CollectionError, errorIn } from "../../common/errors.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { encoded } from "../../schemas/validated.ts"
+import { shownReference } from "../definitions/references.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { writeRow } from "../rows/writeRow.ts"
 import {
@@ -28,6 +29,7 @@ import {
   needsOf,
   withAdded
 } from "../shapes/fitShape.ts"
+import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
   isDroppedIn,
   readShape,
@@ -208,6 +210,13 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     if (before.upgradingFrom === before.migrations) await removeMark(store, collection, () => true)
     if (before.migrations <= target) return
     const unfit = await tryOldForm(work, definition, before, target, rewritten)
+    const lost =
+      before.references?.find((one) => one.migrations > target) ??
+      referencesNeeding(before, ({ field }) => unfit.has(field))[0]
+    if (lost !== undefined) {
+      const problem = `the old form has no index for ${shownReference(lost)}`
+      throw errorIn(collection, `downgrade: ${problem}. Call db.dropReference first`)
+    }
     // The next upgrade adds them again.
     await removeIndexes(work, collection, (_, { field }) => unfit.has(field))
     // Before a row is written in the old form, all programs must expect it: no search may rely on an index of the new

@@ -1,7 +1,13 @@
 /** References in stored shapes. The child's shape has them, and the parent's shape has the names of its children. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { errorIn } from "../../common/errors.ts"
-import { isSameReference, type Reference, type StoredReference, serves, shownReference } from "../definitions/references.ts"
+import {
+  isSameReference,
+  type Reference,
+  type StoredReference,
+  serves,
+  shownReference
+} from "../definitions/references.ts"
 import { type AnyCollection, checkKeyTypes, type Demands, demandsOf, firstShapeOf, isFreshIn } from "./fitShape.ts"
 import { indexesIn, isDroppedIn, readShape, type StoredIndex, type StoredShape, writeShape } from "./storedShape.ts"
 
@@ -21,7 +27,11 @@ export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defau
 }
 
 /** Adds what the shapes of the child and its parents lack. A parent without a shape gets its first one. */
-export const addReferences = async (txn: KvTransaction, definition: AnyCollection, references: ReadonlyArray<Reference<AnyCollection>>): Promise<void> => {
+export const addReferences = async (
+  txn: KvTransaction,
+  definition: AnyCollection,
+  references: ReadonlyArray<Reference<AnyCollection>>
+): Promise<void> => {
   const { name } = definition
   const shapeOf = async (one: AnyCollection): Promise<StoredShape> =>
     (await readShape(txn, one.name)) ?? firstShapeOf(one, await demandsOf(one))
@@ -39,7 +49,7 @@ export const addReferences = async (txn: KvTransaction, definition: AnyCollectio
 }
 
 /** The indexes that have the children of a parent in one range, or will when they are filled. */
-export const indexesFor = (shape: StoredShape, { fields }: StoredReference): ReadonlyArray<StoredIndex> =>
+const indexesFor = (shape: StoredShape, { fields }: StoredReference): ReadonlyArray<StoredIndex> =>
   indexesIn(shape).filter((index) => serves(index.field, fields) && !isDroppedIn(shape, index))
 
 /** The indexes that have an entry for every child. */
@@ -48,3 +58,14 @@ export const readyIndexesFor = (shape: StoredShape, reference: StoredReference):
     ({ field, state }) =>
       state === "whole" && isFreshIn(shape, { field, migrations: reference.migrations, hasDefault: false })
   )
+
+/** The references that would lose their last index. One that is still being filled cannot replace a ready one. */
+export const referencesNeeding = (
+  shape: StoredShape,
+  isRemoved: (index: StoredIndex) => boolean
+): ReadonlyArray<StoredReference> =>
+  (shape.references ?? []).filter((reference) => {
+    const ready = readyIndexesFor(shape, reference)
+    const best = ready.length > 0 ? ready : indexesFor(shape, reference)
+    return !reference.isInKey && best.length > 0 && best.every(isRemoved)
+  })

@@ -92,7 +92,9 @@ export class CreatedRows {
     if (error.key === undefined)
       return error.reason === "invalid-key" && first >= 0 ? withPosition(name, error, first) : error
     const packed = packKey(error.key)
-    const position = [...this.rows.keys()].findIndex((key, at) => at >= first && equalBytes(key, packed))
+    // References are checked after the last row.
+    const from = error.reason === "missing-parent" ? 0 : first
+    const position = [...this.rows.keys()].findIndex((key, at) => at >= from && equalBytes(key, packed))
     return position < 0 ? error : withPosition(name, error, position)
   }
 

@@ -1,0 +1,112 @@
+/** The check of deleted rows. It probes one range for each row and reference, and relies on finding no living child. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { recordedView } from "@reefkv/client/internal"
+import {
+  describeKey,
+  indexOf,
+  join,
+  restOf,
+  rowKeyOf,
+  sharedRowsOf,
+  tuplesWith,
+  unpackKey
+} from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { CollectionError, errorIn, explainMissingRight } from "../../common/errors.ts"
+import { type Reader, read, smallReadMax, storable } from "../../common/read.ts"
+import { rowIn } from "../../common/storedRows.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
+import { errorFieldOf, shownFields } from "../definitions/references.ts"
+import type { IncomingReference, Links, Target } from "../shapes/Target.ts"
+
+/** The keys of the rows that the call deletes, by the `mapKey` of their stored keys. */
+type Deleted = ReadonlyMap<string, Uint8Array>
+
+/** The most probes that run at the same time. */
+const probesMax = 32
+/** A probe and its repetition at the commit get as much time as the write of this many keys. */
+const keysPerProbe = 4
+
+export const checkChildren = async (
+  txn: KvTransaction,
+  target: Target,
+  links: Links,
+  deleted: Deleted
+): Promise<void> => {
+  const parents = [...deleted.values()]
+  const incoming = await incomingReferences(target, links, parents[0] as Uint8Array)
+  // The index must stay whole until the commit, whose check finds the entries that the snapshot lacks.
+  for (const { limit } of incoming) txn.limitCommit(limit)
+  txn.allowTimeFor(keysPerProbe * parents.length * incoming.length, 0)
+  const probes = parents.flatMap((packed) => incoming.map((from) => ({ packed, from })))
+  const [view, slices] = [recordedView(txn), new TimeSlices()]
+  try {
+    for (let at = 0; at < probes.length; at += probesMax) {
+      if (at > 0) await slices.before(probesMax)
+      const running = probes.slice(at, at + probesMax).map(async ({ from, packed }) => {
+        const child = await firstChild(view, from, packed, deleted)
+        if (child !== undefined) throw hasChildren(target, packed, from, child)
+      })
+      // No probe may outlive the view, and the error must not depend on which answer arrives first.
+      for (const one of await Promise.allSettled(running)) if (one.status === "rejected") throw one.reason
+    }
+  } finally {
+    view.release()
+  }
+}
+
+/** Rejects if one of them cannot be checked. `packed` is the row that such an error names. */
+const incomingReferences = async (
+  { collection, keyTypes }: Target,
+  links: Links,
+  packed: Uint8Array
+): Promise<ReadonlyArray<IncomingReference>> => {
+  const row = (): string => collection + describeKey(unpackKey(packed, keyTypes))
+  const reading = links.children.map((child) =>
+    links.referencesFrom(child).catch((error: unknown) => {
+      throw explainMissingRight(error, row(), `a delete needs the right to read ${child}, whose rows can refer to it`)
+    })
+  )
+  const all = (await Promise.all(reading)).flat()
+  for (const { child, index, reference } of all) {
+    if (reference.isInKey || index !== undefined) continue
+    const problem = `it cannot be deleted, because rows of ${child} can refer to it, and have no ready index on ${shownFields(reference.fields)}`
+    throw errorIn(row(), `${problem}. Call db.indexed or db.dropReference for ${child}`, "refused")
+  }
+  return all
+}
+
+/** Returns the child's stored key. It reads more than one entry only to pass children that are expired or deleted. */
+const firstChild = async (
+  view: Reader,
+  { child, index }: IncomingReference,
+  parent: Uint8Array,
+  deleted: Deleted
+): Promise<Uint8Array | undefined> => {
+  let range = storable(tuplesWith(join(index === undefined ? sharedRowsOf(child) : indexOf(child, index), parent)))
+  for (let limit = 1; ; limit = Math.min(smallReadMax, 4 * limit)) {
+    const entries = await read(view, { range, limit, reverse: false })
+    const keys = entries.map(([key, value]) => (index === undefined ? key : rowKeyOf(child, value)))
+    const rows = index === undefined ? entries.map(([, value]) => value) : await read(view, keys)
+    for (const [i, key] of keys.entries()) {
+      if (!deleted.has(mapKey(key)) && (await rowIn(key, rows[i], view)) !== undefined) return key
+    }
+    const last = entries[limit - 1]
+    if (last === undefined) return undefined
+    range = restOf(range, last[0])
+  }
+}
+
+const hasChildren = (
+  target: Target,
+  packed: Uint8Array,
+  { child, keyTypes, reference }: IncomingReference,
+  childKey: Uint8Array
+): CollectionError => {
+  const row = child + describeKey(unpackKey(childKey, keyTypes, sharedRowsOf(child).length))
+  return new CollectionError("has-children", `${row} refers to it by ${shownFields(reference.fields)}`, {
+    collection: target.collection,
+    key: unpackKey(packed, target.keyTypes),
+    field: errorFieldOf(reference)
+  })
+}

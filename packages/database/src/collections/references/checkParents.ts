@@ -1,0 +1,62 @@
+/** The check of rows that gain parents. It relies only on their presence, so an update of a parent is no conflict. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { recordRead, relyOnPresence, unrecordedView } from "@reefkv/client/internal"
+import { describeKey, type KeyPart, problemOf, shown, unpackKey } from "@reefkv/format/internal"
+import { CollectionError, explainMissingRight } from "../../common/errors.ts"
+import { type Reader, read, smallReadMax } from "../../common/read.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
+import { errorFieldOf, shownFields, shownReference } from "../definitions/references.ts"
+import type { Target } from "../shapes/Target.ts"
+import { canBeParent, type ParentLink } from "./parentLinks.ts"
+
+type Links = ReadonlyArray<ParentLink>
+
+/** Rejects with the error of the first link that has no parent. */
+export const checkParents = async (txn: KvTransaction, target: Target, links: Links): Promise<void> => {
+  const slices = links.length > smallReadMax ? new TimeSlices() : undefined
+  if (slices !== undefined) txn.allowTimeFor(2 * links.length, 0)
+  const view = unrecordedView(txn)
+  try {
+    for (let at = 0; at < links.length; at += smallReadMax) {
+      const page = links.slice(at, at + smallReadMax)
+      if (slices !== undefined) await slices.before(page.length)
+      const parents = await readParents(view, target, page)
+      for (const [i, link] of page.entries()) {
+        if (canBeParent(parents[i])) relyOnPresence(txn, link.key)
+        else {
+          // A serializable transaction may catch the error and act on it.
+          recordRead(txn, link.key, parents[i])
+          throw missingParent(target, link, parents[i] === undefined ? "does not exist" : "has a ttl")
+        }
+      }
+    }
+  } finally {
+    view.release()
+  }
+}
+
+const readParents = async (
+  view: Reader,
+  { collection }: Target,
+  links: Links
+): Promise<ReadonlyArray<Uint8Array | undefined>> => {
+  const keys = links.map(({ key }) => key)
+  const [first] = keys
+  try {
+    return first !== undefined && keys.length === 1 ? [await read(view, first)] : await read(view, keys)
+  } catch (error) {
+    const what = [...new Set(links.map(({ reference }) => shownReference(reference)))].join(" and ")
+    throw explainMissingRight(error, collection, `checking ${what} needs the right to read the parent`)
+  }
+}
+
+const missingParent = (target: Target, { packed, parts, reference }: ParentLink, fault: string): CollectionError => {
+  const isKey = parts.every((part) => problemOf(part) === undefined)
+  const key = isKey ? describeKey(parts as ReadonlyArray<KeyPart>) : `[${parts.map((part) => shown(part)).join(", ")}]`
+  const problem = `${shownFields(reference.fields)} refers to ${reference.parent}${key}, which ${fault}`
+  return new CollectionError("missing-parent", problem, {
+    collection: target.collection,
+    key: unpackKey(packed, target.keyTypes),
+    field: errorFieldOf(reference)
+  })
+}
