@@ -3,6 +3,7 @@ import { Worker } from "node:worker_threads"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { makeKv } from "@reefkv/client/parts"
 import { makeDatabase } from "@reefkv/database/internal"
+import { hostOf } from "@reefkv/database/internal/rows"
 import { rowsOf as prefixOfRows, tuplesWith } from "@reefkv/format"
 import { Effect, Exit, Scope } from "effect"
 import { Watcher } from "../../network-client/src/watch/Watcher.ts"
@@ -119,6 +120,19 @@ test("a table that is lost while the other table of its query advances is rebuil
   loseStore(0)
   release()
   expect(await compared).toHaveLength(2)
+})
+
+test("a timestamp that goes back never gets the newer rows", async () => {
+  const { builds, db } = await start()
+  const sql = openSql(db, [items])
+  const { store } = hostOf.get(db.raw)
+  const older = store.snapshot()
+  await older.timestamp()
+  await db.in(items).put(1, { n: 1 })
+  await sql.ready()
+  spyOn(store, "snapshot").mockReturnValueOnce(older)
+  await compare(db, sql, items)
+  expect(builds).toEqual(["items first-use", "items store-lost"])
 })
 
 test("a feed that is held up delays only its own table, and causes no rebuild", async () => {
