@@ -57,7 +57,9 @@ export const reindexRow = async (
     // A row that keeps its version only gains defaults.
     if (row.version !== version) refuseBroken(definition, packed, broken)
     txn.limitCommit(limit)
-    await writeRow(txn, target, packed, row, { ...row, encoded: encoded(value, details, definition.limits), version })
+    // A value that the migrations have kept names the same parent, so an old orphan does not stop the backfill.
+    const previous = { ...row, version }
+    await writeRow(txn, target, packed, previous, { ...previous, encoded: encoded(value, details, definition.limits) })
     onRowRewritten(txn, collection)
   } else if (lacking.length > 0) {
     txn.limitCommit(limit)
