@@ -10,6 +10,7 @@ import { jobGroups } from "./jobGroups.ts"
 import { live } from "./live.ts"
 import { locks } from "./locks.ts"
 import { queues } from "./queues/index.ts"
+import { references } from "./references.ts"
 import { schedules } from "./schedules.ts"
 import { tenants } from "./tenants.ts"
 
@@ -25,5 +26,6 @@ export const applications: ReadonlyArray<Application> = [
   schedules,
   locks,
   counters,
-  hotRows
+  hotRows,
+  references
 ]

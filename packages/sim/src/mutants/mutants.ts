@@ -14,6 +14,7 @@ import { inLive } from "./inLive.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
+import { inReferences } from "./inReferences.ts"
 import { inRepair } from "./inRepair.ts"
 import { inRerunLocks } from "./inRerunLocks.ts"
 import { inRoundTrips } from "./inRoundTrips.ts"
@@ -48,5 +49,6 @@ export const mutants: ReadonlyArray<Mutant> = [
   inHandovers,
   inLive,
   inRows,
+  inReferences,
   inJobs
 ].flatMap((list) => Object.entries(list).map(([name, mutant]) => ({ name, ...mutant })))

@@ -16,6 +16,19 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
   ["hot-rows", [1], ["committed", "failed", "runsOnUncommitted", "callsChecked"]],
+  [
+    "references",
+    [1, 2, 3, 4],
+    [
+      "has-children",
+      "missing-parent",
+      "refusedWithoutDefinition",
+      "snapshotRacesLost",
+      "serializableRacesLost",
+      "childrenChecked",
+      "splits"
+    ]
+  ],
   ["counters", [1], ["additions", "totalsChecked", "createdWithTtl"]]
 ]
 
