@@ -4,6 +4,7 @@ import { inPart } from "../../../../scripts/hunt/part.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
 import { judgePlans } from "./judgePlans.ts"
+import { judgeReferences } from "./judgeReferences.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 const firstSeed = Number(process.env["REEFKV_SEED"] ?? 1)
@@ -57,6 +58,15 @@ test.each(inPart(plantedBugs))(
     expect(stdout.toString()).toMatch(found)
     // The same program passes without the bug.
     expect(await judge(Number(found.exec(stdout.toString())?.[1]), rows)).toBeUndefined()
+  },
+  timeoutMs
+)
+
+test.each(inPart([{ seeds: 30 }]))(
+  "references refuse the same writes as SQLite's foreign keys in $seeds programs",
+  async ({ seeds }) => {
+    for (let seed = firstSeed; seed < firstSeed + seeds; seed++)
+      expect(await judgeReferences(seed, 1_000)).toContain("overtaken has-children")
   },
   timeoutMs
 )

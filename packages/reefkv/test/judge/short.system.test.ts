@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { changedBy } from "../../../sim/src/mutants/plant.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
 import { judgePlans } from "./judgePlans.ts"
+import { judgeReferences } from "./judgeReferences.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 test.each([
@@ -35,3 +37,10 @@ test("transactions and live queries read about as many rows as db, with the inde
 test("each planted bug fits the source", () => {
   for (const bug of plantedBugs) expect(changedBy(bug).size).toBeGreaterThan(0)
 })
+
+test("references refuse the same writes as SQLite's foreign keys", async () => {
+  const seen = await judgeReferences(seedOr(1), 400)
+  for (const kind of ["call", "transaction", "overtaken"]) {
+    for (const answer of ["done", "missing-parent", "has-children"]) expect(seen).toContain(`${kind} ${answer}`)
+  }
+}, 120_000)

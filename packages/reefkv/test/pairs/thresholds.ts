@@ -13,7 +13,7 @@ export const isOfBytes = (unit: Unit): boolean => unit === "value" || unit === "
 
 /** A name is `PACKAGE/FILE.CONSTANT`, without `src` and `.ts`. The features are those that reach the constant. */
 export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Array<string>]>> = {
-  "database/common/read.smallReadMax": ["items", "batches"],
+  "database/common/read.smallReadMax": ["items", "batches", "references"],
   "database/common/read.pageEntriesMax": ["items", "lists", "sql"],
   "database/common/read.pageBytesMax": ["total", "lists", "reports", "sql"],
   "database/common/PageSize.firstRows": ["items", "searches"],

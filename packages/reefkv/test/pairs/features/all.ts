@@ -5,6 +5,7 @@ import { changes } from "./changes.ts"
 import { coordination } from "./coordination.ts"
 import { copies } from "./copies.ts"
 import { reads } from "./reads.ts"
+import { references } from "./references.ts"
 import { schemas } from "./schemas.ts"
 import { sql } from "./sql.ts"
 import { writes } from "./writes.ts"
@@ -14,6 +15,7 @@ export const features: Features = {
   ...writes,
   ...reads,
   ...schemas,
+  ...references,
   ...changes,
   ...coordination,
   ...bytes,
