@@ -337,3 +337,44 @@ test.each(versions)(
   },
   testTimeoutMs
 )
+
+test(
+  "a client with the right for one side of a reference is refused only where a check needs the other",
+  async () => {
+    const failures = []
+    const teams = named("teams")
+    const referring = (name) => named(name, { index: ["team"], references: [{ on: "team", to: teams }] })
+    const members = referring("members")
+    const writing = (names, more = {}) => databaseWith("dual", { "write-collections": names, ...more }, failures)
+    const expectDenied = async (call, cause) => {
+      const error = await call.catch((error) => error)
+      expect([error.reason, error.code, error.message]).toEqual([
+        "denied",
+        "missing-right",
+        expect.stringContaining(cause)
+      ])
+    }
+    await using both = await writing(["teams", "members"])
+    await both.in(teams).put(1, {})
+    await both.in(members).put(1, { team: 1 })
+
+    await using child = await writing(["members", "guests"])
+    await child.in(members).patch(1, { age: 1 })
+    await child.in(members).insert(2, { team: null })
+    await expectDenied(child.in(members).insert(3, { team: 1 }), 'members: checking the reference on "team" to teams')
+    await expectDenied(child.in(referring("guests")).put(1, {}), 'guests: storing the reference on "team" to teams')
+    expect(await child.in(members).clear()).toBe(2)
+
+    await using parent = await writing(["teams"])
+    await parent.in(teams).put(2, {})
+    await expectDenied(parent.in(teams).delete(2), "teams[2]: a delete needs the right to read members")
+
+    await using readsParent = await writing(["members"], { "read-collections": ["teams"] })
+    await readsParent.in(members).insert(3, { team: 1 })
+    await using readsChild = await writing(["teams"], { "read-collections": ["members"] })
+    expect(await outcome(readsChild.in(teams).delete(1))).toBe("has-children")
+    expect(await readsChild.in(teams).delete(2)).toBe(true)
+    expect(failures).toEqual([])
+  },
+  testTimeoutMs
+)

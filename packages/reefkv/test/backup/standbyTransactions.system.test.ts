@@ -139,3 +139,31 @@ test("while the archive is silent, only serializable transactions fail, and they
   silence.resolve()
   expect([await read(serializable), runs]).toEqual([0, 2])
 }, 120_000)
+
+test("references are checked on the holder's data", async () => {
+  const backup = { to: join(root, "references-archive"), durable: true }
+  const notes = collection("notes", {
+    key: [Number],
+    value: unchecked(),
+    index: ["row"],
+    references: [{ on: "row", to: rows }]
+  })
+  await using holder = await startHolder(backup)
+  await holder.in(rows).putMany(["gone", "used"].map((key) => [key, 0]))
+  await holder.in(notes).put(1, { row: "a" })
+  await using standby = await open({ backup, onEvent, timeoutMs: 50_000 })
+  await holder.transaction((tx) =>
+    Promise.all([tx.in(rows).put("new", 0), tx.in(rows).delete("gone"), tx.in(notes).put(1, { row: "used" })])
+  )
+  const calls = Promise.allSettled([
+    ...["new", "gone"].map((row, i) => standby.transaction((tx) => tx.in(notes).put(2 + i, { row }))),
+    ...["a", "used"].map((row) => standby.transaction((tx) => tx.in(rows).delete(row)))
+  ])
+  await holder.close()
+  expect((await calls).map((one) => one.reason?.reason ?? one.status)).toEqual([
+    "fulfilled",
+    "missing-parent",
+    "fulfilled",
+    "has-children"
+  ])
+}, 120_000)

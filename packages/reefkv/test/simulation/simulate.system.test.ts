@@ -243,3 +243,33 @@ test("checkIndexes ends in virtual time, although its module is loaded on demand
     processes: { writer: (db) => db.in(rows).put(["a"], 1) },
     check: async (db) => expect(await db.checkIndexes(rows)).toMatchObject({ rows: 1, faults: 0 })
   }))
+
+test("references hold between processes, and checkReferences ends in virtual time", () => {
+  const notes = collection("notes", {
+    key: [String],
+    value: unchecked(),
+    index: ["row"],
+    references: [{ on: "row", to: rows }]
+  })
+  const keys = [..."abcde"]
+  let refusals = 0
+  const writeAll = async (write) => {
+    for (const key of keys) {
+      await write(key).catch((error) => {
+        expect(["missing-parent", "has-children"]).toContain(error.reason)
+        refusals += 1
+      })
+    }
+  }
+  return calmRun({
+    setup: async (db) => {
+      await db.in(rows).putMany(keys.map((key) => [key, 1]))
+      await db.checkReferences(notes)
+    },
+    processes: {
+      adder: (db) => writeAll((row) => db.in(notes).put(row, { row })),
+      remover: (db) => writeAll((row) => db.in(rows).delete(row))
+    },
+    check: async (db) => expect([(await db.checkReferences(notes)).missing, refusals]).toEqual([0, keys.length])
+  })
+})

@@ -25,3 +25,4 @@ testOnTikv([
 testOnTikv(["../../database/test/database/serializable"])
 // Its live queries must see a row that lives for half a second.
 testOnTikv(["../../database/test/collections/queries/counts"], { resolveEveryMs: 100 })
+testOnTikv(["../../database/test/collections/references/commits", "../../database/test/collections/references/writes"])

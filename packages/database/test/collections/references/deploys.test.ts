@@ -1,0 +1,169 @@
+/** Declaring, storing and removing references, and the schema changes that meet them. */
+
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import { z } from "zod"
+import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
+import { define, errorOf, outcome, plainUsers, teams, users, usersWith } from "./teams.ts"
+
+let world: Awaited<ReturnType<typeof virtualStore>>
+let db: ReturnType<typeof world.process>
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+  await db.in(teams).putMany([1, 2, 3].map((id) => [id, {}]))
+})
+afterEach(() => world.close())
+
+const same = (row) => row
+const shapeOf = (name: string) => readShape(world.store.snapshot(), name)
+
+test.each([
+  ['Add index: ["team"]', { index: [["age", "team"]] }],
+  ["without ignoreCase", { index: [{ on: "team", ignoreCase: true }] }],
+  ["must be an array", { references: {} }],
+  ["it contains null", { references: [null] }],
+  ["on is 1", { references: [{ on: 1, to: teams }] }],
+  ["already defined, got undefined", { references: [{ on: "team" }] }],
+  ["unknown option onDelete", { references: [{ on: "team", to: teams, onDelete: "cascade" }] }],
+  ["a field for each key part", { references: [{ on: ["team", "id"], to: teams }] }],
+  ["key parts of the types [number]", { key: [String], keyFields: ["team"] }],
+  ["keeps of migration 1", { migrations: [{ up: same, down: same }] }]
+])("a wrong definition is refused: %s", (message, options) => {
+  expect(() => usersWith(options)).toThrow(message)
+})
+
+test("a default other than null is refused before anything is stored", async () => {
+  const put = (team) => db.in(usersWith({ value: z.object({ team: z.number().nullable().default(team) }) })).put(1, {})
+  expect((await errorOf(put(1))).message).toContain("team must not get its value from a default")
+  expect(await shapeOf("users")).toBeUndefined()
+  expect(await outcome(put(null))).toBe("ok")
+})
+
+test("adding a reference does not wait, and checkReferences lists the orphans of the first lease too", async () => {
+  const other = world.process()
+  await other.in(plainUsers).put(1, { team: 8 })
+  const startMs = world.clock.nowMs()
+  await db.in(users).put(2, { team: 1 })
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+  expect(world.clock.nowMs() - startMs).toBeLessThan(10)
+  const checking = db.checkReferences(users)
+  await world.clock.pause(20)
+  await other.in(plainUsers).put(3, { team: 9 })
+  const orphans = [
+    { key: [1], parent: "teams", parentKey: [8] },
+    { key: [3], parent: "teams", parentKey: [9] }
+  ]
+  expect(await checking).toEqual({ rows: 3, missing: 2, orphans })
+  expect(await outcome(other.in(plainUsers).put(4, { team: 9 }))).toBe("missing-parent")
+})
+
+test("a shape read in flight does not hide the reference from later calls", async () => {
+  const [reached, gate] = [Promise.withResolvers(), Promise.withResolvers()]
+  let isArmed = false
+  const snapshot = (options) => {
+    const real = world.store.snapshot(options)
+    if (!isArmed) return real
+    isArmed = false
+    const timestamp = () => {
+      reached.resolve()
+      return gate.promise.then(() => real.timestamp())
+    }
+    return { get: (key) => real.get(key), timestamp }
+  }
+  const own = world.process({}, { snapshot })
+  await own.in(teams).put(1, {})
+  isArmed = true
+  const reading = own.dropReference(define("teams"), "none")
+  await reached.promise
+  await own.in(users).put(1, { team: 1 })
+  gate.resolve()
+  await reading
+  expect(await outcome(own.in(teams).delete(1))).toBe("has-children")
+})
+
+test("a start needs no transaction for stored references, and repairs a parent that has lost them", async () => {
+  await db.in(users).put(1, { team: 1 })
+  let count = 0
+  const transaction = (body, options) => {
+    count += 1
+    return world.store.transaction(body, options)
+  }
+  await world.process({}, { transaction }).in(users).put(2, { team: 1 })
+  expect(count).toBe(1)
+  await updateShape(world.store, "teams", () => ({ referencedBy: undefined }))
+  await world.process().in(users).put(3, { team: 1 })
+  expect((await shapeOf("teams")).referencedBy).toEqual(["users"])
+})
+
+test("no parent is deleted until the child's index is filled", async () => {
+  await db.in(define("users")).put(1, { team: 1 })
+  await db.in(users).put(2, {})
+  const { message, reason } = await errorOf(db.in(teams).delete(2))
+  expect(reason).toBe("refused")
+  expect(message).toEndWith('no ready index on "team". Call db.indexed or db.dropReference for users')
+  await db.indexed(users)
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+  expect(await db.in(teams).delete(2)).toBe(true)
+})
+
+test("the rows that a migration rewrites are checked, and deletes wait for it", async () => {
+  await db.in(users).put(1, { team: 3 })
+  const up = ({ team }) => ({ team: team + 1 })
+  const newer = usersWith({ migrations: [up] })
+  expect(await outcome(db.indexed(newer))).toBe("missing-parent")
+  await db.in(teams).put(4, {})
+  expect(await outcome(db.in(teams).delete(4))).toBe("refused")
+  await db.indexed(newer)
+  expect(await outcome(db.in(teams).delete(4))).toBe("has-children")
+  expect(await db.in(teams).delete(3)).toBe(true)
+  const back = define("users", { index: ["team"], migrations: [{ up, down: ({ team }) => ({ team: team - 1 }) }] })
+  expect((await errorOf(db.downgrade(back, { migrations: 0 }))).message).toContain("Call db.dropReference first")
+})
+
+test("an upgrade and a downgrade keep a reference whose fields they keep", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const newer = usersWith({ migrations: [{ up: same, down: same, keeps: ["team"] }] })
+  for (const change of [() => db.upgrade(newer), () => db.downgrade(newer, { migrations: 0 })]) {
+    await change()
+    expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+    expect(await outcome(db.in(newer).put(2, { team: 9 }))).toBe("missing-parent")
+  }
+})
+
+test("dropIndex keeps the last ready index of a reference", async () => {
+  await db.in(usersWith({ index: [], unique: ["team"] })).put(1, { team: 1 })
+  expect(await db.dropIndex(users, "team")).toBe(true)
+  const wider = usersWith({ index: [["team", "age"]] })
+  const message = 'team is the last index of the reference on "team" to teams'
+  expect((await errorOf(db.dropIndex(define("users"), "team"))).message).toContain(message)
+  await db.in(wider).put(2, {})
+  expect((await errorOf(db.dropIndex(wider, "team"))).message).toContain(message)
+  await db.indexed(wider)
+  expect(await db.dropIndex(wider, "team")).toBe(true)
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
+test("dropReference removes an undeclared reference, and a program that declares it adds it again", async () => {
+  await db.in(users).put(1, { team: 1 })
+  expect((await errorOf(db.dropReference(users, "team"))).message).toContain("the definition declares")
+  expect((await errorOf(db.dropReference(plainUsers, 1))).message).toContain("needs a field")
+  expect([await db.dropReference(plainUsers, "team"), await db.dropReference(plainUsers, ["team"])]).toEqual([
+    true,
+    false
+  ])
+  expect(await shapeOf("users")).not.toHaveProperty("references")
+  expect(await shapeOf("teams")).not.toHaveProperty("referencedBy")
+  expect(await db.in(teams).delete(1)).toBe(true)
+  expect(await outcome(world.process().in(users).put(2, { team: 1 }))).toBe("missing-parent")
+  await db.dropReference(plainUsers, "team")
+  expect((await db.checkReferences(users)).missing).toBe(1)
+})
+
+test("dropping one of two references to a parent keeps the other", async () => {
+  const index = ["team", "former"]
+  await db.in(usersWith({ index, references: index.map((on) => ({ on, to: teams })) })).put(1, { team: 1, former: 2 })
+  await db.dropReference(users, "former")
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+  expect(await db.in(teams).delete(2)).toBe(true)
+})
