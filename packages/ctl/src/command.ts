@@ -5,6 +5,7 @@ import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
 import { checkIndexes } from "./commands/checkIndexes.ts"
+import { checkReferences } from "./commands/checkReferences.ts"
 import { collections, row, rows } from "./commands/collections.ts"
 import { compare } from "./commands/compare.ts"
 import { config } from "./commands/config.ts"
@@ -75,6 +76,7 @@ const groups = [
       queues,
       queue,
       checkIndexes,
+      checkReferences,
       backup,
       restore,
       salvage,

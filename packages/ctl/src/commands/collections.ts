@@ -31,13 +31,19 @@ const messagesText = (queue: NonNullable<CollectionInfo["queue"]>): string =>
     .map(([state, { count, isPartial }]) => `${count.toLocaleString("en")}${isPartial ? "+" : ""} ${state}`)
     .join(", ")
 
+const fieldsText = (fields: ReadonlyArray<string>): string =>
+  fields.length === 1 ? fields.join() : JSON.stringify(fields)
+
+const referencesText = ({ references = [] }: Pick<CollectionInfo, "references">): string =>
+  references.map(({ fields, parent }) => `${fieldsText(fields)} -> ${parent}`).join(", ")
+
 const indexesText = ({ indexes = [] }: Pick<CollectionInfo, "indexes">): string =>
   indexes
     .filter(({ isFilling }) => !isFilling)
     .toSorted((a, b) => Number(b.isUnique) - Number(a.isUnique))
     .map(({ fields, isUnique, options = [] }) => {
       const notes = [...(isUnique ? ["unique"] : []), ...options].join(", ")
-      return `${fields.length === 1 ? fields.join() : JSON.stringify(fields)}${notes && ` (${notes})`}`
+      return `${fieldsText(fields)}${notes && ` (${notes})`}`
     })
     .join(", ")
 
@@ -56,22 +62,25 @@ export const collections = Command.make(
     const listed = yield* listCollections((yield* txnClient).snapshot())
     const found = listed.map((one) => ({ ...one, isPartial: one.rows === countMax }))
     const hasQueues = found.some(({ queue }) => queue !== undefined)
+    const hasReferences = found.some(({ references }) => references !== undefined)
+    const optional = [...(hasReferences ? ["references"] : []), ...(hasQueues ? ["queue"] : [])]
     const lines = found.map(({ isPartial, key, name, queue, rows, ...shape }) => [
       name,
       `${rows.toLocaleString("en")}${isPartial ? "+" : ""}`,
       key.join(", "),
       indexesText(shape),
+      ...(hasReferences ? [referencesText(shape)] : []),
       ...(hasQueues ? [queue === undefined ? "" : messagesText(queue)] : [])
     ])
     yield* print(found, () =>
       found.length === 0
         ? "there are no collections"
-        : table(["name", "rows", "key", "indexes", ...(hasQueues ? ["queue"] : [])], lines, new Set(["rows"]))
+        : table(["name", "rows", "key", "indexes", ...optional], lines, new Set(["rows"]))
     )
   }, Effect.scoped)
 ).pipe(
   Command.withDescription(
-    "List the collections, queues and counters, with their keys, indexes and messages. A count that is only a lower bound has a + sign, or isPartial with --json"
+    "List the collections, queues and counters, with their keys, indexes, references and messages. A count that is only a lower bound has a + sign, or isPartial with --json"
   ),
   Command.withExamples([
     {

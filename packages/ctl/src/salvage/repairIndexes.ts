@@ -1,16 +1,17 @@
 /** Makes the indexes of a salvaged database agree with its rows. Only the rows and entries that a loss touches can differ. */
 import { makeKv } from "@reefkv/client/parts"
 import { type Range, shapeKey } from "@reefkv/format/internal"
-import { compareIndexes, findNames, Suspects, sourceLine } from "@reefkv/format/internal/browse"
+import { compareIndexes, findNames, findShapes, Suspects, sourceLine } from "@reefkv/format/internal/browse"
 import { Effect } from "effect"
 import { onFile } from "../CtlError.ts"
 import { openDirectory } from "../directory.ts"
 import { replaceShape } from "./replaceShape.ts"
 
-/** `losses` is sorted and not empty. Returns lines for the user. */
+/** `losses` is sorted and not empty. Also repairs the references. Returns lines for the user. */
 export const repairIndexes = Effect.fnUntraced(function* (directory: string, losses: ReadonlyArray<Range>) {
   const clients = yield* openDirectory(directory)
-  const { transaction } = makeKv(clients, async () => {})
+  const store = makeKv(clients, async () => {})
+  const { transaction } = store
   const suspects = new Suspects(losses)
 
   const repair = async (name: string): Promise<ReadonlyArray<string>> => {
@@ -32,16 +33,23 @@ export const repairIndexes = Effect.fnUntraced(function* (directory: string, los
   }
 
   const names = yield* findNames(clients.txn.snapshot())
-  return yield* onFile(directory, async () => {
+  const ofIndexes = yield* onFile(directory, async () => {
     const lines: Array<string> = []
     for (const name of names.filter((one) => one !== "")) {
       const shape = shapeKey(name)
       const isShapeLost = suspects.has(shape) && (await transaction((txn) => txn.get(shape))) === undefined
       if (isShapeLost && (await replaceShape(transaction, name))) {
         lines.push(`${name}: its list of indexes is lost. Call db.indexed before you write, which builds them again`)
+        lines.push(`${name}: if it had references, they are lost too. db.checkReferences stores them again`)
       }
       lines.push(...(await repair(name)))
     }
     return lines
   })
+  const shapes = new Map(yield* findShapes(clients.txn.snapshot()))
+  const signal = yield* Effect.abortSignal
+  const ofReferences = yield* onFile(directory, async () =>
+    (await import("./repairReferences.ts")).repairReferences(store, shapes, signal)
+  )
+  return [...ofIndexes, ...ofReferences]
 }, Effect.scoped)

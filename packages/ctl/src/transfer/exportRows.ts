@@ -26,6 +26,7 @@ import { outlineIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { misfitsOf } from "./misfits.ts"
 import type { ExportOptions, RowStore } from "./options.ts"
+import { withoutReferences } from "./references.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { withRowDigest } from "./rowDigest.ts"
 import { toTagged } from "./taggedJson.ts"
@@ -99,7 +100,7 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
             digests,
             lastId: count + i === 0 ? lastId : undefined,
             // On a line of its own, every filter of jq would have to skip it.
-            shape: count + i === 0 ? toTagged({ ...shape, changes: 0 }) : undefined
+            shape: count + i === 0 ? toTagged({ ...withoutReferences(shape), changes: 0 }) : undefined
           })
         )
         yield lines.join("\n")

@@ -19,6 +19,7 @@ import { loadDefinition } from "./loadDefinition.ts"
 import type { ImportOptions, RowStore } from "./options.ts"
 import { RereadableInput } from "./RereadableInput.ts"
 import { readJsonLines } from "./readJsonLines.ts"
+import { addSelfReferences, refersToItself, withoutSelfReferences } from "./references.ts"
 import { refuseQueue } from "./refuseQueue.ts"
 import { SerialIds } from "./SerialIds.ts"
 import { StoredWriter } from "./StoredWriter.ts"
@@ -40,12 +41,13 @@ export const importRows = async (
 ): Promise<void> => {
   const { collection: name, overwrite, timeZone } = options
   if (timeZone !== undefined) checkTimeZone(timeZone)
-  const definition = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
+  const declared = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
   const leaseMs = isEmbedded ? embeddedLeaseMs : clusterLeaseMs
   const onEvent = makeWarn()
   // `Import` completes the indexes before its first write.
   const shapes = new Shapes(store, realClock, leaseMs, () => {}, onEvent)
   const shape = (await shapes.find(name))?.stored
+  const definition = declared === undefined || refersToItself(name, shape) ? declared : withoutSelfReferences(declared)
   if (shape !== undefined) await refuseQueue(store.snapshot(), name, shape)
   if (shape !== undefined && definition !== undefined) checkFit(shape, definition)
   const read = options.format === "csv" ? (await import("./readCsv.ts")).readCsv : readJsonLines
@@ -62,6 +64,7 @@ export const importRows = async (
       entries,
       await clockOffsetOf(store)
     )
+    if (declared !== undefined && declared !== definition) await addSelfReferences(db, declared)
   } catch (error) {
     if (options.format !== "csv" || !(error instanceof BadInput)) throw error
     const { withTitleHint } = await import("./csvTitle.ts")
@@ -293,6 +296,8 @@ const isOfStore = (error: unknown): boolean =>
 const atLine = (error: unknown, line: number): BadInput => {
   if (error instanceof BadInput) return new BadInput(error.message, line, error.otherDateOrder)
   const problem = error instanceof Error ? error.message : String(error)
+  if (error instanceof CollectionError && error.reason === "missing-parent")
+    return new BadInput(`${problem}; import parents before their children`, line)
   const exists = error instanceof CollectionError && error.reason === "exists"
   return new BadInput(exists ? `${problem}; --overwrite replaces such rows` : problem, line)
 }

@@ -41,7 +41,21 @@ export interface Shape {
   readonly indexes?: ReadonlyArray<StoredIndex>
 }
 
-export interface CollectionInfo extends Shape {
+export interface ReferenceInfo {
+  readonly fields: ReadonlyArray<string>
+  readonly parent: string
+}
+
+/** An empty list is left out. */
+export interface Relations {
+  readonly references?: ReadonlyArray<ReferenceInfo>
+  /** The collections that refer to this one. */
+  readonly referencedBy?: ReadonlyArray<string>
+}
+
+type FoundShape = Required<Shape> & Relations
+
+export interface CollectionInfo extends Shape, Relations {
   readonly name: string
   /** At most `countMax`, with expired ones that are not deleted yet. */
   readonly rows: number
@@ -85,8 +99,17 @@ const withoutTwins = (stored: ReadonlyArray<StoredIndex>): ReadonlyArray<StoredI
   return [...byFields.values()]
 }
 
+const relationsIn = (stored: Record<string, unknown>): Relations => {
+  const references = listIn(stored["references"]).flatMap((entry) => {
+    const { fields, parent }: Record<string, unknown> = Object(entry)
+    return typeof parent === "string" ? [{ fields: textsIn(fields), parent }] : []
+  })
+  const referencedBy = textsIn(stored["referencedBy"])
+  return { ...(references.length > 0 && { references }), ...(referencedBy.length > 0 && { referencedBy }) }
+}
+
 /** Programs in other languages write shapes too, so no field is trusted. */
-const shapeIn = (bytes: Uint8Array): Required<Shape> | undefined => {
+const shapeIn = (bytes: Uint8Array): FoundShape | undefined => {
   const stored: Record<string, unknown> = Object(unlessForeign(() => decodeValue(bytes)))
   if (!Array.isArray(stored["key"])) return undefined
   const guarded = {
@@ -111,10 +134,16 @@ const shapeIn = (bytes: Uint8Array): Required<Shape> | undefined => {
     indexes
       .filter((one) => !one.isFilling && one.isUnique === isUnique)
       .map(({ fields }) => (fields.length === 1 ? fields.join() : JSON.stringify(fields)))
-  return { key: textsIn(stored["key"]), unique: wholeNames(true), index: wholeNames(false), indexes }
+  return {
+    key: textsIn(stored["key"]),
+    unique: wholeNames(true),
+    index: wholeNames(false),
+    indexes,
+    ...relationsIn(stored)
+  }
 }
 
-export const findShape = (reads: Reads, name: string): Effect.Effect<Required<Shape> | undefined, KvError> =>
+export const findShape = (reads: Reads, name: string): Effect.Effect<FoundShape | undefined, KvError> =>
   Effect.map(valueAt(reads, shapeKey(name)), (bytes) => bytes && shapeIn(bytes))
 
 export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect<boolean, KvError> =>
@@ -146,7 +175,7 @@ export const findNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.R
 /** The collections and queues, in the order of their names. */
 export const findShapes = Effect.fnUntraced(function* (
   reads: Reads
-): Effect.fn.Return<ReadonlyArray<readonly [name: string, shape: Required<Shape>]>, KvError> {
+): Effect.fn.Return<ReadonlyArray<readonly [name: string, shape: FoundShape]>, KvError> {
   const names = yield* findNames(reads)
   const shapes = yield* Effect.forEach(names, (name) => findShape(reads, name), { concurrency: readsAtOnce })
   return names.flatMap((name, at) => (shapes[at] === undefined ? [] : [[name, shapes[at]] as const]))
@@ -174,7 +203,7 @@ const firstPartOf = (key: Uint8Array): Uint8Array =>
 export const collectionNamed = Effect.fnUntraced(function* (
   reads: Reads,
   name: string
-): Effect.fn.Return<Required<Shape> & { readonly head: Uint8Array }, KvError> {
+): Effect.fn.Return<FoundShape & { readonly head: Uint8Array }, KvError> {
   const shape = yield* findShape(reads, name)
   if (shape !== undefined) return { ...shape, head: rowsOf(name) }
   if (name === countersName) return { ...countersShape, head: allCounters() }

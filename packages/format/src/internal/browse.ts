@@ -1,5 +1,14 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
-export { collectionNamed, findNames, findShape, indexNamed, isQueue, readsAtOnce } from "../browse/collections.ts"
+export {
+  collectionNamed,
+  findNames,
+  findShape,
+  findShapes,
+  indexNamed,
+  isQueue,
+  type Relations,
+  readsAtOnce
+} from "../browse/collections.ts"
 export type { Count } from "../browse/counts.ts"
 export { timeText } from "../browse/forPeople.ts"
 export { GroupSearch } from "../browse/GroupSearch.ts"

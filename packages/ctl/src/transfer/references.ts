@@ -1,0 +1,32 @@
+/** How the export and import of one collection treat its references. */
+import type { Database } from "@reefkv/database/internal/api"
+import type { AnyCollection, StoredShape } from "@reefkv/database/internal/rows"
+import { orphanText } from "../orphanText.ts"
+import { BadInput } from "./FileRow.ts"
+
+/** A reference is stored in two shapes. An import that copied one of them, as 0.9 would, would store half of it. */
+export const withoutReferences = ({ referencedBy: _, references: __, ...shape }: StoredShape): StoredShape => shape
+
+export const refersToItself = (name: string, shape: StoredShape | undefined): boolean =>
+  shape?.references?.some(({ parent }) => parent === name) === true
+
+/**
+ * An export is in key order, so a row can precede its parent by any distance. The import therefore writes with this
+ * definition, and calls `addSelfReferences` at its end. Returns `definition` itself if there is nothing to leave out.
+ */
+export const withoutSelfReferences = (definition: AnyCollection): AnyCollection => {
+  const { name, references: all = [] } = definition
+  const references = all.filter(({ stored }) => stored.parent !== name)
+  return references.length === all.length ? definition : { ...definition, references }
+}
+
+export const addSelfReferences = async (db: Database, definition: AnyCollection): Promise<void> => {
+  const {
+    missing,
+    orphans: [first]
+  } = await db.checkReferences(definition)
+  if (first === undefined) return
+  throw new BadInput(
+    `missing parents after the last row: ${missing}. For example, ${orphanText(first)}. ctl check-references lists them`
+  )
+}
