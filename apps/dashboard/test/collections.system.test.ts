@@ -102,6 +102,31 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     await shows("These are the first 200,000 characters")
   })
 
+  test("references link a child and its parent to each other", async () => {
+    const parent = collection("<i>teams", { key: [String, Number], value: unchecked() })
+    const on = ["league", "teamId"]
+    const players = collection("players", {
+      key: [Number],
+      value: unchecked(),
+      index: [on, "coachId"],
+      references: [
+        { on, to: parent },
+        { on: "coachId", to: "self" }
+      ]
+    })
+    await db.in(players).put(1, { coachId: 1 })
+    await page.goto(url)
+    await page.reload()
+    await link("players 1").click()
+    const list = page.getByRole("region", { name: "References" })
+    await shows("Refers to <i>teams by league, teamId")
+    expect(await list.getByRole("link").count()).toBe(2)
+    await list.getByRole("link", { name: "<i>teams" }).click()
+    await shows("Referenced by players")
+    await link(/^orders/).click()
+    await list.waitFor({ state: "detached" })
+  })
+
   const button = (name) => page.getByRole("button", { name, exact: true })
   const confirm = async (name, confirmation = name) => {
     await button(name).click()

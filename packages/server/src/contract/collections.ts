@@ -37,6 +37,10 @@ export interface CollectionRow {
   readonly hasMore: boolean
   /** All that can be searched. */
   readonly indexes?: ReadonlyArray<IndexRow>
+  /** The fields that hold the key of a row in `parent`. */
+  readonly references?: ReadonlyArray<{ readonly fields: ReadonlyArray<string>; readonly parent: string }>
+  /** The collections that refer to this one. */
+  readonly referencedBy?: ReadonlyArray<string>
   /** Only a queue has it. */
   readonly queue?: Readonly<Record<MessageState, Count>>
 }

@@ -4,6 +4,7 @@ import { counted } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
 import { type CollectionProps, Pages, Pending, Time } from "./parts.tsx"
+import { References } from "./References.tsx"
 import { listLink, queryWith, rowLink } from "./route.ts"
 import { SearchForm } from "./SearchForm.tsx"
 import { useAnswer } from "./useAnswer.ts"
@@ -44,6 +45,7 @@ export const Rows = ({ collection, query }: CollectionProps) => {
   return (
     <>
       <h2>{isSearch ? <a href={listLink(name)}>{name}</a> : name}</h2>
+      <References {...collection} />
       <SearchForm collection={collection} query={query} />
       {index?.isFilling && (
         <p className="notice">
