@@ -147,14 +147,10 @@ export const articleRoutes = (db: Database) =>
     })
     .on(["POST", "DELETE"], "/articles/:slug/favorite", async (c) => {
       const viewer = signedIn(c)
-      const article = await db.transaction(async (tx) => {
-        const article = await articleAt(tx, c.req.param("slug"))
-        const favorite = { userId: viewer.id, articleId: article.id }
-        if (c.req.method === "POST") await tx.in(favorites).put([viewer.id, article.id], favorite)
-        else await tx.in(favorites).delete(viewer.id, article.id)
-        return article
-      })
-      // The count is read afterwards. In the transaction, it would make the fans of an article conflict.
+      const article = await articleAt(db, c.req.param("slug"))
+      const favorite = { userId: viewer.id, articleId: article.id }
+      if (c.req.method === "POST") await db.in(favorites).put([viewer.id, article.id], favorite)
+      else await db.in(favorites).delete(viewer.id, article.id)
       return c.json({ article: await viewOf(db.snapshot(), article, viewer) })
     })
     .get("/tags", async (c) => {

@@ -28,10 +28,8 @@ export const commentRoutes = (db: Database) =>
     .post("/articles/:slug/comments", async (c) => {
       const viewer = signedIn(c)
       const { body } = (await bodyOf(c, Draft)).comment
-      const comment = await db.transaction(async (tx) => {
-        const { id: articleId } = await articleAt(tx, c.req.param("slug"))
-        return tx.in(comments).create({ articleId, authorId: viewer.id, body, createdAt: new Date() })
-      })
+      const { id: articleId } = await articleAt(db, c.req.param("slug"))
+      const comment = await db.in(comments).create({ articleId, authorId: viewer.id, body, createdAt: new Date() })
       return c.json({ comment: await viewOf(db.snapshot(), comment, viewer) })
     })
     .delete("/articles/:slug/comments/:id{[0-9]+}", async (c) => {

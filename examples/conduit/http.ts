@@ -29,6 +29,9 @@ export const answerError = (error: Error, c: Context): Response => {
   if (error instanceof CollectionError && error.reason === "taken") {
     return c.json({ errors: { [error.field ?? "body"]: ["has already been taken"] } }, 422)
   }
+  if (error instanceof CollectionError && error.reason === "missing-parent") {
+    return c.json({ errors: { body: ["no such article"] } }, 404)
+  }
   console.error(error)
   return c.json({ errors: { body: ["the server has failed"] } }, error instanceof KvError ? 503 : 500)
 }

@@ -22,7 +22,7 @@ const bodyBytesMax = 1_000_000
 /** Slugs and names from the URL are searched in indexes, whose keys are limited to 4 KiB. */
 const urlLengthMax = 3_000
 
-/** `db` must be serializable by default. Then no comment or favorite can outlive its article. */
+/** `db` must be serializable by default. Then concurrent requests cannot exceed the limit of followed users. */
 export const conduit = async (db: Database) => {
   const secret = await secretOf(db)
   return new Hono<Env>()

@@ -57,7 +57,8 @@ export const favorites = collection("favorites", {
   key: [String, String],
   keyFields: ["userId", "articleId"],
   value: z.object({ userId: z.string(), articleId: z.string() }),
-  index: ["articleId"]
+  index: ["articleId"],
+  references: [{ on: "articleId", to: articles }]
 })
 
 export const Comment = z.object({
@@ -73,7 +74,8 @@ export const comments = collection("comments", {
   keyFields: ["id"],
   generate: "serial",
   value: Comment,
-  index: ["articleId"]
+  index: ["articleId"],
+  references: [{ on: "articleId", to: articles }]
 })
 
 /** The number of articles of each tag that is in use. */

@@ -6,7 +6,7 @@ import { hashOf, isPassword, tokenFor } from "./credentials.ts"
 import { bodyOf, type Env, refuse, signedIn } from "./http.ts"
 import { follows, text, User, users } from "./schema.ts"
 
-/** A snapshot or a transaction. */
+/** The database, a snapshot or a transaction. */
 export type Reader = Pick<DatabaseSnapshot, "in">
 
 /** The feed passes all followed users to `byAny`, which takes this many values. */
