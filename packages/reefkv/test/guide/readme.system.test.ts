@@ -14,7 +14,7 @@ const exampleCounts = {
   "../../../../docs/reference/collections.md": 1,
   "../../../../docs/reference/reports.md": 1,
   [guide("adapters")]: 4,
-  [guide("collections")]: 8,
+  [guide("collections")]: 9,
   [guide("deploys")]: 2,
   [guide("effect")]: 4,
   [guide("expiry")]: 1,
