@@ -8,7 +8,11 @@ const Link = ({ name }: { readonly name: string }) => (
   </a>
 )
 
-export const References = ({ name, referencedBy = [], references = [] }: CollectionRow) =>
+export const References = ({
+  collection: { name, referencedBy = [], references = [] }
+}: {
+  readonly collection: CollectionRow
+}) =>
   references.length + referencedBy.length > 0 && (
     <section className="references" aria-label="References">
       {references.map(({ fields, parent }) => (

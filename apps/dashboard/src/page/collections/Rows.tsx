@@ -45,7 +45,7 @@ export const Rows = ({ collection, query }: CollectionProps) => {
   return (
     <>
       <h2>{isSearch ? <a href={listLink(name)}>{name}</a> : name}</h2>
-      <References {...collection} />
+      <References collection={collection} />
       <SearchForm collection={collection} query={query} />
       {index?.isFilling && (
         <p className="notice">
