@@ -14,6 +14,7 @@ import * as raft from "../src/queries/raft.ts"
 import { family, type Query } from "../src/queries/text.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
+import { withSharedStatements } from "./sharedStatements.ts"
 
 const json = (value: unknown): string => JSON.stringify(value, null, 2)
 const headOf = (folder: string): string => `/** Generated from src/${folder} by \`bun run generate\`; do not edit. */`
@@ -60,7 +61,8 @@ const modules = {
   ]
 }
 
-for (const [name, parts] of Object.entries(modules)) {
+for (const [name, [head, ...declarations]] of Object.entries(modules)) {
+  const parts = [head, ...withSharedStatements(declarations)]
   const [path, text] = [join(import.meta.dir, "../src/generated", name), `${parts.join("\n\n")}\n`]
   if (!process.argv.includes("--check")) writeFileSync(path, text)
   else if (readFileSync(path, "utf8") !== text) {

@@ -1,6 +1,22 @@
 /** Generated from src/queries by `bun run generate`; do not edit. */
 import type { ColumnFamily } from "@reefkv/engine"
 
+const sql0 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?"
+
+const sql1 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?"
+
+const sql2 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+
+const sql3 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+
+const sql4 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry WHERE entry.\"key\" >= ?"
+
+const sql5 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry WHERE entry.\"key\" >= ?"
+
+const sql6 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+
+const sql7 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+
 export const anyRow = (): string => "SELECT 1 WHERE EXISTS (SELECT \"cf_default\".\"key\" FROM \"cf_default\") OR EXISTS (SELECT \"cf_lock\".\"key\" FROM \"cf_lock\") OR EXISTS (SELECT \"cf_write\".\"key\" FROM \"cf_write\") OR EXISTS (SELECT \"cf_raft\".\"key\" FROM \"cf_raft\")"
 
 export const copyFile = (): string => "VACUUM INTO ?"
@@ -102,34 +118,34 @@ export const positionAfter = (): string => "select \"position\" from \"row_diges
 export const putDigest = (): string => "REPLACE INTO \"row_digest\" (\"position\", \"rows\", \"bytes\", \"sum\") VALUES (?, ?, ?, ?)"
 
 const rowTotalsTexts = {
-  "default,false,false": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_default\" AS entry LEFT JOIN \"cf_default\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?",
-  "default,false,true": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_default\" AS entry LEFT JOIN \"cf_default\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?",
-  "default,true,false": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_default\" AS entry LEFT JOIN \"cf_default\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "default,true,true": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_default\" AS entry LEFT JOIN \"cf_default\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "lock,false,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_lock\" AS entry WHERE entry.\"key\" >= ?",
-  "lock,false,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_lock\" AS entry WHERE entry.\"key\" >= ?",
-  "lock,true,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "lock,true,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "write,false,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_write\" AS entry WHERE entry.\"key\" >= ?",
-  "write,false,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_write\" AS entry WHERE entry.\"key\" >= ?",
-  "write,true,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "write,true,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raft,false,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raft\" AS entry WHERE entry.\"key\" >= ?",
-  "raft,false,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raft\" AS entry WHERE entry.\"key\" >= ?",
-  "raft,true,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raft\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raft,true,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raft\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw,false,false": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw\" AS entry LEFT JOIN \"cf_raw\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?",
-  "raw,false,true": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_raw\" AS entry LEFT JOIN \"cf_raw\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?",
-  "raw,true,false": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw\" AS entry LEFT JOIN \"cf_raw\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw,true,true": "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_raw\" AS entry LEFT JOIN \"cf_raw\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw_lock,false,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw_lock\" AS entry WHERE entry.\"key\" >= ?",
-  "raw_lock,false,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raw_lock\" AS entry WHERE entry.\"key\" >= ?",
-  "raw_lock,true,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw_lock,true,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raw_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw_write,false,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw_write\" AS entry WHERE entry.\"key\" >= ?",
-  "raw_write,false,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raw_write\" AS entry WHERE entry.\"key\" >= ?",
-  "raw_write,true,false": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_raw_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
-  "raw_write,true,true": "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_raw_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+  "default,false,false": sql0("default"),
+  "default,false,true": sql1("default"),
+  "default,true,false": sql2("default"),
+  "default,true,true": sql3("default"),
+  "lock,false,false": sql4("lock"),
+  "lock,false,true": sql5("lock"),
+  "lock,true,false": sql6("lock"),
+  "lock,true,true": sql7("lock"),
+  "write,false,false": sql4("write"),
+  "write,false,true": sql5("write"),
+  "write,true,false": sql6("write"),
+  "write,true,true": sql7("write"),
+  "raft,false,false": sql4("raft"),
+  "raft,false,true": sql5("raft"),
+  "raft,true,false": sql6("raft"),
+  "raft,true,true": sql7("raft"),
+  "raw,false,false": sql0("raw"),
+  "raw,false,true": sql1("raw"),
+  "raw,true,false": sql2("raw"),
+  "raw,true,true": sql3("raw"),
+  "raw_lock,false,false": sql4("raw_lock"),
+  "raw_lock,false,true": sql5("raw_lock"),
+  "raw_lock,true,false": sql6("raw_lock"),
+  "raw_lock,true,true": sql7("raw_lock"),
+  "raw_write,false,false": sql4("raw_write"),
+  "raw_write,false,true": sql5("raw_write"),
+  "raw_write,true,false": sql6("raw_write"),
+  "raw_write,true,true": sql7("raw_write")
 }
 export const rowTotals = (cf: ColumnFamily, hasEnd: boolean, checksValues: boolean): string => rowTotalsTexts[`${cf},${hasEnd},${checksValues}`]
 
