@@ -125,7 +125,7 @@ const writeOnce = async (run: ApplicationRun, db: Database, isDeclared: boolean)
 export const references: Application = {
   name: "references",
   what: "deletes of parents race with writes of children, at both isolation levels; no snapshot has an orphan",
-  plan: (run) => {
+  plan: (run: ApplicationRun) => {
     const writer = (isDeclared: boolean) => {
       let done = 0
       const loop = async (db: Database): Promise<void> => {
