@@ -14,6 +14,6 @@ export const inReferences: MutantsByName = {
     workload: "references",
     in: "checkChildren",
     from: "recordedView(txn)",
-    to: "txn.viewWith(txn.isolation)"
+    to: "txn.constructor.viewWith(txn, txn.isolation)"
   }
 }
