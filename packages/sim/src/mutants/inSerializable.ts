@@ -95,8 +95,8 @@ export const inSerializable: MutantsByName = {
     what: "a read of a key that does not exist is not recorded",
     workload,
     in: "ReadSet.addKey",
-    from: "if (this.keys.has(id) ||",
-    to: "if (this.keys.has(id) || value === undefined ||"
+    from: "const id = mapKey(key)",
+    to: "if (value === undefined) return; const id = mapKey(key)"
   },
   "limit-omits-last-row": {
     what: "the recorded range of a scan with a limit ends before its last row",

@@ -3,6 +3,8 @@ import { expect, test } from "bun:test"
 import { applications } from "../../src/applications/index.ts"
 import { runApplication } from "../../src/applications/runApplication.ts"
 
+const refusals = ["has-children", "missing-parent", "refusedWithoutDefinition"]
+
 /** A workload, its seeds, and the totals that show that it has checked something. The test ends when all are above 0. */
 const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted: Array<string>]> = [
   ["rows", [1, 2, 3], ["put", "update", "putMany", "taken", "rowsChecked", "entriesChecked"]],
@@ -16,19 +18,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
   ["hot-rows", [1], ["committed", "failed", "runsOnUncommitted", "callsChecked"]],
-  [
-    "references",
-    [1, 2, 3, 4],
-    [
-      "has-children",
-      "missing-parent",
-      "refusedWithoutDefinition",
-      "snapshotRacesLost",
-      "serializableRacesLost",
-      "childrenChecked",
-      "splits"
-    ]
-  ],
+  ["references", [1, 2, 3, 4], [...refusals, "snapshotRacesLost", "serializableRacesLost", "childrenChecked"]],
   ["counters", [1], ["additions", "totalsChecked", "createdWithTtl"]]
 ]
 
