@@ -14,9 +14,13 @@ const checkParameter = (name: string, value: unknown): void => {
   if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
 }
 
-/** `json_each` must return a bigint as its column holds it. The string that stored JSON has would match no row. */
-const elementOf = (value: unknown): Cell =>
-  typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")
+/** `json_each` must return each number and bigint as its column holds it, or the list would match no row. */
+const elementOf = (value: unknown): Cell => {
+  // JSON would have null for an infinity, and for 2^60 rounded digits, which SQLite reads as another integer.
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    return value.toExponential().replace("Infinity", "9e999")
+  return typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")
+}
 
 const parameterOf = (value: unknown, index: number): Cell => {
   const name = `parameter ${index + 1}`

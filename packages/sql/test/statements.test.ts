@@ -60,6 +60,13 @@ test("the elements of a list equal the same values as parameters", async () => {
     expect(await sql`select value from json_each(${list})`).toEqual(single.flat())
 })
 
+test("a list matches large numbers, infinities and, with unhex, byte arrays", async () => {
+  for (const n of [2 ** 60, -(2 ** 62), 1e20, Infinity, -Infinity])
+    expect(await sql`select ${n} as n where n in (select value from json_each(${[n]}))`).toEqual([{ n }])
+  const bytes = Uint8Array.of(0, 255)
+  expect(await sql`select 1 where ${bytes} in (select unhex(value) from json_each(${[bytes]}))`).toHaveLength(1)
+})
+
 test.each([
   ["an element of parameter 1 is undefined", () => sql`select ${[1, undefined]}`],
   ["parameter 2 is undefined", () => sql`select ${1}, ${undefined}`],
