@@ -131,6 +131,26 @@ test("an upgrade and a downgrade keep a reference whose fields they keep", async
   }
 })
 
+test("an upgrade does not rename the field of a stored reference that its definition omits", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const up = ({ team }) => ({ club: team })
+  const migrations = [{ up, down: ({ club }) => ({ team: club }), renames: { team: "club" } }]
+  const renamed = define("users", { index: ["club"], migrations })
+  expect((await errorOf(db.upgrade(renamed)))?.message).toContain(`does not keep the reference on "team" to teams`)
+  expect(await outcome(db.in(renamed).put(2, { club: 9 }))).toBe("missing-parent")
+  await db.dropReference(renamed, "team")
+  await db.upgrade(renamed)
+  const final = define("users", { index: ["club"], references: [{ on: "club", to: teams }], migrations: [up] })
+  expect((await db.checkReferences(final)).missing).toBe(0)
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
+test("an upgrade needs no keeps for a reference in the key", async () => {
+  await db.in(usersWith({ keyFields: ["team"], index: [] })).put(1, { team: 1 })
+  await db.upgrade(usersWith({ keyFields: ["team"], index: [], migrations: [{ up: same, down: same }] }))
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
 test("dropIndex keeps the last ready index of a reference", async () => {
   await db.in(usersWith({ index: [], unique: ["team"] })).put(1, { team: 1 })
   expect(await db.dropIndex(users, "team")).toBe(true)
