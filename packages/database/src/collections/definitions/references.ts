@@ -104,7 +104,7 @@ const storedFormOf = (
   }
   const migrations = unchangedSince(child.migrations, fields)
   if (migrations > oldestVersionOf(child.migrations))
-    throw refusal(`needs its fields in keeps of migration ${migrations}, because that migration has a down`)
+    throw refusal(`needs its fields in keeps of migration ${migrations}, or that migration as a plain function`)
   return { fields, parent, isInKey: false, migrations }
 }
 

@@ -71,7 +71,8 @@ const incomingReferences = async (
   for (const { child, index, reference } of all) {
     if (reference.isInKey || index !== undefined) continue
     const problem = `it cannot be deleted, because rows of ${child} can refer to it, and have no ready index on ${shownFields(reference.fields)}`
-    throw errorIn(row(), `${problem}. Call db.indexed or db.dropReference for ${child}`, "refused")
+    const advice = `Call db.indexed or db.dropReference for ${child}, or db.upgrade if the index awaits a migration`
+    throw errorIn(row(), `${problem}. ${advice}`, "refused")
   }
   return all
 }

@@ -28,7 +28,7 @@ test.each([
   ["unknown option onDelete", { references: [{ on: "team", to: teams, onDelete: "cascade" }] }],
   ["a field for each key part", { references: [{ on: ["team", "id"], to: teams }] }],
   ["key parts of the types [number]", { key: [String], keyFields: ["team"] }],
-  ["keeps of migration 1", { migrations: [{ up: same, down: same }] }]
+  ["keeps of migration 1, or that migration as a plain function", { migrations: [{ up: same, down: same }] }]
 ])("a wrong definition is refused: %s", (message, options) => {
   expect(() => usersWith(options)).toThrow(message)
 })
@@ -101,7 +101,7 @@ test("no parent is deleted until the child's index is filled", async () => {
   await db.in(users).put(2, {})
   const { message, reason } = await errorOf(db.in(teams).delete(2))
   expect(reason).toBe("refused")
-  expect(message).toEndWith('no ready index on "team". Call db.indexed or db.dropReference for users')
+  expect(message).toContain('no ready index on "team". Call db.indexed or db.dropReference for users')
   await db.indexed(users)
   expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
   expect(await db.in(teams).delete(2)).toBe(true)
@@ -149,6 +149,14 @@ test("an upgrade needs no keeps for a reference in the key", async () => {
   await db.in(usersWith({ keyFields: ["team"], index: [] })).put(1, { team: 1 })
   await db.upgrade(usersWith({ keyFields: ["team"], index: [], migrations: [{ up: same, down: same }] }))
   expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
+test("a delete names db.upgrade if another field of the index awaits a migration", async () => {
+  const newer = usersWith({ index: [["team", "age"]], migrations: [{ up: same, down: same, keeps: ["team"] }] })
+  await db.indexed(newer)
+  expect((await errorOf(db.in(teams).delete(2))).message).toEndWith("db.upgrade if the index awaits a migration")
+  await db.upgrade(newer)
+  expect(await db.in(teams).delete(2)).toBe(true)
 })
 
 test("dropIndex keeps the last ready index of a reference", async () => {
