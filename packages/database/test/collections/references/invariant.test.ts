@@ -95,3 +95,62 @@ test("an old orphan does not stop the backfill after a migration of another fiel
   expect(await db.checkReferences(ranked)).toMatchObject({ missing: 1 })
   expect(await db.checkIndexes(ranked)).toMatchObject({ faults: 0 })
 })
+
+test("a slow delete notices a second reference, which changes only the shape of the child", async () => {
+  await using world = await virtualStore()
+  const [db, script] = [world.process(), world.process()]
+  const index = ["team", "former"]
+  const both = define({ index, references: index.map((on) => ({ on, to: teams })) })
+  await db.in(teams).put(1, {})
+  await db.in(define({ index, references })).put(1, {})
+  const deleting = script.transaction(async (tx) => {
+    await tx.in(teams).delete(1)
+    await db.checkReferences(both)
+    await db.in(both).put(1, { former: 1 })
+  })
+  expect(await outcomeOf(deleting)).toBe("has-children")
+})
+
+test("a serializable transaction that catches missing-parent depends on the absence", async () => {
+  await using world = await virtualStore()
+  const [db, other] = [world.process(), world.process()]
+  await db.in(members).put(1, {})
+  const body = async (tx) => {
+    const result = await outcomeOf(tx.in(members).put(2, { team: 1 }))
+    if (result === "missing-parent") await other.in(teams).put(1, {})
+    await tx.in(members).put(3, {})
+    return result
+  }
+  expect(await db.transaction(body, { isolation: "serializable" })).toBe("done")
+})
+
+const idsBelow = (length: number) => Array.from({ length }, (_, id) => id)
+const inMany = (options = {}) => define({ index: ["all[]"], references: [{ on: "all[]", to: teams }], ...options })
+
+test("the checks reach the rows on both sides of a batch boundary", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  const table = db.in(inMany())
+  await db.in(teams).putMany(idsBelow(128).map((id) => [id, {}]))
+  expect(await outcomeOf(table.put(1, { all: idsBelow(129) }))).toBe("missing-parent")
+  for (const id of [31, 32]) {
+    await table.put(1, { all: [id] })
+    expect(await outcomeOf(db.in(teams).deleteMany(idsBelow(33)))).toBe("has-children")
+  }
+})
+
+test("checkReferences counts all missing parents, and lists the first 1,000", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.in(inMany({ references: [] })).putMany([1, 2].map((id) => [id, { all: idsBelow(501) }]))
+  const { missing, orphans } = await db.checkReferences(inMany())
+  expect([missing, orphans.length]).toEqual([1_002, 1_000])
+})
+
+test("a reference is not stored if its parent is stored with other key types", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.in(collection("teams", { ...plain, key: [String] })).put("a", {})
+  expect(await outcomeOf(db.in(members).put(1, {}))).toBe("other-shape")
+  expect(await outcomeOf(db.in(bare).put(1, { team: 1 }))).toBe("done")
+})
