@@ -16,7 +16,7 @@ import { CollectionError, errorIn } from "../../common/errors.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { encoded } from "../../schemas/validated.ts"
-import { shownReference, unchangedSince } from "../definitions/references.ts"
+import { shownReference } from "../definitions/references.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { writeRow } from "../rows/writeRow.ts"
 import {
@@ -29,7 +29,7 @@ import {
   needsOf,
   withAdded
 } from "../shapes/fitShape.ts"
-import { referencesNeeding } from "../shapes/storedReferences.ts"
+import { referencesNeeding, refuseLostReferences } from "../shapes/storedReferences.ts"
 import {
   isDroppedIn,
   readShape,
@@ -78,12 +78,7 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
     shapes.forget(collection)
     const before = await shapes.declare(definition)
     if (writtenVersionOf(before) === migrations.length) return
-    // The definition can omit a stored reference, whose checks would not find a renamed field.
-    for (const one of before.references ?? []) {
-      if (one.isInKey || unchangedSince(migrations, one.fields) <= writtenVersionOf(before)) continue
-      const advice = "List its fields in keeps, or call db.dropReference first"
-      throw errorIn(collection, `upgrade: a migration does not keep ${shownReference(one)}. ${advice}`)
-    }
+    refuseLostReferences(before, definition, migrations.length)
     const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
     await tryNewForm(alone, definition, before, waiting)
     // The unique indexes of the new form are added first, so that they hold for each row that is written in it. From here on no search

@@ -6,10 +6,19 @@ import {
   type Reference,
   type StoredReference,
   serves,
-  shownReference
+  shownReference,
+  unchangedSince
 } from "../definitions/references.ts"
 import { type AnyCollection, checkKeyTypes, type Demands, demandsOf, firstShapeOf, isFreshIn } from "./fitShape.ts"
-import { indexesIn, isDroppedIn, readShape, type StoredIndex, type StoredShape, writeShape } from "./storedShape.ts"
+import {
+  indexesIn,
+  isDroppedIn,
+  readShape,
+  type StoredIndex,
+  type StoredShape,
+  writeShape,
+  writtenVersionOf
+} from "./storedShape.ts"
 
 export const hasReference = ({ references = [] }: StoredShape, wanted: StoredReference): boolean =>
   references.some(
@@ -23,6 +32,20 @@ export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defau
     if (found === undefined) continue
     const problem = `${found.field} must not get its value from a default, or from a transform of its object`
     throw errorIn(name, `${problem}, because it is in ${shownReference(stored)}`)
+  }
+}
+
+/**
+ * Call it before rows are written in a later version. The checks see only stored values, so they follow a migration of a
+ * reference's field only if the definition declares that reference.
+ */
+export const refuseLostReferences = (shape: StoredShape, definition: AnyCollection, version: number): void => {
+  const { migrations, name, references = [] } = definition
+  for (const one of shape.references ?? []) {
+    if (one.isInKey || references.some(({ stored }) => isSameReference(stored, one))) continue
+    if (unchangedSince(migrations.slice(0, version), one.fields) <= writtenVersionOf(shape)) continue
+    const advice = "Declare that reference, or call db.dropReference first"
+    throw errorIn(name, `a new migration may change the fields of ${shownReference(one)}. ${advice}`)
   }
 }
 

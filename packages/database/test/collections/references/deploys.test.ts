@@ -136,13 +136,32 @@ test("an upgrade does not rename the field of a stored reference that its defini
   const up = ({ team }) => ({ club: team })
   const migrations = [{ up, down: ({ club }) => ({ team: club }), renames: { team: "club" } }]
   const renamed = define("users", { index: ["club"], migrations })
-  expect((await errorOf(db.upgrade(renamed)))?.message).toContain(`does not keep the reference on "team" to teams`)
+  expect((await errorOf(db.upgrade(renamed)))?.message).toContain(`fields of the reference on "team" to teams`)
   expect(await outcome(db.in(renamed).put(2, { club: 9 }))).toBe("missing-parent")
   await db.dropReference(renamed, "team")
   await db.upgrade(renamed)
   const final = define("users", { index: ["club"], references: [{ on: "club", to: teams }], migrations: [up] })
   expect((await db.checkReferences(final)).missing).toBe(0)
   expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
+test("a definition that omits a stored reference cannot add a plain migration", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const renamed = define("users", { migrations: [({ team }) => ({ club: team })] })
+  const { message } = await errorOf(db.in(renamed).put(2, { club: 9 }))
+  expect(message).toContain(`a new migration may change the fields of the reference on "team" to teams`)
+  expect(await db.in(users).list().values()).toEqual([{ team: 1 }])
+  await db.dropReference(renamed, "team")
+  await db.in(renamed).put(2, { club: 9 })
+  expect(await db.in(renamed).list().values()).toEqual([{ club: 1 }, { club: 9 }])
+})
+
+test("a definition without the reference can write with a migration that is stored or reversible", async () => {
+  await db.in(users).put(1, { team: 1 })
+  await db.indexed(usersWith({ migrations: [same] }))
+  const script = db.in(define("users", { index: ["age"], migrations: [same, { up: same, down: same }] }))
+  await script.put(2, { team: 2 })
+  expect(await outcome(script.put(3, { team: 9 }))).toBe("missing-parent")
 })
 
 test("an upgrade needs no keeps for a reference in the key", async () => {
