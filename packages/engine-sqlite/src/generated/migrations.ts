@@ -22,22 +22,22 @@ const sql8 = (): string => "CREATE VIEW \"raft_entry_readable\" AS WITH entry AS
 export const dataMigrations: Migrations = {
   "createRecords": sql0(),
   "lastRecord": "SELECT id, hash, created_at FROM \"__drizzle_migrations\" ORDER BY created_at DESC LIMIT 1",
-  "create": [sql1(), sql2("default"), sql3("lock"), sql3("write"), sql3("raft"), sql2("raw"), sql3("raw_lock"), sql3("raw_write"), sql4("default"), sql4("lock"), sql4("write"), sql4("raft"), sql4("raw"), sql4("raw_lock"), sql4("raw_write")].join(";"),
+  "create": sql1() + ";" + sql2("default") + ";" + sql3("lock") + ";" + sql3("write") + ";" + sql3("raft") + ";" + sql2("raw") + ";" + sql3("raw_lock") + ";" + sql3("raw_write") + ";" + sql4("default") + ";" + sql4("lock") + ";" + sql4("write") + ";" + sql4("raft") + ";" + sql4("raw") + ";" + sql4("raw_lock") + ";" + sql4("raw_write"),
   "versions": [
     {
       "script": "",
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('data_0001', 1)"
     },
     {
-      "script": ["DROP VIEW \"cf_default_readable\"", "DROP VIEW \"cf_lock_readable\"", "DROP VIEW \"cf_write_readable\"", "DROP VIEW \"cf_raft_readable\"", "ALTER TABLE \"cf_default\" RENAME TO \"cf_default_old\"", sql3("default"), sql5("default"), "DROP TABLE \"cf_default_old\"", "ALTER TABLE \"cf_lock\" RENAME TO \"cf_lock_old\"", sql3("lock"), sql5("lock"), "DROP TABLE \"cf_lock_old\"", "ALTER TABLE \"cf_write\" RENAME TO \"cf_write_old\"", sql3("write"), sql5("write"), "DROP TABLE \"cf_write_old\"", "ALTER TABLE \"cf_raft\" RENAME TO \"cf_raft_old\"", sql3("raft"), sql5("raft"), "DROP TABLE \"cf_raft_old\"", sql4("default"), sql4("lock"), sql4("write"), sql4("raft")].join(";"),
+      "script": "DROP VIEW \"cf_default_readable\"" + ";" + "DROP VIEW \"cf_lock_readable\"" + ";" + "DROP VIEW \"cf_write_readable\"" + ";" + "DROP VIEW \"cf_raft_readable\"" + ";" + "ALTER TABLE \"cf_default\" RENAME TO \"cf_default_old\"" + ";" + sql3("default") + ";" + sql5("default") + ";" + "DROP TABLE \"cf_default_old\"" + ";" + "ALTER TABLE \"cf_lock\" RENAME TO \"cf_lock_old\"" + ";" + sql3("lock") + ";" + sql5("lock") + ";" + "DROP TABLE \"cf_lock_old\"" + ";" + "ALTER TABLE \"cf_write\" RENAME TO \"cf_write_old\"" + ";" + sql3("write") + ";" + sql5("write") + ";" + "DROP TABLE \"cf_write_old\"" + ";" + "ALTER TABLE \"cf_raft\" RENAME TO \"cf_raft_old\"" + ";" + sql3("raft") + ";" + sql5("raft") + ";" + "DROP TABLE \"cf_raft_old\"" + ";" + sql4("default") + ";" + sql4("lock") + ";" + sql4("write") + ";" + sql4("raft"),
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('data_0002', 2)"
     },
     {
-      "script": ["DROP VIEW \"cf_default_readable\"", "DROP VIEW \"cf_lock_readable\"", "DROP VIEW \"cf_write_readable\"", "DROP VIEW \"cf_raft_readable\"", "ALTER TABLE \"cf_default\" RENAME TO \"cf_default_old\"", sql2("default"), "INSERT INTO \"cf_default\" (\"key\", \"sum\", \"value\") SELECT \"key\", \"sum\", \"value\" FROM \"cf_default_old\" ORDER BY \"key\"", "DROP TABLE \"cf_default_old\"", sql4("default"), sql4("lock"), sql4("write"), sql4("raft")].join(";"),
+      "script": "DROP VIEW \"cf_default_readable\"" + ";" + "DROP VIEW \"cf_lock_readable\"" + ";" + "DROP VIEW \"cf_write_readable\"" + ";" + "DROP VIEW \"cf_raft_readable\"" + ";" + "ALTER TABLE \"cf_default\" RENAME TO \"cf_default_old\"" + ";" + sql2("default") + ";" + "INSERT INTO \"cf_default\" (\"key\", \"sum\", \"value\") SELECT \"key\", \"sum\", \"value\" FROM \"cf_default_old\" ORDER BY \"key\"" + ";" + "DROP TABLE \"cf_default_old\"" + ";" + sql4("default") + ";" + sql4("lock") + ";" + sql4("write") + ";" + sql4("raft"),
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('data_0003', 3)"
     },
     {
-      "script": ["DROP VIEW \"cf_default_readable\"", "DROP VIEW \"cf_lock_readable\"", "DROP VIEW \"cf_write_readable\"", "DROP VIEW \"cf_raft_readable\"", sql2("raw"), sql3("raw_lock"), sql3("raw_write"), sql4("default"), sql4("lock"), sql4("write"), sql4("raft"), sql4("raw"), sql4("raw_lock"), sql4("raw_write")].join(";"),
+      "script": "DROP VIEW \"cf_default_readable\"" + ";" + "DROP VIEW \"cf_lock_readable\"" + ";" + "DROP VIEW \"cf_write_readable\"" + ";" + "DROP VIEW \"cf_raft_readable\"" + ";" + sql2("raw") + ";" + sql3("raw_lock") + ";" + sql3("raw_write") + ";" + sql4("default") + ";" + sql4("lock") + ";" + sql4("write") + ";" + sql4("raft") + ";" + sql4("raw") + ";" + sql4("raw_lock") + ";" + sql4("raw_write"),
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('data_0004', 4)"
     }
   ]
@@ -46,18 +46,18 @@ export const dataMigrations: Migrations = {
 export const raftMigrations: Migrations = {
   "createRecords": sql0(),
   "lastRecord": "SELECT id, hash, created_at FROM \"__drizzle_migrations\" ORDER BY created_at DESC LIMIT 1",
-  "create": [sql1(), sql6(), sql7(), sql8()].join(";"),
+  "create": sql1() + ";" + sql6() + ";" + sql7() + ";" + sql8(),
   "versions": [
     {
       "script": "",
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('raft_0001', 1)"
     },
     {
-      "script": ["DROP VIEW \"raft_entry_readable\"", "ALTER TABLE \"raft_entry\" RENAME TO \"raft_entry_old\"", sql6(), "INSERT INTO \"raft_entry\" (\"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", \"sum\", \"data\") SELECT \"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", entry_sum(\"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", \"data\"), \"data\" FROM \"raft_entry_old\" ORDER BY \"seq\"", "DROP TABLE \"raft_entry_old\"", "ALTER TABLE \"raft_group\" RENAME TO \"raft_group_old\"", sql7(), "INSERT INTO \"raft_group\" (\"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", \"sum\", \"state\") SELECT \"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", group_sum(\"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", \"state\"), \"state\" FROM \"raft_group_old\" ORDER BY \"group_id\"", "DROP TABLE \"raft_group_old\"", sql8()].join(";"),
+      "script": "DROP VIEW \"raft_entry_readable\"" + ";" + "ALTER TABLE \"raft_entry\" RENAME TO \"raft_entry_old\"" + ";" + sql6() + ";" + "INSERT INTO \"raft_entry\" (\"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", \"sum\", \"data\") SELECT \"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", entry_sum(\"seq\", \"group_id\", \"log_index\", \"term\", \"kind\", \"data\"), \"data\" FROM \"raft_entry_old\" ORDER BY \"seq\"" + ";" + "DROP TABLE \"raft_entry_old\"" + ";" + "ALTER TABLE \"raft_group\" RENAME TO \"raft_group_old\"" + ";" + sql7() + ";" + "INSERT INTO \"raft_group\" (\"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", \"sum\", \"state\") SELECT \"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", group_sum(\"group_id\", \"truncated_index\", \"truncated_term\", \"first_seq\", \"state\"), \"state\" FROM \"raft_group_old\" ORDER BY \"group_id\"" + ";" + "DROP TABLE \"raft_group_old\"" + ";" + sql8(),
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('raft_0002', 2)"
     },
     {
-      "script": ["DROP VIEW \"raft_entry_readable\"", sql8()].join(";"),
+      "script": "DROP VIEW \"raft_entry_readable\"" + ";" + sql8(),
       "record": "INSERT INTO \"__drizzle_migrations\" (\"hash\", \"created_at\") VALUES('raft_0003', 3)"
     }
   ]

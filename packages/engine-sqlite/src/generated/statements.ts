@@ -1,21 +1,33 @@
 /** Generated from src/queries by `bun run generate`; do not edit. */
 import type { ColumnFamily } from "@reefkv/engine"
 
-const sql0 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?"
+const sql0 = (): string => "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, NULL, NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB)"
 
-const sql1 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?"
+const sql1 = (): string => " FROM (select coalesce(iif(octet_length(\"value\") <= 4096 AND \"value\" >= x'' AND \"key\" >= x'', CAST(\"sum\" AS INTEGER) || ~(octet_length(\"key\") * 8192 + octet_length(\"value\")) || ',' || \"key\" || \"value\", NULL), concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), octet_length(\"value\"), typeof(\"value\"), \"key\", iif(octet_length(\"value\") <= 4096, \"value\", NULL)))"
 
-const sql2 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+const sql2 = (): string => " FROM (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\")"
 
-const sql3 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+const sql3 = (): string => "SELECT CAST(concat(coalesce(NULL, '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB)"
 
-const sql4 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry WHERE entry.\"key\" >= ?"
+const sql4 = (): string => "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB)"
 
-const sql5 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry WHERE entry.\"key\" >= ?"
+const sql5 = (): string => " as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" limit +?)"
 
-const sql6 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff\n      FROM \"cf_" + cf + "\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+const sql6 = (): string => "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB)"
 
-const sql7 = (cf: string): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))\n      FROM \"cf_" + cf + "\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+const sql7 = (): string => " as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" desc limit +?)"
+
+const sql8 = (): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff"
+
+const sql9 = (cf: string): string => "\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE entry.\"key\" >= ?"
+
+const sql10 = (): string => "SELECT count(*), total(length(entry.\"key\") + length(stored.\"value\")), coalesce(sum(((stored.\"sum\" & 0xffffffff) * (stored.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(stored.\"value\") > 900, check_row(entry.\"key\", stored.\"sum\", stored.\"value\"), NULL))"
+
+const sql11 = (cf: string): string => "\n      FROM \"cf_" + cf + "\" AS entry LEFT JOIN \"cf_" + cf + "\" AS stored NOT INDEXED ON stored.rowid = entry.rowid AND +stored.\"key\" = entry.\"key\" WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
+
+const sql12 = (): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff"
+
+const sql13 = (): string => "SELECT count(*), total(length(entry.\"key\") + length(entry.\"value\")), coalesce(sum(((entry.\"sum\" & 0xffffffff) * (entry.\"sum\" >> 32 & 0xffff | 1) & 0xffffffff)), 0) & 0xffffffff, count(iif(length(entry.\"key\") + length(entry.\"value\") > 900, check_row(entry.\"key\", entry.\"sum\", entry.\"value\"), NULL))"
 
 export const anyRow = (): string => "SELECT 1 WHERE EXISTS (SELECT \"cf_default\".\"key\" FROM \"cf_default\") OR EXISTS (SELECT \"cf_lock\".\"key\" FROM \"cf_lock\") OR EXISTS (SELECT \"cf_write\".\"key\" FROM \"cf_write\") OR EXISTS (SELECT \"cf_raft\".\"key\" FROM \"cf_raft\")"
 
@@ -43,14 +55,14 @@ const getValueTexts = {
 export const getValue = (cf: ColumnFamily): string => getValueTexts[``].replaceAll("cf_*", `cf_${cf}`)
 
 const joinedRowsTexts = {
-  "false,false,false": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, NULL, NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select coalesce(iif(octet_length(\"value\") <= 4096 AND \"value\" >= x'' AND \"key\" >= x'', CAST(\"sum\" AS INTEGER) || ~(octet_length(\"key\") * 8192 + octet_length(\"value\")) || ',' || \"key\" || \"value\", NULL), concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), octet_length(\"value\"), typeof(\"value\"), \"key\", iif(octet_length(\"value\") <= 4096, \"value\", NULL))) as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit +?)",
-  "false,false,true": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, NULL, NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit +?)",
-  "false,true,false": "SELECT CAST(concat(coalesce(NULL, '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select coalesce(iif(octet_length(\"value\") <= 4096 AND \"value\" >= x'' AND \"key\" >= x'', CAST(\"sum\" AS INTEGER) || ~(octet_length(\"key\") * 8192 + octet_length(\"value\")) || ',' || \"key\" || \"value\", NULL), concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), octet_length(\"value\"), typeof(\"value\"), \"key\", iif(octet_length(\"value\") <= 4096, \"value\", NULL))) as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" desc limit +?)",
-  "false,true,true": "SELECT CAST(concat(coalesce(NULL, '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" desc limit +?)",
-  "true,false,false": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select coalesce(iif(octet_length(\"value\") <= 4096 AND \"value\" >= x'' AND \"key\" >= x'', CAST(\"sum\" AS INTEGER) || ~(octet_length(\"key\") * 8192 + octet_length(\"value\")) || ',' || \"key\" || \"value\", NULL), concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), octet_length(\"value\"), typeof(\"value\"), \"key\", iif(octet_length(\"value\") <= 4096, \"value\", NULL))) as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" limit +?)",
-  "true,false,true": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" limit +?)",
-  "true,true,false": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select coalesce(iif(octet_length(\"value\") <= 4096 AND \"value\" >= x'' AND \"key\" >= x'', CAST(\"sum\" AS INTEGER) || ~(octet_length(\"key\") * 8192 + octet_length(\"value\")) || ',' || \"key\" || \"value\", NULL), concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), octet_length(\"value\"), typeof(\"value\"), \"key\", iif(octet_length(\"value\") <= 4096, \"value\", NULL))) as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" desc limit +?)",
-  "true,true,true": "SELECT CAST(concat(coalesce((select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit 1), '.'), coalesce(iif(count(*) < ?, (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") from \"cf_*\" where \"cf_*\".\"key\" < ? order by \"cf_*\".\"key\" desc limit 1), NULL), '.')) AS BLOB), CAST(group_concat(\"packed\", '') AS BLOB) FROM (select concat(CAST(\"sum\" AS INTEGER), ',', octet_length(\"key\"), typeof(\"key\"), 'null', \"key\") as \"packed\" from \"cf_*\" where (\"cf_*\".\"key\" >= ? and \"cf_*\".\"key\" < ?) order by \"cf_*\".\"key\" desc limit +?)"
+  "false,false,false": sql0() + sql1() + " as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit +?)",
+  "false,false,true": sql0() + sql2() + " as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" limit +?)",
+  "false,true,false": sql3() + sql1() + " as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" desc limit +?)",
+  "false,true,true": sql3() + sql2() + " as \"packed\" from \"cf_*\" where \"cf_*\".\"key\" >= ? order by \"cf_*\".\"key\" desc limit +?)",
+  "true,false,false": sql4() + sql1() + sql5(),
+  "true,false,true": sql4() + sql2() + sql5(),
+  "true,true,false": sql6() + sql1() + sql7(),
+  "true,true,true": sql6() + sql2() + sql7()
 }
 export const joinedRows = (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean): string => joinedRowsTexts[`${hasEnd},${reverse},${keyOnly}`].replaceAll("cf_*", `cf_${cf}`)
 
@@ -118,34 +130,34 @@ export const positionAfter = (): string => "select \"position\" from \"row_diges
 export const putDigest = (): string => "REPLACE INTO \"row_digest\" (\"position\", \"rows\", \"bytes\", \"sum\") VALUES (?, ?, ?, ?)"
 
 const rowTotalsTexts = {
-  "default,false,false": sql0("default"),
-  "default,false,true": sql1("default"),
-  "default,true,false": sql2("default"),
-  "default,true,true": sql3("default"),
-  "lock,false,false": sql4("lock"),
-  "lock,false,true": sql5("lock"),
-  "lock,true,false": sql6("lock"),
-  "lock,true,true": sql7("lock"),
-  "write,false,false": sql4("write"),
-  "write,false,true": sql5("write"),
-  "write,true,false": sql6("write"),
-  "write,true,true": sql7("write"),
-  "raft,false,false": sql4("raft"),
-  "raft,false,true": sql5("raft"),
-  "raft,true,false": sql6("raft"),
-  "raft,true,true": sql7("raft"),
-  "raw,false,false": sql0("raw"),
-  "raw,false,true": sql1("raw"),
-  "raw,true,false": sql2("raw"),
-  "raw,true,true": sql3("raw"),
-  "raw_lock,false,false": sql4("raw_lock"),
-  "raw_lock,false,true": sql5("raw_lock"),
-  "raw_lock,true,false": sql6("raw_lock"),
-  "raw_lock,true,true": sql7("raw_lock"),
-  "raw_write,false,false": sql4("raw_write"),
-  "raw_write,false,true": sql5("raw_write"),
-  "raw_write,true,false": sql6("raw_write"),
-  "raw_write,true,true": sql7("raw_write")
+  "default,false,false": sql8() + sql9("default"),
+  "default,false,true": sql10() + sql9("default"),
+  "default,true,false": sql8() + sql11("default"),
+  "default,true,true": sql10() + sql11("default"),
+  "lock,false,false": sql12() + "\n      FROM \"cf_lock\" AS entry WHERE entry.\"key\" >= ?",
+  "lock,false,true": sql13() + "\n      FROM \"cf_lock\" AS entry WHERE entry.\"key\" >= ?",
+  "lock,true,false": sql12() + "\n      FROM \"cf_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "lock,true,true": sql13() + "\n      FROM \"cf_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "write,false,false": sql12() + "\n      FROM \"cf_write\" AS entry WHERE entry.\"key\" >= ?",
+  "write,false,true": sql13() + "\n      FROM \"cf_write\" AS entry WHERE entry.\"key\" >= ?",
+  "write,true,false": sql12() + "\n      FROM \"cf_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "write,true,true": sql13() + "\n      FROM \"cf_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raft,false,false": sql12() + "\n      FROM \"cf_raft\" AS entry WHERE entry.\"key\" >= ?",
+  "raft,false,true": sql13() + "\n      FROM \"cf_raft\" AS entry WHERE entry.\"key\" >= ?",
+  "raft,true,false": sql12() + "\n      FROM \"cf_raft\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raft,true,true": sql13() + "\n      FROM \"cf_raft\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raw,false,false": sql8() + sql9("raw"),
+  "raw,false,true": sql10() + sql9("raw"),
+  "raw,true,false": sql8() + sql11("raw"),
+  "raw,true,true": sql10() + sql11("raw"),
+  "raw_lock,false,false": sql12() + "\n      FROM \"cf_raw_lock\" AS entry WHERE entry.\"key\" >= ?",
+  "raw_lock,false,true": sql13() + "\n      FROM \"cf_raw_lock\" AS entry WHERE entry.\"key\" >= ?",
+  "raw_lock,true,false": sql12() + "\n      FROM \"cf_raw_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raw_lock,true,true": sql13() + "\n      FROM \"cf_raw_lock\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raw_write,false,false": sql12() + "\n      FROM \"cf_raw_write\" AS entry WHERE entry.\"key\" >= ?",
+  "raw_write,false,true": sql13() + "\n      FROM \"cf_raw_write\" AS entry WHERE entry.\"key\" >= ?",
+  "raw_write,true,false": sql12() + "\n      FROM \"cf_raw_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)",
+  "raw_write,true,true": sql13() + "\n      FROM \"cf_raw_write\" AS entry WHERE (entry.\"key\" >= ? and entry.\"key\" < ?)"
 }
 export const rowTotals = (cf: ColumnFamily, hasEnd: boolean, checksValues: boolean): string => rowTotalsTexts[`${cf},${hasEnd},${checksValues}`]
 
