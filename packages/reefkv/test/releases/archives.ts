@@ -29,13 +29,3 @@ const withoutDigests = ["306224a8", "646aee5a", "4f46eaab", "8d504068", "8e2259a
 
 /** From 0.7 on, SQLite files have digests, and a mark that says whether they need their journal. */
 export const hasDigests = (archive: string): boolean => !withoutDigests.some((commit) => archive.startsWith(commit))
-
-/** 0.8 has no format that 0.9 lacks, so CI only salvages its members, and the hunt starts them. */
-const leftToHunt = ["906a403c"]
-
-/** Each cluster takes seconds to start. CI takes those that were killed, because they also need their journals. */
-export const clustersOf = (kind: "cluster" | "nodes", tier: "system" | "hunt"): Array<string> =>
-  archivesOf(kind).filter((archive) => {
-    const isForHunt = archive.includes("-stopped") || leftToHunt.some((commit) => archive.startsWith(commit))
-    return isForHunt === (tier === "hunt")
-  })

@@ -7,7 +7,7 @@ import { ctl, expectSample, realNow, testClusters, withCluster } from "./release
 import { centurySeconds } from "./sample.ts"
 
 // A killed cluster also needs its journals. stopped.hunt.test.ts opens the others.
-testClusters("system")
+testClusters("killed")
 
 const ways = {
   "a whole backup": [["restore", "whole"]],

@@ -1,4 +1,4 @@
-/** The killed nodes of the releases, which also need their journals. stopped.hunt.test.ts opens the others. */
+/** The killed nodes of every release, which also need their journals. stopped.hunt.test.ts opens the others. */
 import { testNodes } from "./releasedNodes.ts"
 
-testNodes("system")
+testNodes("killed")

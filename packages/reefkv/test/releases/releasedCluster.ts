@@ -5,7 +5,7 @@ import { type LocalClusterOptions, startLocalCluster } from "@reefkv/process"
 import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
 import { Clock, Effect, Logger } from "effect"
 import { runAt } from "../../../ctl/test/support/runCtl.ts"
-import { clustersOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
 import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
 
 /** A test moves `Date.now` for `ctl`. The cluster stands for another machine, and would count that step as elapsed time. */
@@ -49,8 +49,8 @@ export const ctl = async (pd: string, ...args: Array<string>) => {
   return printed.join("\n")
 }
 
-export const testClusters = (tier: "system" | "hunt"): void =>
-  test.each(clustersOf("cluster", tier))(
+export const testClusters = (end: "killed" | "stopped"): void =>
+  test.each(archivesOf("cluster").filter((archive) => archive.includes("-stopped") === (end === "stopped")))(
     "%s has all keys on all replicas, takes writes, and has both after a restart",
     async (archive) => {
       using files = await unpack(archive)

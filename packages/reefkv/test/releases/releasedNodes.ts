@@ -7,7 +7,7 @@ import { awaitCondition } from "@reefkv/process/testing"
 import { Effect, Logger } from "effect"
 import { runAt } from "../../../ctl/test/support/runCtl.ts"
 import * as reefkv from "../../src/index.ts"
-import { clustersOf, pairsIn, unpack } from "./archives.ts"
+import { archivesOf, pairsIn, unpack } from "./archives.ts"
 import { expectAged } from "./expectAged.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { rawPairs, txnPairs } from "./sample.ts"
@@ -28,8 +28,8 @@ const withNodes = (directory: string, use: () => Promise<void>) =>
     concurrency: "unbounded"
   }).pipe(Effect.andThen(Effect.promise(use)), Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
 
-export const testNodes = (tier: "system" | "hunt"): void =>
-  test.each(clustersOf("nodes", tier))(
+export const testNodes = (end: "killed" | "stopped"): void =>
+  test.each(archivesOf("nodes").filter((archive) => archive.includes("-stopped") === (end === "stopped")))(
     "%s has all keys, rows and messages on all replicas, and all members",
     async (archive) => {
       using files = await unpack(archive)

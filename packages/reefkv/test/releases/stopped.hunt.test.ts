@@ -1,6 +1,6 @@
-/** The clusters and nodes of every release after a clean stop, and the killed ones that CI leaves out. */
+/** The clusters and nodes of every release after a clean stop. CI opens those that were killed. */
 import { testClusters } from "./releasedCluster.ts"
 import { testNodes } from "./releasedNodes.ts"
 
-testClusters("hunt")
-testNodes("hunt")
+testClusters("stopped")
+testNodes("stopped")
