@@ -99,6 +99,8 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
     await backfill(alone, collection)
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
+      // An older program can have stored a reference meanwhile.
+      refuseLostReferences(shape, definition, migrations.length)
       return { migrations: migrations.length, downgradingTo: undefined }
     })
     shapes.forget(collection)

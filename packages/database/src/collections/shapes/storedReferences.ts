@@ -44,7 +44,7 @@ export const refuseLostReferences = (shape: StoredShape, definition: AnyCollecti
   for (const one of shape.references ?? []) {
     if (one.isInKey || references.some(({ stored }) => isSameReference(stored, one))) continue
     if (unchangedSince(migrations.slice(0, version), one.fields) <= writtenVersionOf(shape)) continue
-    const advice = "Declare that reference, or call db.dropReference first"
+    const advice = "Declare that reference if the fields keep their names, or else call db.dropReference first"
     throw errorIn(name, `a new migration may change the fields of ${shownReference(one)}. ${advice}`)
   }
 }

@@ -164,6 +164,20 @@ test("a definition without the reference can write with a migration that is stor
   expect(await outcome(script.put(3, { team: 9 }))).toBe("missing-parent")
 })
 
+test("an upgrade does not disable a reference that is stored while it runs", async () => {
+  await db.in(define("users", { index: ["team"] })).put(1, { team: 1 })
+  const scanning = Promise.withResolvers()
+  const up = ({ team }) => {
+    scanning.resolve()
+    return { club: team }
+  }
+  const upgrading = errorOf(db.upgrade(define("users", { migrations: [{ up, down: ({ club }) => ({ team: club }) }] })))
+  await scanning.promise
+  await db.in(users).put(2, { team: 2 })
+  expect((await upgrading)?.message).toContain(`fields of the reference on "team" to teams`)
+  expect(await outcome(db.in(users).put(3, { team: 9 }))).toBe("missing-parent")
+})
+
 test("an upgrade needs no keeps for a reference in the key", async () => {
   await db.in(usersWith({ keyFields: ["team"], index: [] })).put(1, { team: 1 })
   await db.upgrade(usersWith({ keyFields: ["team"], index: [], migrations: [{ up: same, down: same }] }))
