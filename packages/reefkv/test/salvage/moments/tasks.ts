@@ -218,6 +218,8 @@ export const tasks: ReadonlyArray<Task> = [
         const error = await errorOf(Effect.runPromise(convertDirectory(options, place.engine)))
         // After a failed close, RocksDB opens the same path only in a new process.
         if (error !== undefined && place.engine === "rocksdb" && /\.(sst|blob)\b/.test(error)) place.folder += "-again"
+        // The first attempt has reported an earlier failure than that of its close, so only this attempt learns of it.
+        if (error?.includes("previous close failed") && options.target !== join(root, place.folder)) return run()
         if (error !== undefined) throw new Error(error)
         subject.place = place
       }
