@@ -27,6 +27,7 @@ export const loaderEndpoint = (loader: Loader): BackupEndpoint => {
       families: [],
       timestamp,
       nowSeconds,
+      readTimestamp: unreadable,
       heldTimestamp: () => unreadable,
       openCommitFeed: undefined
     },

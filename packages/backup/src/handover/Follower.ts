@@ -117,7 +117,8 @@ export class Follower {
     if (this.next === undefined) yield* this.applyLog(timeline, last.to)
     // Only a gap keeps the first part of a transaction out of later restores.
     if (this.next !== last.number + 1) return { type: "gap", reason: "the log ends inside a large transaction" }
-    return { type: "continue", untilTs: yield* endpoint.data.timestamp }
+    // The writes that wait at the gate have older timestamps, and the log gets only the commits after this one.
+    return { type: "continue", untilTs: yield* endpoint.data.readTimestamp }
   })
 
   /** True if the database has exactly the state of its position, also in its raw keys. It changes nothing. */
@@ -260,7 +261,7 @@ export class Follower {
   )
 
   private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    const cleanTs = yield* this.parts.endpoint.data.timestamp
+    const cleanTs = yield* this.parts.endpoint.data.readTimestamp
     this.position = { ts: newestTsOf(timeline), number: timeline.last.number, cleanTs }
     this.reached = timeline
     yield* this.save(timeline)

@@ -1,0 +1,46 @@
+/**
+ * A write that waits for a takeover keeps the timestamps of its first attempt. It must still commit after the point at which
+ * the new holder continues the log, however late the writer's feed starts.
+ */
+import { expect, test } from "bun:test"
+import { within } from "@reefkv/archive/internal"
+import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Effect } from "effect"
+import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
+
+const start = Effect.fnUntraced(function* (shared, isDurable) {
+  const archive = viewOf(shared)
+  const store = yield* openStore()
+  const { gate, ungatedClients } = gateOf(store.embedded)
+  yield* restoreIfEmpty(store.endpoint, archive)
+  gate.guard()
+  const endpoint = yield* embeddedEndpoint(yield* ungatedClients, store.embedded)
+  const openCommitFeed = (...args) => Effect.delay(endpoint.data.openCommitFeed(...args), 1_000)
+  const connect = Effect.succeed({ ...endpoint, data: { ...endpoint.data, openCommitFeed } })
+  const openFolder = (name) => Effect.succeed(within(archive, name))
+  const handover = new Handover({ gate, isDurable, wasGuest: false, openFolder })
+  yield* gate.control(handover)
+  const options = { archive, connect, handover, keepMs: dayMs, onNotice() {}, source: "option", writer: "test" }
+  const backup = yield* keepBackup(options)
+  yield* Effect.sleep(3_000)
+  return { ...store, ...backup }
+})
+
+for (const isDurable of [false, true]) {
+  for (const successor of ["a restored database", "the database that has released it"]) {
+    test(
+      `the archive gets the write for which ${successor} takes it${isDurable ? ", with durable" : ""}`,
+      inWorld(function* ({ archive }) {
+        const old = yield* start(archive, isDurable)
+        yield* old.write({ a: "1" })
+        expect(yield* old.finish).toBeUndefined()
+        const next = successor === "a restored database" ? yield* start(archive, isDurable) : old
+        let runs = 0
+        yield* next.txn.transaction((own) => Effect.sync(() => own.put("b", `run ${++runs}`)))
+        if (!isDurable) expect(yield* next.flush).toBeUndefined()
+        expect(yield* keysAt(archive)).toEqual({ a: "1", b: "run 1" })
+      })
+    )
+  }
+}
