@@ -1,12 +1,13 @@
 /** Each table that a query reads holds the rows that `list` returns at the query's timestamp. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { makeKv } from "@reefkv/client/parts"
 import { makeDatabase } from "@reefkv/database/internal"
-import { Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
 import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock, simulate } from "../../reefkv/src/testing.ts"
+import { holdingTime, virtualStore } from "../../reefkv/test/virtualStore.ts"
+import { SqlThread } from "../src/SqlThread.ts"
 import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
 
 const start = databases()
@@ -62,7 +63,7 @@ test("a key that is not an integer can appear during the build or later", async 
   expect(builds).toHaveLength(2)
 })
 
-const transferBesideQueries = async (db) => {
+const transferBesideQueries = async (db, pause) => {
   for (const one of [items, others]) await db.in(one).put(0, { n: 0 })
   const sql = openSql(db, [items, others])
   let moved = 0
@@ -70,7 +71,7 @@ const transferBesideQueries = async (db) => {
   const write = async () => {
     for (; isWriting; moved++) {
       await db.transaction((tx) => Promise.all([items, others].map((one) => tx.in(one).put(0, { n: moved + 1 }))))
-      await new Promise(setImmediate)
+      await pause()
     }
   }
   const read = async (tables) => {
@@ -87,20 +88,25 @@ const transferBesideQueries = async (db) => {
 }
 
 test("beside steady writes, queries see whole transactions and all earlier commits", async () => {
-  await transferBesideQueries((await start()).db)
+  await transferBesideQueries((await start()).db, () => new Promise(setImmediate))
 })
 
 test("the same holds on TiKV, which gets no request that it does not know", async () => {
-  const scope = Scope.makeUnsafe()
+  await using time = await virtualStore()
+  const { clock } = time
   const setTimer = (ms, ring) => {
-    const timer = setTimeout(ring, ms)
-    return () => clearTimeout(timer)
+    const stop = new AbortController()
+    void clock.pause(ms, stop.signal).then(() => stop.signal.aborted || ring())
+    return () => stop.abort()
   }
-  const { clients, front } = await Effect.runPromise(Scope.provide(inProcessTikv({}, setTimer), scope))
-  front.hooks.resolveEvery(2)
-  const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
-  await using db = makeDatabase(store, { leaseMs: 60_000, onEvent: () => {} })
-  await transferBesideQueries(db)
+  const { enqueue } = SqlThread.prototype
+  spyOn(SqlThread.prototype, "enqueue").mockImplementation(function (...args) {
+    return enqueue.apply(this, args).finally(holdingTime(() => {}))
+  })
+  const { clients, front } = await time.run(inProcessTikv({}, setTimer))
+  const store = makeKv(clients, async () => {})
+  await using db = makeDatabase(store, { clock, leaseMs: 60_000, onEvent: () => {} })
+  await transferBesideQueries(db, () => clock.pause(500))
   front.assertNothingForbidden()
 })
 

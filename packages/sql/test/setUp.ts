@@ -4,6 +4,8 @@ import { Worker } from "node:worker_threads"
 import { z } from "zod"
 import { collection, open } from "../../reefkv/src/index.ts"
 
+export const patient = { timeoutMs: 600_000 }
+
 export const define = (name, more = {}) =>
   collection(name, { key: [Number], value: z.object({ n: z.int(), t: z.string().default("none") }), ...more })
 export const items = define("items")
@@ -20,7 +22,7 @@ export const databases = () => {
   return async (options = {}) => {
     const builds = []
     const onEvent = (event) => event.type === "sql-build" && builds.push(`${event.collection} ${event.cause}`)
-    const db = await open({ onEvent, timeoutMs: 600_000, ...options })
+    const db = await open({ onEvent, ...patient, ...options })
     opened.push(db)
     return { db, builds }
   }

@@ -5,12 +5,12 @@ import { join } from "node:path"
 import { type Database, open } from "../../reefkv/src/index.ts"
 import { openSql, type Sql, searchWords } from "../../reefkv/src/sql.ts"
 import { mentions } from "../src/names.ts"
-import { compare, failureOf, items, others, rowsOf } from "./setUp.ts"
+import { compare, failureOf, items, others, patient, rowsOf } from "./setUp.ts"
 
 let db: Database
 let sql: Sql
 beforeAll(async () => {
-  db = await open()
+  db = await open(patient)
   const texts = ["C++ is a language", "green tea and café au lait", "tea tea", "NOT x-ray"]
   await db.in(items).putMany(texts.map((t, n) => [n, { n, t }]))
   sql = openSql(db, [{ collection: items, search: ["t"] }, others])

@@ -42,7 +42,7 @@ let db: Database
 let sql: Sql
 let reader: DrizzleReader<typeof schema>
 beforeAll(async () => {
-  db = await open()
+  db = await open({ timeoutMs: 600_000 })
   await db.in(users).createMany([ada, { id: 2, name: "Bob" }])
   await db.in(orders).putMany(stored.map(({ _key, ...row }) => [[_key], row]))
   sql = openSql(db, [users, orders, mixedTable])
