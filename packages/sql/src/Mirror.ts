@@ -6,9 +6,9 @@
 import { type CommitFeed, type Commits, openClients, openCommitFeedOf, yieldToEventLoop } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { errorIn } from "@reefkv/database/internal"
-import type { DatabaseEvent } from "@reefkv/database/internal/api"
-import { type Host, held } from "@reefkv/database/internal/rows"
-import { decodeRow, msOf, rowsOf, tuplesWith } from "@reefkv/format"
+import { CollectionError, type DatabaseEvent } from "@reefkv/database/internal/api"
+import { checkFit, type Host, held, readShape } from "@reefkv/database/internal/rows"
+import { decodeRow, msOf, rowsOf, textOf, tuplesWith } from "@reefkv/format"
 import { buildTable } from "./buildTable.ts"
 import { type Change, pageOf } from "./cells.ts"
 import type { Table } from "./layout.ts"
@@ -21,10 +21,17 @@ const pageBytesMax = 2 ** 20
 
 type Cause = Exclude<Extract<DatabaseEvent, { type: "sql-build" }>["cause"], "first-use">
 
+interface Ending {
+  readonly cause: Cause
+  readonly error: unknown
+}
+
 export interface MirrorParts {
   readonly host: Host
   readonly table: Table
   readonly write: Write
+  /** What has ended the previous copy of the table. */
+  readonly previous: Ending | undefined
   /** Advances the mirror in turn with the queries. */
   readonly catchUp: (mirror: Mirror, signal: AbortSignal) => Promise<void>
 }
@@ -46,11 +53,12 @@ const inPages = function* (changes: Commits["changes"]): Generator<Array<Change>
 
 export class Mirror {
   readonly name: string
-  ended: { readonly cause: Cause; readonly error: unknown } | undefined
+  ended: Ending | undefined
   private readonly parts: MirrorParts
   private readonly waiters = new Set<() => void>()
   private feed: CommitFeed | undefined
   private closeFeed: (() => Promise<void>) | undefined
+  private hasBegun = false
   private isBuilt = false
   private isCatchingUp = false
   private snapshotTs = 0n
@@ -64,6 +72,11 @@ export class Mirror {
     this.parts = parts
     this.name = parts.table.layout.name
     this.build().catch((error) => this.end("copy-failed", error))
+  }
+
+  /** A mirror that was refused before it began to copy does not count as a build. */
+  get causeOfNextBuild(): Ending | undefined {
+    return this.hasBegun ? this.ended : this.parts.previous
   }
 
   /** The signal ends only the wait. */
@@ -110,6 +123,7 @@ export class Mirror {
 
   private async build(): Promise<void> {
     const { host, table } = this.parts
+    await this.checkDefinition()
     await this.openFeed()
     // The stores must serve the feed before the scan begins, or one could be replaced during the scan unnoticed.
     const servedTs = await host.store.snapshot().timestamp()
@@ -117,9 +131,28 @@ export class Mirror {
     const snapshot = host.store.snapshot()
     this.snapshotTs = await snapshot.timestamp()
     this.targetTs = this.snapshotTs
+    this.reportBuild()
     this.nextExpiryMs = await held(snapshot, () => buildTable(host, table, snapshot, this.write))
     this.isBuilt = true
     this.onProgress()
+  }
+
+  private async checkDefinition(): Promise<void> {
+    const { host, previous, table } = this.parts
+    await host.shapes.check(table.definition)
+    // That check passes once and for all. After an upgrade, each query would copy the rows up to the first newer one.
+    if (!(previous?.error instanceof CollectionError && previous.error.reason === "other-shape")) return
+    const shape = await readShape(host.store.snapshot(), this.name)
+    if (shape !== undefined) checkFit(shape, table.definition)
+  }
+
+  private reportBuild(): void {
+    this.throwIfEnded()
+    this.hasBegun = true
+    const { host, previous } = this.parts
+    const again = previous === undefined ? "" : ` again, after ${textOf(previous.error)}`
+    const message = `building the SQL copy of ${this.name}${again}`
+    host.onEvent({ type: "sql-build", collection: this.name, cause: previous?.cause ?? "first-use", message })
   }
 
   private async openFeed(): Promise<void> {

@@ -2,7 +2,6 @@
 import { KvError } from "@reefkv/client"
 import { errorIn } from "@reefkv/database/internal"
 import type { Host } from "@reefkv/database/internal/rows"
-import { textOf } from "@reefkv/format"
 import type { Call, Calls } from "./Calls.ts"
 import type { Table } from "./layout.ts"
 import { Mirror, waitingForChanges } from "./Mirror.ts"
@@ -87,11 +86,8 @@ export class Replica {
     const known = this.mirrors.get(table)
     if (known !== undefined && known.ended === undefined) return known
     const catchUp = (one: Mirror, signal: AbortSignal): Promise<void> => this.rounds.join([one], signal, async () => {})
-    const mirror = new Mirror({ host: this.host, table, write, catchUp })
+    const mirror = new Mirror({ host: this.host, table, write, catchUp, previous: known?.causeOfNextBuild })
     this.mirrors.set(table, mirror)
-    const ended = known?.ended
-    const message = `building the SQL copy of ${mirror.name}${ended === undefined ? "" : ` again, after ${textOf(ended.error)}`}`
-    this.host.onEvent({ type: "sql-build", collection: mirror.name, cause: ended?.cause ?? "first-use", message })
     return mirror
   }
 }

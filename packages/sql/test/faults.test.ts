@@ -12,7 +12,7 @@ import { advanceClock } from "../../reefkv/src/testing.ts"
 import { kvrpcpb, services } from "../../wire/src/index.ts"
 import { Calls, waitingCallsMax } from "../src/Calls.ts"
 import { SqlThread } from "../src/SqlThread.ts"
-import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
+import { compare, databases, define, failureOf, holdNext, items, many, others, patient, rowsOf } from "./setUp.ts"
 
 const start = databases()
 const nextTurn = () => new Promise(setImmediate)
@@ -39,7 +39,7 @@ test("a row whose migration throws fails only its table, until it is repaired", 
   const migrated = define("items", { migrations: [up] })
   const sql = openSql(db, [migrated, others])
   await db.in(items).put(1, { n: 1 })
-  await sql.ready()
+  for (const one of [migrated, others]) await compare(db, sql, one)
   await db.in(items).put(2, { n: 13 })
   expect(await failureOf(sql`select * from items`)).toMatch(/^invalid-value.*unlucky/)
   expect(await sql`select * from others`).toEqual([])
@@ -49,6 +49,22 @@ test("a row whose migration throws fails only its table, until it is repaired", 
   // The feed still has the bad version of this row.
   for (const n of [13, 14]) await db.in(items).put(1, { n })
   expect(await compare(db, sql, migrated)).toEqual([[1, 140, "none"]])
+})
+
+test("an outdated definition is refused without a build, until a downgrade", async () => {
+  const { builds, db } = await start()
+  const newer = define("items", { migrations: [{ up: (row) => row, down: (row) => row }] })
+  const [used, unused] = [openSql(db, [items]), openSql(db, [define("items")])]
+  await db.in(items).put(1, { n: 1 })
+  await used.ready()
+  await db.upgrade(newer)
+  await db.in(newer).put(2, { n: 2 })
+  for (const sql of [used, used, unused, unused])
+    expect(await failureOf(sql`select * from items`)).toStartWith("other-shape")
+  expect(builds).toEqual(["items first-use"])
+  await db.downgrade(newer, { migrations: 0 })
+  for (const sql of [used, unused]) expect(await compare(db, sql, items)).toHaveLength(2)
+  expect(builds).toEqual(["items first-use", "items copy-failed", "items first-use"])
 })
 
 test("a timeout does not cancel a build, and a dead thread is replaced", async () => {
@@ -219,10 +235,10 @@ test("the number of waiting calls is bounded", async () => {
 
 test("a range deletion, which leaves no changes to apply, causes a rebuild", async () => {
   const scope = Scope.makeUnsafe()
-  const clients = await Effect.runPromise(Scope.provide(makeEmbeddedClient({}), scope))
+  const clients = await Effect.runPromise(Scope.provide(makeEmbeddedClient(patient), scope))
   const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
   const causes = []
-  await using db = makeDatabase(store, { leaseMs: 60_000, onEvent: ({ cause }) => causes.push(cause) })
+  await using db = makeDatabase(store, { ...patient, leaseMs: 60_000, onEvent: ({ cause }) => causes.push(cause) })
   const sql = openSql(db, [items])
   await db.in(items).putMany(many(3))
   await sql.ready()
