@@ -9,6 +9,7 @@ import { canStartThread } from "@reefkv/disk/internal"
 import { runtimeProblem } from "@reefkv/engine"
 import type { Call } from "./Calls.ts"
 import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request } from "./protocol.ts"
+import { temporaryFolderError } from "./temporaryFolder.ts"
 import { findThreadProgram, threadAdvice } from "./threadProgram.ts"
 import type { SqlResult } from "./types.ts"
 
@@ -79,6 +80,8 @@ export class SqlThread {
   constructor(options: FileOptions, owner: ThreadOwner) {
     this.owner = owner
     this.path = options.path
+    const refusal = this.folderError()
+    if (refusal !== undefined) throw refusal
     this.worker = startWorker(options)
     this.worker.on("message", (answer: Answer | "closed") =>
       answer === "closed" ? this.fileClosed.resolve() : this.onAnswer(answer)
@@ -116,6 +119,12 @@ export class SqlThread {
   private sendNext(): void {
     const [task] = this.waiting
     if (task === undefined || this.running !== undefined) return
+    // SQLite chooses the folder only when its cache is full, which any request can cause.
+    const refusal = this.folderError()
+    if (refusal !== undefined) {
+      this.end(refusal)
+      return
+    }
     this.waiting.delete(task)
     this.running = task
     this.runningSinceMs = this.owner.clock.nowMs()
@@ -146,6 +155,10 @@ export class SqlThread {
     this.running = undefined
     this.blocked = undefined
     this.sendNext()
+  }
+
+  private folderError(): Error | undefined {
+    return this.path === undefined ? temporaryFolderError() : undefined
   }
 
   private fileError({ code, message }: Failure): Error {

@@ -9,7 +9,7 @@ import { startLocalCluster } from "../../process/src/index.ts"
 import { awaitCondition, quickStoreFlags } from "../../process/src/testing/index.ts"
 import { connect } from "../../reefkv/src/index.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
-import { compare, databases, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
+import { compare, databases, failureOf, holdNext, items, many, others, patient, rowsOf } from "./setUp.ts"
 
 const timeoutMs = 120_000
 const start = databases()
@@ -23,6 +23,7 @@ const spawn = (code, prefix = []) => {
     import { collection, open, unchecked } from ${entry("index.ts")}
     import { openSql } from ${entry("sql.ts")}
     const items = collection("items", { key: [Number], value: unchecked() })
+    const patient = ${JSON.stringify(patient)}
     const show = (sql, text, options) =>
       sql.batch([{ sql: text }], options).then(({ results }) => results[0].rows.join(), (error) => error.message).then(console.log)
     ${code}`
@@ -34,7 +35,7 @@ test(
   "a pending query keeps its process alive, and an idle copy does not",
   async () => {
     await using child = spawn(`
-    const db = await open()
+    const db = await open(patient)
     await db.in(items).put(1, "a")
     show(openSql(db, [items]), "select * from items")`)
     expect([await linesOf(child), await child.exited]).toEqual([["1,a"], 0])
@@ -47,7 +48,7 @@ test(
   async () => {
     const code = `
     import { closeSync, openSync } from "node:fs"
-    const sql = openSql(await open(), [items])
+    const sql = openSql(await open(patient), [items])
     const opened = []
     try {
       for (;;) opened.push(openSync(".", "r"))
@@ -67,7 +68,7 @@ test(
   "beside an endless statement, the database serves, closes and frees its directory",
   async () => {
     await using child = spawn(`
-    const db = await open("endless")
+    const db = await open("endless", patient)
     const sql = openSql(db, [items])
     await sql.ready()
     const stop = new AbortController()
@@ -81,7 +82,7 @@ test(
     await show(sql, "select 1")
     await db.in(items).put(1, "a")
     await db.close()
-    await show(openSql(await open("endless"), [items]), "select * from items")
+    await show(openSql(await open("endless", patient), [items]), "select * from items")
     process.kill(process.pid, "SIGKILL")`)
     expect(await linesOf(child)).toEqual([
       expect.stringContaining("aborted"),
@@ -98,7 +99,7 @@ test.skipIf(Bun.which("prlimit") === null)(
     await using child = spawn(
       `
     process.on("SIGXFSZ", () => {})
-    const db = await open()
+    const db = await open(patient)
     const sql = openSql(db, [items])
     for (let i = 0; i < 40; i++) await db.in(items).put(i, "x".repeat(500_000))
     await show(sql, "select count(*) from items")
@@ -108,6 +109,27 @@ test.skipIf(Bun.which("prlimit") === null)(
       ["prlimit", "--fsize=1000000:"]
     )
     expect(await linesOf(child)).toEqual([expect.stringMatching(/cannot write the copy.*temporary folder/), "39"])
+  },
+  timeoutMs
+)
+
+test(
+  "a missing temporary folder fails only SQL, until it is created",
+  async () => {
+    const code = `
+    import { mkdirSync, rmdirSync } from "node:fs"
+    const db = await open({ ...patient, onEvent: ({ cause }) => console.log(cause) })
+    const sql = openSql(db, [items])
+    for (const key of [1, 2]) {
+      await show(sql, "select count(*) from items")
+      await db.in(items).put(key, "a")
+      mkdirSync(process.env.TMPDIR)
+      await show(sql, "select count(*) from items")
+      rmdirSync(process.env.TMPDIR)
+    }`
+    await using child = spawn(code, ["env", "SQLITE_TMPDIR=", `TMPDIR=${join(folder, "missing")}`])
+    const refusal = expect.stringMatching(/ENOENT.*missing.*temporary folder \(TMPDIR\)/)
+    expect(await linesOf(child)).toEqual([refusal, "first-use", "1", refusal, "copy-failed", "2"])
   },
   timeoutMs
 )
@@ -192,8 +214,8 @@ test(
       onStoreEvent: () => {},
       onSchedulerEvent: () => {}
     }).pipe(Scope.provide(scope), Effect.runPromise)
-    await using admin = await connect(schedulerAddress, { tls: filesIn(folder, "admin") })
-    await using db = await connect(schedulerAddress, { tls: filesIn(folder, "reports") })
+    await using admin = await connect(schedulerAddress, { ...patient, tls: filesIn(folder, "admin") })
+    await using db = await connect(schedulerAddress, { ...patient, tls: filesIn(folder, "reports") })
     for (const one of [items, others]) await admin.in(one).putMany(many(3))
     const sql = openSql(db, [{ collection: items, search: ["t"] }, others])
     expect(await compare(db, sql, items)).toHaveLength(3)
