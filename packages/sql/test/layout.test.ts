@@ -127,3 +127,24 @@ test("values are converted by their types, and a column never rounds a bigint", 
   expect(await rowsOf(sql, "select quote(value) from vals")).toEqual(cases.map(([, text]) => [text]))
   expect(await failureOf(sql`select * from sums`)).toContain("column n of sums would round 9007199254740993")
 })
+
+test("a result beyond 64 bits is refused if it is computed from large integers", async () => {
+  const { db } = await start()
+  const coins = define("coins", { value: z.object({ wei: z.bigint(), mass: z.number() }) })
+  const [large, wide] = [2n ** 62n + 1n, -(2n ** 70n) - 1n]
+  await db.in(coins).putMany([1n, large, wide].map((wei, i) => [i, { wei, mass: 1e30 }]))
+  const sql = openSql(db, [coins])
+  for (const value of ["sum(wei)", "avg(wei)", "wei + 1", "-wei", "sum(wei) over ()"])
+    expect(await failureOf(rowsOf(sql, `select ${value} from coins`))).toMatch(/^invalid-argument.*round.*coins.wei/)
+  for (const n of [large, wide]) expect(await failureOf(sql`select ${n} * 4`)).toMatch(/round.*parameter 1/)
+  expect(await sql`select wei, mass, ${1e20} n from coins where wei = ${wide}`).toEqual([
+    { wei: `${wide}`, mass: 1e30, n: 1e20 }
+  ])
+  expect(await rowsOf(sql, "select sum(wei) from coins where _key < 2")).toEqual([[large + 1n]])
+  expect(await rowsOf(sql, "select sum(mass) from coins where _key < 2")).toEqual([[2e30]])
+  expect(await rowsOf(sql, "select format('%g', sum(wei)) from coins")).toEqual([["-1.17598e+21"]])
+  await db.in(coins).delete(2)
+  expect(await failureOf(sql`select wei * 4 from coins`)).toContain("would round")
+  await db.in(coins).delete(1)
+  expect(await sql`select wei * mass n from coins where mass > ${1e20}`).toEqual([{ n: 1e30 }])
+})

@@ -4,6 +4,7 @@ import { columnNamesOf, mentions, searchTableOf } from "../names.ts"
 import type { BoundStatement, Cell, Layout } from "../protocol.ts"
 import type { SqlResult } from "../types.ts"
 import { fromSqlite, toSqlite } from "./integers.ts"
+import { exceeds64Bits, refuseLargeInputs } from "./overflow.ts"
 
 const preparedMax = 256
 /** Both limits apply to all results of a batch together. */
@@ -30,19 +31,24 @@ export class Reader {
     return statements.map(({ params, sql }) => {
       const statement = this.prepared.get(sql) ?? this.prepare(sql)
       const rows: SqlResult["rows"] = []
+      const withLargeFloats = new Set<number>()
       for (const row of statement.iterate(params.map(toSqlite))) {
         bytes += cellBytes * row.length
         for (let i = 0; i < row.length; i++) {
           const cell = row[i]
           if (typeof cell === "bigint") row[i] = fromSqlite(cell)
           else if (typeof cell !== "number") bytes += cell?.length ?? 0
+          else if (exceeds64Bits(cell) && !params.includes(cell)) withLargeFloats.add(i)
         }
         if (++rowCount > resultRowsMax) throw new Error(`the result has more than ${resultRowsMax} rows. Add a LIMIT`)
         if (bytes > resultMibMax * 2 ** 20)
           throw new Error(`the result is larger than ${resultMibMax} MiB. Add a LIMIT, or select fewer columns`)
         rows.push(row)
       }
-      return { columns: statement.columns().map(({ name }) => name), rows }
+      const columns = statement.columns()
+      const computed = columns.find(({ column }, i) => column === null && withLargeFloats.has(i))
+      if (computed !== undefined) refuseLargeInputs(this.db, this.layouts, { params, sql }, computed.name)
+      return { columns: columns.map(({ name }) => name), rows }
     })
   }
 
