@@ -33,6 +33,13 @@ export const inHandovers: MutantsByName = {
     in: "Follower.applying",
     from: "gate.staleBeforeTs = yield* endpoint.data.timestamp"
   },
+  "waiting-write-commits-before-the-log": {
+    what: "a standby continues the log from a timestamp at which its store has served no read",
+    workload: "deploys",
+    in: "Follower.takeover",
+    from: "endpoint.data.readTimestamp",
+    to: "endpoint.data.timestamp"
+  },
   "successor-lacks-raw-keys": {
     what: "a standby applies only the log",
     workload: "deploys",

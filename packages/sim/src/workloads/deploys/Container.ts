@@ -1,6 +1,6 @@
 /** A container without a volume: an embedded store in memory with `restoreIfEmpty`, and a program that writes to it. */
 import { type Archive, ArchiveError, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import { type BackupEndpoint, embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import type { Clients } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
@@ -32,6 +32,13 @@ export interface ContainerPlan {
 export interface Span {
   readonly fromMs: number
   readonly toMs: number
+}
+
+/** On a busy machine, the writes that wait for a takeover reach the store before the writer's feed does. */
+const withLateFeed = (endpoint: BackupEndpoint, delayMs: number): BackupEndpoint => {
+  const open = endpoint.data.openCommitFeed
+  if (open === undefined || delayMs === 0) return endpoint
+  return { ...endpoint, data: { ...endpoint.data, openCommitFeed: (...args) => Effect.delay(open(...args), delayMs) } }
 }
 
 export class Container {
@@ -119,7 +126,11 @@ export class Container {
     const archive = { ...connection, create }
     const clients = yield* makeEmbeddedClient({ onClockWarning: (message) => host.world.log(message) })
     const { gate, ungatedClients } = gateOf(clients.embedded)
-    const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, clients.embedded))
+    const feedDelayMs = host.world.rng(`feed of ${host.name}`).pick([0, 0, 600])
+    const connect = ungatedClients.pipe(
+      Effect.flatMap((own) => embeddedEndpoint(own, clients.embedded)),
+      Effect.map((endpoint) => withLateFeed(endpoint, feedDelayMs))
+    )
     yield* restoreIfEmpty(yield* connect, archive, {})
     gate.guard()
     const handover = new Handover({
