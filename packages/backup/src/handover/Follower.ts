@@ -261,8 +261,17 @@ export class Follower {
   )
 
   private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    const cleanTs = yield* this.parts.endpoint.data.readTimestamp
-    this.position = { ts: newestTsOf(timeline), number: timeline.last.number, cleanTs }
+    // Damage at the key that is read must not stop the standby. Without `cleanTs`, its next start compares all keys.
+    const cleanTs = yield* Effect.catchIf(
+      this.parts.endpoint.data.readTimestamp,
+      ({ code }) => code === "damaged",
+      () => Effect.undefined
+    )
+    this.position = {
+      ts: newestTsOf(timeline),
+      number: timeline.last.number,
+      ...(cleanTs !== undefined && { cleanTs })
+    }
     this.reached = timeline
     yield* this.save(timeline)
   })

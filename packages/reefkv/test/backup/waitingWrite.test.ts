@@ -6,18 +6,19 @@ import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
-import { Effect } from "effect"
-import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
+import { Effect, Fiber } from "effect"
+import { dayMs, failedRead, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
 
-const start = Effect.fnUntraced(function* (shared, isDurable) {
+const start = Effect.fnUntraced(function* (shared, isDurable, { volume, data } = {}) {
   const archive = viewOf(shared)
-  const store = yield* openStore()
+  const store = volume ?? (yield* openStore())
   const { gate, ungatedClients } = gateOf(store.embedded)
   yield* restoreIfEmpty(store.endpoint, archive)
-  gate.guard()
+  const endGuard = gate.guard()
+  yield* Effect.addFinalizer(() => Effect.sync(endGuard))
   const endpoint = yield* embeddedEndpoint(yield* ungatedClients, store.embedded)
   const openCommitFeed = (...args) => Effect.delay(endpoint.data.openCommitFeed(...args), 1_000)
-  const connect = Effect.succeed({ ...endpoint, data: { ...endpoint.data, openCommitFeed } })
+  const connect = Effect.succeed({ ...endpoint, data: { ...endpoint.data, openCommitFeed, ...data } })
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable, wasGuest: false, openFolder })
   yield* gate.control(handover)
@@ -44,3 +45,39 @@ for (const isDurable of [false, true]) {
     )
   }
 }
+
+test(
+  "a waiting write that commits without a takeover is found as unsent by the next start",
+  inWorld(function* ({ archive, store }) {
+    const holder = yield* start(archive, true)
+    yield* holder.write({ a: "1" })
+    const waiting = yield* Effect.scoped(
+      Effect.gen(function* () {
+        yield* start(archive, false, { volume: store })
+        // The holder declines with a log object, which moves the standby's position.
+        return yield* Effect.tap(Effect.forkChild(store.write({ b: "2" })), Effect.sleep(1_500))
+      })
+    )
+    yield* Fiber.join(waiting)
+    expect(yield* holder.finish).toBeUndefined()
+    const next = yield* start(archive, false, { volume: store })
+    expect(yield* next.flush).toBeUndefined()
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2" })
+  })
+)
+
+test(
+  "a standby that cannot read the key for its timestamp follows the log, but does not take the archive",
+  inWorld(function* ({ archive }) {
+    const holder = yield* start(archive, true)
+    yield* holder.write({ a: "1" })
+    const standby = yield* start(archive, false, { data: { readTimestamp: Effect.fail(failedRead) } })
+    for (const a of ["2", "3"]) {
+      yield* holder.write({ a })
+      yield* Effect.sleep(1_500)
+      expect(yield* standby.all).toEqual({ a })
+    }
+    expect(yield* holder.finish).toBeUndefined()
+    expect(yield* Effect.flip(standby.write({ b: "1" }))).toMatchObject({ reason: "refused", code: "damaged" })
+  })
+)
