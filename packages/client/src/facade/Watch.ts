@@ -22,12 +22,22 @@ interface OwnWatch extends Watch {
 export const pagesInBackground = (watch: Watch): AsyncIterable<ReadonlyArray<Change>> =>
   (watch as OwnWatch)[backgroundPages]
 
+/**
+ * A write that is under way can commit below a new timestamp until its store has served a read at or above it. A `get` from
+ * a store in this process takes no timestamp, so both it and the watch would miss that write. A read of any key prevents
+ * that, whatever its result. `getNow` sends nothing to other stores, whose reads all have timestamps.
+ */
+const startTimestamp = (client: TxnClientService) => {
+  const snapshot = client.snapshot()
+  return Effect.tap(snapshot.timestamp, () => Effect.sync(() => snapshot.getNow(Uint8Array.of(0))))
+}
+
 export const watchOf = (client: TxnClientService, { signal, ...options }: WatchOptions & SignalOptions = {}): Watch => {
   checkSignal("watch", signal)
   const ready = run(
     Effect.suspend(() => {
       const since = sinceOf(options)
-      return since === undefined ? client.snapshot().timestamp : Effect.succeed(since)
+      return since === undefined ? startTimestamp(client) : Effect.succeed(since)
     })
   )
   // Its error is also that of the first `next()`. A program need not wait for both.
