@@ -55,6 +55,7 @@ export const mapEndpoint = () => {
       kindsFor: (wanted) => kinds.filter(({ kind }) => wanted.includes(kind)),
       families: [],
       timestamp,
+      readTimestamp: timestamp,
       heldTimestamp: () => timestamp,
       openCommitFeed: undefined,
       nowSeconds: () => 0
