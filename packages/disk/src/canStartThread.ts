@@ -5,11 +5,12 @@ import { isShortage } from "./shortage.ts"
 const threadDescriptors = 8
 
 /**
- * Bun ends the whole process if a new thread gets no file descriptor, whereas Node reports an error. The descriptors
+ * Bun ends the whole process if a new thread gets no file descriptor, and Node loses the thread. The descriptors
  * cannot be reserved, so this misses a shortage that begins during the thread's start.
  */
 export const canStartThread = (): boolean => {
-  if (process.versions["bun"] === undefined) return true
+  // Deno could prompt for the permission to read its executable.
+  if (process.versions["deno"] !== undefined) return true
   const opened: Array<number> = []
   try {
     while (opened.length < threadDescriptors) opened.push(openSync(process.execPath, "r"))

@@ -1,6 +1,7 @@
 /**
  * A worker thread for one file, started at the first request, and its unanswered requests. If the thread cannot start or
- * exits, these requests and all later ones run on the calling thread.
+ * exits, these requests and all later ones run on the calling thread. A shortage of file descriptors only postpones the
+ * start.
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
@@ -40,6 +41,10 @@ export class FileWorker {
   private worker: Worker | undefined
   private enabled: boolean
   private nextId = 1
+  /** `nextId` when a shortage last postponed the start, or else 0. Each request allows one more attempt. */
+  private triedAt = 0
+  /** `here.isPinned` after its last answer. At other times, an open transaction can be that of a reader. */
+  private isPinned = false
   private readonly underWay = new Map<number, { readonly request: WorkerRequest; readonly done: Done }>()
 
   /**
@@ -59,9 +64,9 @@ export class FileWorker {
     this.enabled = enabled
   }
 
-  /** False once requests run on the calling thread. */
+  /** False while requests run on the calling thread. */
   get threaded(): boolean {
-    return this.enabled
+    return this.enabled && this.triedAt === 0
   }
   get hasThread(): boolean {
     return this.worker !== undefined
@@ -118,13 +123,20 @@ export class FileWorker {
   }
 
   private start(): Worker | undefined {
-    if (!this.enabled || this.worker !== undefined) return this.worker
+    if (!this.enabled || this.hasThread || this.isPinned || this.triedAt === this.nextId) return this.worker
+    if (!canStartThread()) {
+      this.triedAt = this.nextId
+      return undefined
+    }
     const program = findProgram()
-    if (program === undefined || !canStartThread()) {
+    if (program === undefined) {
       this.enabled = false
       return undefined
     }
     try {
+      // The thread opens the draft of a shrink itself, and may delete it.
+      if (this.triedAt > 0) this.here.close()
+      this.triedAt = 0
       // Loaded lazily, because Node takes 5 ms to load this module, and a small store never starts a thread.
       const threads = process.getBuiltinModule("node:worker_threads")
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
@@ -161,6 +173,8 @@ export class FileWorker {
 
   private answerHere(request: WorkerRequest): WorkerAnswer {
     this.beforeHere()
-    return this.here.answer(request)
+    const answer = this.here.answer(request)
+    this.isPinned = this.here.isPinned
+    return answer
   }
 }

@@ -123,6 +123,11 @@ export class FileServant {
     this.wal = new WriteAheadLog(path)
   }
 
+  /** Whether the next request depends on state that the servant of another thread would lack. */
+  get isPinned(): boolean {
+    return this.db.inTransaction || this.hasDroppedDraft || this.syncFailure !== undefined
+  }
+
   answer(request: WorkerRequest): WorkerAnswer {
     const { id } = request
     this.context = request.digests
