@@ -1,5 +1,6 @@
 /** What totals read, and what a transaction or a live query reads and depends on once it has left its first plan. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
+import { packKey, rowKeyOf } from "@reefkv/format/internal"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { SourceReader } from "../../../src/collections/find/SourceReader.ts"
@@ -82,6 +83,21 @@ test("the second plan has the transaction's writes", async () => {
   })
   expect(keys.map(([, id]) => id)).toEqual([...range(19).map((i) => 36 + 50 * i), 2_036])
   expect(rowsRead).toBeLessThan(600)
+})
+
+test("a locked row that is newer than its index entries is matched by its value", async () => {
+  const transaction = (body, options) =>
+    world.store.transaction(async (txn) => {
+      await txn.timestamp()
+      await put(db, 987, 38)
+      await txn.lock([rowKeyOf("invoices", packKey(["a", 987]))])
+      return body(txn)
+    }, options)
+  const sums = await world.process({}, { transaction }).transaction(async (tx) => ({
+    gained: await listOf(tx, 38).sum("cents"),
+    lost: await tx.in(invoices).find({ customer: 37, cents: 1 }).sum("cents")
+  }))
+  expect(sums).toEqual({ gained: 21, lost: 19 })
 })
 
 test("a plan that rejects few rows estimates nothing", async () => {
