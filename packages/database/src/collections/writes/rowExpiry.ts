@@ -1,8 +1,9 @@
 /** Sets and changes the expiry time of a row. */
 import { checkOptions } from "@reefkv/client/internal"
-import { join, type KeyPart, msOf } from "@reefkv/format"
+import { decodeValue, join, type KeyPart, msOf } from "@reefkv/format"
 import { type Duration, millisOf } from "../../common/duration.ts"
 import { onOwnExpiry } from "../../common/expiries.ts"
+import { migrated } from "../../schemas/upgraded.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
 import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
@@ -26,22 +27,30 @@ export const expiryIn = async (
   return expiresMs
 }
 
-/** The row keeps its bytes and its version, so neither the schema nor a migration runs. */
+/** The row keeps its bytes and its version, so the schema does not run. Migrations run only to find its parents. */
 export const expireRow = async (
   { definition, rows, write }: RowWriter,
   key: ReadonlyArray<KeyPart>,
   ttl: Duration | null
 ): Promise<boolean> => {
-  const { name } = definition
+  const { migrations, name } = definition
   const packed = packedKey(rows, definition, key)
   const ttlMs = ttl === null ? undefined : millisOf(`${name}: expire takes null for no expiry. Otherwise the ttl`, ttl)
-  return write(packed, async (txn, { target }) => {
+  return write(packed, async (txn, { target, version }) => {
     const previous = await findRow(txn, name, packed)
     if (previous === undefined || previous.isExpired) return false
     const expiresMs = await expiryIn(txn, rows, packed, ttlMs)
     if (expiresMs === previous.expiresMs) return true
+    // A later expiry needs the parents again, and the stored form may name other ones.
+    const value =
+      expiresMs > previous.expiresMs && target.links?.parents.some((one) => one.migrations > previous.version)
+        ? migrated(migrations, decodeValue(previous.encoded), previous.version, version, () => ({
+            collection: name,
+            key
+          }))
+        : undefined
     // The row lacks the same fields as before, so its gaps stay. Finding them anew would run the schema.
-    await writeRow(txn, { ...target, defaulted: [] }, packed, previous, { ...previous, expiresMs })
+    await writeRow(txn, { ...target, defaulted: [] }, packed, previous, { ...previous, expiresMs }, undefined, value)
     return true
   })
 }

@@ -121,6 +121,16 @@ test("the rows that a migration rewrites are checked, and deletes wait for it", 
   expect((await errorOf(db.downgrade(back, { migrations: 0 }))).message).toContain("Call db.dropReference first")
 })
 
+test.each([null, "2h"])("expire with %p checks the parent that a row has after its migration", async (ttl) => {
+  await db.in(plainUsers).put(1, { team: 0 }, { ttl: "1h" })
+  await db.in(plainUsers).put(2, { team: 3 }, { ttl: "1h" })
+  const newer = db.in(usersWith({ migrations: [({ team }) => ({ team: team + 1 })] }))
+  expect(await outcome(newer.expire(1, ttl))).toBe("ok")
+  expect(await newer.get(1)).toEqual({ team: 1 })
+  expect((await errorOf(newer.expire(2, ttl)))?.message).toContain("teams[4], which does not exist")
+  expect(await newer.expire(2, "1m")).toBe(true)
+})
+
 test("an upgrade and a downgrade keep a reference whose fields they keep", async () => {
   await db.in(users).put(1, { team: 1 })
   const newer = usersWith({ migrations: [{ up: same, down: same, keeps: ["team"] }] })
