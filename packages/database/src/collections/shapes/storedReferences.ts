@@ -9,7 +9,15 @@ import {
   shownReference,
   unchangedSince
 } from "../definitions/references.ts"
-import { type AnyCollection, checkKeyTypes, type Demands, demandsOf, firstShapeOf, isFreshIn } from "./fitShape.ts"
+import {
+  type AnyCollection,
+  checkFit,
+  checkKeyTypes,
+  type Demands,
+  demandsOf,
+  firstShapeOf,
+  isFreshIn
+} from "./fitShape.ts"
 import {
   indexesIn,
   isDroppedIn,
@@ -65,6 +73,8 @@ export const addReferences = async (
     if (!referencedBy.includes(name))
       writeShape(txn, to.name, { ...parent, referencedBy: [...referencedBy, name], changes: parent.changes + 1 })
     const child = await shapeOf(definition)
+    // A newer program can have migrated the fields since the definition was declared.
+    checkFit(child, definition)
     if (hasReference(child, stored)) continue
     const others = child.references?.filter((one) => !isSameReference(one, stored)) ?? []
     writeShape(txn, name, { ...child, references: [...others, stored], changes: child.changes + 1 })

@@ -188,6 +188,22 @@ test("an upgrade does not disable a reference that is stored while it runs", asy
   expect(await outcome(db.in(users).put(3, { team: 9 }))).toBe("missing-parent")
 })
 
+test("a program that a migration overtakes does not store its reference", async () => {
+  await db.in(plainUsers).put(1, { team: 1 })
+  const [reached, gate] = [Promise.withResolvers(), Promise.withResolvers()]
+  const transaction = (body, options) => {
+    reached.resolve()
+    return gate.promise.then(() => world.store.transaction(body, options))
+  }
+  const older = outcome(world.process({}, { transaction }).in(users).put(2, { team: 2 }))
+  await reached.promise
+  const newer = db.in(define("users", { migrations: [({ team }) => ({ team: `t${team}` })] }))
+  await newer.put(3, { team: "t3" })
+  gate.resolve()
+  expect(await older).toBe("other-shape")
+  expect(await shapeOf("users")).not.toHaveProperty("references")
+})
+
 test("an upgrade needs no keeps for a reference in the key", async () => {
   await db.in(usersWith({ keyFields: ["team"], index: [] })).put(1, { team: 1 })
   await db.upgrade(usersWith({ keyFields: ["team"], index: [], migrations: [{ up: same, down: same }] }))
