@@ -1,13 +1,13 @@
-/** The rolling upgrade from the previous release, and the way back. See runningCluster.ts. */
+/** The rolling upgrade from earlier releases, and the way back. See runningCluster.ts. */
 import { test } from "bun:test"
 import { hasCommit } from "./checkout.ts"
 import { cannotRun, startRelease } from "./runningCluster.ts"
 
-const previous = "7d13fa79"
+const releases = ["906a403c", "7d13fa79"]
 
-test.skipIf(cannotRun || !hasCommit(previous))(
-  `no request fails while a cluster of ${previous} is upgraded, and partly rolled back`,
-  async () => {
+test.skipIf(cannotRun || !releases.every(hasCommit)).each(releases)(
+  "no request fails while a cluster of %s is upgraded, and partly rolled back",
+  async (previous) => {
     await using cluster = await startRelease(previous)
     const { serves, start, startOld, stop, untilWell } = cluster
     const replace = async (app: string, machine: number, version: "today" | "previous") => {
