@@ -122,8 +122,18 @@ function sortedEntries(entries: [string, unknown][]): [string, unknown][] {
 
 const NESTING_MAX = 3
 
+/** Most messages contain the same large types, such as the context and the region error. */
+const arbitraries = new Map<string, fc.Arbitrary<Message>>()
+
 /** Random messages of this type, often with extreme values. */
 export function arbitraryOf(type: protobuf.Type, depth = 0): fc.Arbitrary<Message> {
+  const key = `${fullName(type)} ${depth}`
+  const arbitrary = arbitraries.get(key) ?? buildArbitrary(type, depth)
+  arbitraries.set(key, arbitrary)
+  return arbitrary
+}
+
+function buildArbitrary(type: protobuf.Type, depth: number): fc.Arbitrary<Message> {
   const members: { [property: string]: fc.Arbitrary<unknown> } = {}
   for (const field of type.fieldsArray) {
     if (field.partOf !== null) {
