@@ -1,6 +1,6 @@
 /** The checks beside the tests: each one command that exits with 0 when the tree is as it should be. */
 import type { Report } from "./report.ts"
-import { fewerGoCollections } from "./runTests.ts"
+import { fewerGoCollections, quickRuntime } from "./runTests.ts"
 
 export interface Check {
   readonly name: string
@@ -27,7 +27,7 @@ export const runChecks = async (): Promise<Report> => {
   const failures: Array<string> = []
   const run = async ({ command, name }: Check): Promise<void> => {
     const child = Bun.spawn([...command], {
-      env: { ...fewerGoCollections, ...process.env },
+      env: { ...fewerGoCollections, ...quickRuntime, ...process.env },
       stdout: "pipe",
       stderr: "pipe"
     })

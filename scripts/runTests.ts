@@ -32,6 +32,12 @@ export const withoutThreads = {
   MIMALLOC_PURGE_DELAY: "-1"
 }
 
+/**
+ * The quick tests and the checks run much code, each part for a short time. Inlining then costs the compiler more than
+ * it saves, and huge pages make the large heap cheaper to access.
+ */
+export const quickRuntime = { ...withoutThreads, BUN_JSC_maximumInliningDepth: "1", MIMALLOC_ALLOW_THP: "1" }
+
 /** For tsc and esbuild, which are written in Go and keep most of what they allocate. The limit holds for each process. */
 export const fewerGoCollections = { GOGC: "400", GOMEMLIMIT: "3GiB" }
 

@@ -19,6 +19,7 @@ import {
   fewerGoCollections,
   finish,
   lowerPriority,
+  quickRuntime,
   runTests,
   withoutThreads
 } from "./runTests.ts"
@@ -67,7 +68,7 @@ const changed = () => import("./changed/runChanged.ts")
 const runQuickFiles: RunFiles = async (files, moreFlags, options) => {
   // Without files, `bun test` would run all.
   if (files.length === 0) return []
-  const env = { ...withoutThreads, ...options.env }
+  const env = { ...quickRuntime, ...options.env }
   return [await runTests([...inParallel, ...moreFlags, ...ofTier, ...exactly(files)], { ...options, env })]
 }
 
