@@ -1,4 +1,4 @@
-/** SQLite skips a temporary folder that it cannot use, and would put the unencrypted rows where nobody expects them. */
+/** SQLite skips a temporary folder that it cannot use, and would put the unencrypted rows into another folder. */
 import { accessSync, constants } from "node:fs"
 import { errorIn } from "@reefkv/database/internal"
 import { codeOf } from "@reefkv/disk"
