@@ -1,4 +1,5 @@
-# Write the addresses of your cluster below. The jobs are named as for TiKV and PD, so their dashboards and rules work.
+# Write the addresses of your cluster below. The jobs are named as for TiKV and PD, but ReefKV has the metrics of only
+# a small part of their dashboards. Use the dashboard and the alerts in this folder.
 # For a cluster with TLS, add `scheme: https` to each job, and a `tls_config` with ca_file, cert_file and key_file.
 global:
   scrape_interval: 15s
