@@ -43,7 +43,8 @@ const reads = [
   "group",
   "admin-list",
   "sql-first",
-  "sql"
+  "sql",
+  "sql-filter"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 
@@ -112,7 +113,7 @@ export const isAboutStream = (row: RowName): boolean => row === "stream" || row 
 export const isAged = (row: RowName): boolean => row.startsWith("aged-")
 
 /** These rows get a database of their own, because a copy that follows would add to the cost of writes and to the memory. */
-export const isSql = (row: RowName): boolean => row === "sql-first" || row === "sql"
+export const isSql = (row: RowName): boolean => row.startsWith("sql")
 
 /** What the flags ask for. Undefined stands for the default. */
 export interface Choice {

@@ -201,11 +201,13 @@ export const useOrders = async (task: Task): Promise<void> => {
 export const reportBySql = async (task: Task): Promise<void> => {
   const meter = new Meter(task)
   const shop = await (await importShop(task))()
-  const report = shop.openSqlReport === undefined ? shop.revenueByCity : await shop.openSqlReport()
-  if (report !== undefined) {
-    const call = async () => present((await report())[0]).total
+  const { filter, revenueByCity } = (shop.openSql === undefined ? shop : await shop.openSql()) ?? {}
+  if (filter !== undefined && revenueByCity !== undefined) {
+    const call = async () => present((await revenueByCity())[0]).total
+    const calls = Math.min(30, Math.ceil(900_000 / task.size))
     meter.report("sql-first", await meter.time("sql-first", 1, call))
-    await meter.repeat("sql", { calls: Math.min(30, Math.ceil(900_000 / task.size)), callers: 1, call })
+    await meter.repeat("sql", { calls, callers: 1, call })
+    await meter.repeat("sql-filter", { calls, callers: 1, call: async () => (await filter(highTotal)).length })
   }
   await shop.close()
 }

@@ -48,8 +48,8 @@ export interface Shop {
   revenue?(): Answer<number>
   /** The number of orders and the sum of their totals in each city, with the highest sum first. */
   revenueByCity?(): Answer<ReadonlyArray<{ readonly count: number; readonly total: number }>>
-  /** Returns `revenueByCity` as a query in SQL, unless the store has no SQL. Absent if `revenueByCity` is such a query. */
-  openSqlReport?(): Promise<Shop["revenueByCity"]>
+  /** Returns undefined if the store has no SQL. Absent if the shop's own queries are SQL. */
+  openSql?(): Promise<SqlQueries | undefined>
   /** The newest 25 orders that pass the filters, and the number of all that do. Older checkouts lack it. */
   adminList?(filters: AdminFilters): ReturnType<Shop["page"]>
   insert(id: string, order: Order): Answer<unknown>
@@ -77,4 +77,8 @@ export type OpenShop = () => Answer<Shop>
 export const present = <A>(row: A | undefined): A => {
   if (row === undefined) throw new Error("a row is missing")
   return row
+}
+
+export interface SqlQueries extends Pick<Shop, "revenueByCity"> {
+  filter(totalMin: number): Answer<ReadonlyArray<unknown>>
 }

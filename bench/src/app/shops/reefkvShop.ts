@@ -88,13 +88,14 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
             .list()
             .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
       }),
-      openSqlReport: async () => {
+      openSql: async () => {
         const sql = (await importSql(task))?.openSql(db, [orders], { timeoutMs: buildTimeoutMs })
-        return (
-          sql &&
-          (() => sql<{ count: number; total: number }>`select city, count(*) as count, sum(total) as total
-          from orders group by city order by 3 desc, city`)
-        )
+        if (sql === undefined) return undefined
+        return {
+          filter: (totalMin) => sql`select * from orders where total >= ${totalMin}`,
+          revenueByCity: () => sql<{ count: number; total: number }>`select city, count(*) as count, sum(total) as total
+          from orders group by city order by 3 desc, city`
+        }
       },
       ...("find" in db.in(orders) && {
         adminList: async ({ customer, status }) => {
