@@ -1,6 +1,7 @@
 /** The form of keys in requests, which depends on the cluster's API version. */
 import {
   type ApiVersion,
+  KEYSPACE_ID_DEFAULT,
   KEYSPACE_ID_NONE,
   type KeyCodec,
   keyspacepb,
@@ -66,8 +67,15 @@ export const keyspaceForm = Effect.fnUntraced(function* (
 ): Effect.fn.Return<KeyForm, KvError> {
   const request = keyspacepb.LoadKeyspaceRequest.create({ name })
   const { header, keyspace } = yield* pd.call(services.Keyspace.methods.LoadKeyspace, request, deadlineMs)
-  if (header?.error?.type === pdpb.ErrorType.ENTRY_NOT_FOUND || keyspace?.keyspace?.case !== "id") {
+  const error = header?.error
+  if (error?.type === pdpb.ErrorType.UNKNOWN) {
+    const message = `the scheduler could not load the keyspace ${JSON.stringify(name)}: ${error.message}`
+    return yield* new KvError({ reason: "refused", message })
+  }
+  // In PD's releases the id is a plain field, so the id 0 of the default keyspace is not on the wire.
+  const id = keyspace && (keyspace.keyspace ?? ({ case: "id", value: KEYSPACE_ID_DEFAULT } as const))
+  if (error?.type === pdpb.ErrorType.ENTRY_NOT_FOUND || id?.case !== "id") {
     return yield* new KvError({ reason: "refused", message: `the cluster has no keyspace ${JSON.stringify(name)}` })
   }
-  return formInKeyspace(pd.clusterId, keyspace.keyspace.value, name)
+  return formInKeyspace(pd.clusterId, id.value, name)
 })
