@@ -1,7 +1,7 @@
 /** What a database remembers of its handovers, in the record `log/handover`. */
 import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { decodeRestored } from "../writer/takeover.ts"
+import { cleanTsOf, decodeRestored } from "../writer/takeover.ts"
 
 const recordName = "log/handover"
 
@@ -39,8 +39,9 @@ export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: Back
     const [, log = "", kind] = name.split("/")
     const mark = kind === "restored" ? decodeRestored(text) : undefined
     if (mark?.number === undefined) return []
-    const { content, endTs, hasNewest, number, target } = mark
-    const record = { log, position: { ts: target, number, cleanTs: endTs } }
+    const { content, hasNewest, number, target } = mark
+    const cleanTs = cleanTsOf(mark)
+    const record = { log, position: { ts: target, number, ...(cleanTs !== undefined && { cleanTs }) } }
     if (mark.isAutomatic) return [record]
     // A copy that has written to an archive of its own is the holder of that one.
     if (all.some(({ name }) => name.includes("/run/") && !name.startsWith(`log/${log}/`))) return []

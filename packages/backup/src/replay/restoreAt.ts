@@ -97,10 +97,11 @@ export const endRestore = Effect.fnUntraced(function* (
   { target, timeline }: Source,
   endpoint: BackupEndpoint,
   journal: OpenJournal,
-  hasTime: boolean
+  hasTime: boolean,
+  isOnlyWriter?: () => boolean
 ) {
   yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
-  yield* markRestored(endpoint, timeline, { target, hasTime, isAutomatic: journal.current().isAutomatic })
+  yield* markRestored(endpoint, timeline, { target, hasTime, isAutomatic: journal.current().isAutomatic, isOnlyWriter })
   yield* journal.remove
 })
 
@@ -162,7 +163,11 @@ const write = Effect.fnUntraced(function* (
     yield* endpoint.records.set(`log/${timeline.last.log}/damaged-base`, String(timeline.bases.at(-1)?.timestamp))
   }
   options.onWritten?.()
-  yield* endRestore(source, endpoint, journal, journal.current().asked !== undefined)
+  // No client can open the target of a loader, and `restoreIfEmpty` ends before its program gets the database.
+  const isExclusive = target.loader !== undefined || isAutomatic
+  // Nothing has counted the writes during and after an interrupted attempt.
+  const isOnlyWriter = () => isExclusive || (found.from === undefined && target.isOnlyWriter?.() === true)
+  yield* endRestore(source, endpoint, journal, journal.current().asked !== undefined, isOnlyWriter)
   const { otherKeys, replay } = journal.current()
   return restoredOf({ ...source, avoided: [...damaged] }, base, {
     keys: txnKeys + otherKeys,

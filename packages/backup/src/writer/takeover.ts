@@ -5,6 +5,7 @@
  * | since the restore | the restored database |
  * | --- | --- |
  * | nothing was added, and it has the newest state | continues the log without a gap |
+ * | the same, but other clients may have written during the restore | continues after a gap, because the log would lack those writes |
  * | nothing was added, and it has an earlier time | continues after a gap, because its user has chosen that time |
  * | changes were added during or just after a cluster's `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
  * | any other changes were added | is refused, because the old database is still in use |
@@ -37,13 +38,19 @@ const Restored = Schema.fromJsonString(
     number: Schema.optionalKey(Schema.Int),
     hasNewest: Schema.Boolean,
     isAutomatic: Schema.Boolean,
-    /** A timestamp of the restored database after the last write of the restore. */
+    /** The database may have had writes of other clients at `endTs`. Releases up to 0.10 did not check. */
+    mayHaveOtherWrites: Schema.optionalKey(Schema.Boolean),
+    /** A timestamp of the restored database after the last write of the restore, or 0: see `markRestored`. */
     endTs: Schema.BigIntFromString
   })
 )
 
 export const decodeRestored = (text: string | undefined) =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(text))
+
+/** A timestamp at which the database had exactly the restored transactions, if one is known. */
+export const cleanTsOf = ({ endTs, isAutomatic, mayHaveOtherWrites = !isAutomatic }: typeof Restored.Type) =>
+  mayHaveOtherWrites ? undefined : endTs
 
 /** It stays the same if objects without changes are added, as by a `close` or by retention. */
 export const contentOf = ({ bases, last }: Timeline): string =>
@@ -54,18 +61,25 @@ interface RestoreFacts {
   /** The user has chosen the time. */
   readonly hasTime: boolean
   readonly isAutomatic: boolean
+  /** True if no other client has written so far. Without it, other writes are assumed. */
+  readonly isOnlyWriter?: (() => boolean) | undefined
 }
 
 /** Call it after the last write of a restore, with the timeline that the restore has read. */
 export const markRestored = Effect.fnUntraced(function* (
   { data, records }: BackupEndpoint,
   timeline: Timeline,
-  { hasTime, isAutomatic, target }: RestoreFacts
+  { hasTime, isAutomatic, isOnlyWriter, target }: RestoreFacts
 ) {
   const hasNewest = timeline.bases.every((base) => endOf(timeline, base) <= target)
   // A restore that is continued keeps its moment, although the archive may have gone on.
   const content = hasNewest || hasTime ? contentOf(timeline) : ""
-  const mark = { content, target, number: timeline.last.number, hasNewest, isAutomatic, endTs: yield* data.timestamp }
+  // The timestamp comes first: a write that is admitted after the question commits above it, and reaches the log.
+  const nowTs = yield* data.timestamp
+  const mayHaveOtherWrites = isOnlyWriter?.() !== true
+  // With 0, earlier releases too write a new base or compare all keys. `overlapMsMax` needs the real time.
+  const endTs = mayHaveOtherWrites && !isAutomatic ? 0n : nowTs
+  const mark = { content, target, number: timeline.last.number, hasNewest, isAutomatic, mayHaveOtherWrites, endTs }
   yield* records.set(restoredName(timeline.last.log), Schema.encodeSync(Restored)(mark))
 })
 
@@ -98,11 +112,13 @@ export const planTakeover = Effect.fnUntraced(function* (
       message: `${archive.name} has received changes since this ${noun} was restored from it, and a takeover would lose them. Name another archive for this copy. To replace the original, stop it first and restore again`
     }
   }
-  if (!mark.hasNewest || currentBaseOf(timeline) === undefined || mark.endTs <= last.to) {
-    return { type: "gap", reason }
-  }
+  if (!mark.hasNewest || currentBaseOf(timeline) === undefined) return { type: "gap", reason }
+  const cleanTs = cleanTsOf(mark)
+  if (cleanTs === undefined)
+    return { type: "gap", reason: `${reason}, and may have been written to during its restore` }
+  if (cleanTs <= last.to) return { type: "gap", reason }
   // The log can end inside a large transaction. Only a gap keeps its first part out of later restores.
   const { changes, from, to } = yield* readLogObject(archive, last.number)
   const isTorn = from === to || changes.some(({ commitTs }) => commitTs > to)
-  return isTorn ? { type: "gap", reason } : { type: "continue", untilTs: mark.endTs }
+  return isTorn ? { type: "gap", reason } : { type: "continue", untilTs: cleanTs }
 })

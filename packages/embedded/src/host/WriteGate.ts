@@ -53,6 +53,13 @@ export class WriteGate {
   hasWritten = false
   /** The highest timestamp of a second phase, which can follow a first phase from before the end of a restore. */
   newestCommitTs = 0n
+  /** The start timestamps of the running transactions of `db.restore`. */
+  readonly restoring = new Set<bigint>()
+  /**
+   * Since the store's start, a transaction other than those may have written. It is also set once the directory is
+   * shared or a backup guards it, because the gate sees neither an earlier owner's prewrites nor those of a standby.
+   */
+  mayHaveOtherWrites = false
   private policy: WritePolicy | undefined
   private guards = 0
   /** The transactions between their two phases. They may finish while new writes wait. */
@@ -68,13 +75,14 @@ export class WriteGate {
   /** Until the returned function is called, each write needs the consent of a policy. A guest calls it before it can become the owner. */
   guard(): () => void {
     this.guards++
+    this.mayHaveOtherWrites = true
     return () => void this.guards--
   }
 
   /** It lasts until the store closes, because guests rely on it. */
   makeDurable(barrier: CommitBarrier): void {
     this.barrier ??= barrier
-    this.guards++
+    this.guard()
   }
 
   /** The policy decides until the scope closes. */
@@ -134,8 +142,10 @@ export class WriteGate {
   }
 
   private noteAdmitted(request: BatchRequest): void {
-    if (request.case === "prewrite") this.hasWritten = true
-    else if (request.case === "commit" && request.value.commitVersion > this.newestCommitTs)
+    if (request.case === "prewrite") {
+      this.hasWritten = true
+      this.mayHaveOtherWrites ||= !this.restoring.has(request.value.startVersion)
+    } else if (request.case === "commit" && request.value.commitVersion > this.newestCommitTs)
       this.newestCommitTs = request.value.commitVersion
   }
 

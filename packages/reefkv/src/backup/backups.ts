@@ -12,6 +12,7 @@ import {
   parseLocation,
   restore,
   restoreAt,
+  restoreTarget,
   type ShownProgress,
   tellingSilence
 } from "@reefkv/backup/internal"
@@ -79,7 +80,7 @@ const kvErrorOf = (where: string, error: Error): KvError => {
 }
 
 /** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
-const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
+const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal, target = endpoint): Backups => {
   const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
     const work = tellingSilence(given, (note) => tell(onProgress, { step: "wait", done: 0, total: 1, note }))
     const closed = () => errorIn(where, "the database is closed", "closed")
@@ -113,7 +114,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
           return { keys, ...ifAny(left_out) }
         }
         if (progressDir !== undefined) warnOfArgument("restore", "progressDir is not used for a continuous backup")
-        const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* endpoint, {
+        const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* target, {
           at,
           jobs,
           onProgress: (progress) => tell(options.onProgress, progress)
@@ -135,7 +136,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
 export const embeddedBackups = (
   { client: raw, embedded, txnClient: txn }: Kv & { readonly embedded: EmbeddedStore },
   closing: AbortSignal
-): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing)
+): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing, restoreTarget({ raw, txn }, embedded))
 
 /** `options` are those of the database's client, which warns of its certificates already. */
 export const clusterBackups = (options: NetworkClientOptions, closing: AbortSignal): Backups => {

@@ -71,6 +71,7 @@ const openShared = Effect.fnUntraced(function* (
   if (first.role === "owner") {
     return { ...ownedAlone(first.parts), onHistory: (isOpening) => first.ownership.onHistory(isOpening) }
   }
+  options.gate.mayHaveOtherWrites = true
   const { followOwner } = yield* Effect.promise(() => import("./followOwner.ts"))
   return yield* followOwner(options, inFlight, first, own)
 })

@@ -51,6 +51,7 @@ export class Ownership implements Sharing {
       const hasGuests = Latch.makeUnsafe()
       const guests = Effect.gen({ self: this }, function* () {
         if (this.guests !== undefined) return this.guests
+        this.options.gate.mayHaveOtherWrites = true
         const { GuestList, makeGuestServer } = yield* Effect.promise(() => import("./GuestServer.ts"))
         const list = yield* this.reading(() => new GuestList(directory, parts, this.nowMs))
         const isTakeover = this.mayHaveGuests && (this.wasGuest || list.isAwaiting)

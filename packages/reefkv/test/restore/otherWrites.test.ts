@@ -1,0 +1,83 @@
+/** A write during a restore must reach the archive that the restored database continues. */
+import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { restoreAt, restoreTarget } from "@reefkv/backup/internal"
+import { Effect } from "effect"
+import { collection, open, unchecked } from "../../src/index.ts"
+import { scratch } from "../salvage/support.ts"
+import { useVirtualTime } from "../virtualTime.ts"
+import { inWorld, keysAt, openStore, startWriter, typesOf } from "../writerWorld.ts"
+
+useVirtualTime()
+
+const rows = collection("rows", { key: [String], value: unchecked() })
+const quiet = { onEvent() {} }
+
+test.each([
+  ["nothing", {}],
+  ["a raw key", {}],
+  ["a row", {}],
+  ["a row", { restoreIfEmpty: true }],
+  ["a row", { durable: true }]
+])("a program writes %s during db.restore, and continues the archive with %j", async (what, options) => {
+  using files = scratch()
+  const [to, directory] = [join(files.root, "archive"), join(files.root, "db")]
+  {
+    await using old = await open({ ...quiet, backup: { to } })
+    await old.in(rows).put("base", 1)
+    await old.flushBackup()
+    await old.in(rows).putMany(Array.from({ length: 600 }, (_, id) => [`log ${id}`, id]))
+  }
+  {
+    await using db = await open(directory, quiet)
+    let writing: Promise<unknown> | undefined
+    const onProgress = ({ step }) => {
+      if (step !== "log" || what === "nothing") return
+      writing ??= what === "a row" ? db.in(rows).put("during", 1) : db.raw.put("during", "1")
+    }
+    await db.restore(to, { onProgress })
+    await writing
+    await db.in(rows).put("after", 1)
+  }
+  const events: Array<string> = []
+  await using db = await open(directory, { backup: { to, ...options }, onEvent: ({ type }) => events.push(type) })
+  await db.flushBackup()
+  await using copy = await open(quiet)
+  await copy.restore(to)
+  expect(await copy.in(rows).count()).toBe(what === "a row" ? 603 : 602)
+  expect((await copy.raw.get("during")) !== undefined).toBe(what === "a raw key")
+  expect(events.includes("backup-gap")).toBe(what === "a row")
+})
+
+const uncounted = {
+  *"a restore through an endpoint that cannot count"(archive, copy) {
+    yield* restoreAt(archive, copy.endpoint)
+  },
+  *"a resumed restore"(archive, copy) {
+    const target = yield* restoreTarget(copy, copy.embedded)
+    const records = { ...target.records, set: () => Effect.fail("crash") }
+    expect(yield* Effect.flip(restoreAt(archive, { ...target, records }))).toBe("crash")
+    yield* restoreAt(archive, target)
+  },
+  *"a restore by 0.10"(archive, copy) {
+    const target = yield* restoreTarget(copy, copy.embedded)
+    const set = (name, text) => target.records.set(name, text.replace('"mayHaveOtherWrites":false,', ""))
+    yield* restoreAt(archive, { ...target, records: { ...target.records, set } })
+  }
+}
+
+for (const [name, restore] of Object.entries(uncounted)) {
+  test(
+    `a new base follows ${name}`,
+    inWorld(function* ({ archive, store }) {
+      yield* store.write({ a: "1" })
+      const old = yield* startWriter(store, archive)
+      yield* Effect.andThen(old.flush, old.close)
+      const copy = yield* openStore()
+      yield* restore(archive, copy)
+      const next = yield* startWriter(copy, archive)
+      yield* next.flush
+      expect([typesOf(next), yield* keysAt(archive)]).toEqual([["gap", "base"], { a: "1" }])
+    })
+  )
+}
