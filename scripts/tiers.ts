@@ -46,7 +46,7 @@ const installing: ReadonlyArray<string> = [
   "bench/test/ycsb.hunt.test.ts",
   "packages/process/test/board.hunt.test.ts",
   "packages/reefkv/test/{betterAuth,frameworks,package,platforms,sqlFaults}/*.{system,hunt}.test.ts",
-  "packages/reefkv/test/{kubernetes/apiServer,releases/toGroup}.hunt.test.ts",
+  "packages/reefkv/test/{backup/seaweedfs,kubernetes/apiServer,releases/toGroup}.hunt.test.ts",
   "packages/reefkv/test/releases/programs/sample.system.test.ts"
 ]
 

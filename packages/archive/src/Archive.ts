@@ -38,10 +38,27 @@ export interface ListOptions {
   readonly limit?: number | undefined
 }
 
+export interface CreateOptions {
+  /** Send the object in one request, whatever its size. Ceph 16 ignores the condition of a multipart upload. */
+  readonly inOneRequest?: boolean
+}
+
+/** Tests whether two overlapping creations of one name can both succeed. A request that fails is no finding. */
+export interface OverlapCheck {
+  /** Fails as `unsupported` after a finding, and saves nothing. `checkExisting` repeats a check that has timed out. */
+  checkNew(waitMsMax: number): Effect.Effect<void, ArchiveError>
+  /** Reads the archive's saved verdict, or else tests the server and saves the verdict. */
+  readonly checkExisting: Effect.Effect<void>
+  /** The text for the user, after a finding. */
+  warning(): string | undefined
+}
+
 /** A name is a relative path with `/` between its parts (`checkName`). A part that begins with a dot hides it from lists. */
 export interface Archive {
   /** The folder or `s3://bucket/prefix`, for messages. */
   readonly name: string
+  /** Only S3 needs it. */
+  readonly overlapCheck?: OverlapCheck
   /**
    * Creates an object unless its name is taken. The object appears whole or not at all, and it is durable on return. The result
    * can also be "exists" if this call created the object and an answer was lost. `createOrRecognize` handles that case.
@@ -49,7 +66,8 @@ export interface Archive {
    */
   create<E = never>(
     name: string,
-    content: Uint8Array | Chunks<E>
+    content: Uint8Array | Chunks<E>,
+    options?: CreateOptions
   ): Effect.Effect<"created" | "exists", ArchiveError | E>
   /** The result is undefined only if the archive answered that the object is absent. The pieces belong to the caller. */
   read(name: string): Effect.Effect<Chunks<ArchiveError> | undefined, ArchiveError, Scope.Scope>

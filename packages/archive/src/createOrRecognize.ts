@@ -32,7 +32,7 @@ export const createOrRecognize = Effect.fnUntraced(function* (
   content: Uint8Array
 ): Effect.fn.Return<"own" | "other", ArchiveError> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    if ((yield* archive.create(name, content)) === "created") return "own"
+    if ((yield* archive.create(name, content, { inOneRequest: true })) === "created") return "own"
     // A writer can always decrypt its own objects.
     const found = yield* Effect.catchIf(
       compare(archive, name, content),

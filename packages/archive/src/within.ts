@@ -7,7 +7,7 @@ export const within = (archive: Archive, folder: string): Archive => {
   const start = folder.endsWith("/") ? folder : `${folder}/`
   return {
     name: `${archive.name.replace(/\/$/, "")}/${start.slice(0, -1)}`,
-    create: (name, content) => archive.create(start + name, content),
+    create: (name, content, options) => archive.create(start + name, content, options),
     read: (name) => archive.read(start + name),
     list: (prefix, options) =>
       Stream.map(

@@ -61,9 +61,11 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
   const keysById = new Map(reading.flatMap((key) => (key === "none" ? [] : [[keyIdOf(key), key] as const])))
   return {
     ...archive,
-    create: (name, content) =>
+    create: (name, content, options) =>
       // Each run needs a new salt: a key must never encrypt two contents with the same nonces.
-      Effect.suspend(() => archive.create(name, writing === "none" ? content : encrypted(writing, name, content))),
+      Effect.suspend(() =>
+        archive.create(name, writing === "none" ? content : encrypted(writing, name, content), options)
+      ),
     read: Effect.fnUntraced(function* (name) {
       const refuse = (reason: ArchiveError["reason"], problem: string) =>
         Effect.fail(new ArchiveError({ reason, message: `${archive.name}: ${name} ${problem}` }))

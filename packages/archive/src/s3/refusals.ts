@@ -38,12 +38,20 @@ const byCode: ReadonlyMap<string, Meaning> = new Map([
 
 export const isNotImplemented = (status: number, code: string): boolean => status === 501 || code === "NotImplemented"
 
+export const isTooLarge = (status: number, code: string): boolean => status === 413 || code === "EntityTooLarge"
+
 /** `code` is empty if the answer has no error of S3, like that of a proxy. */
 export const meaningOf = (status: number, code: string): Meaning => {
   const known = byCode.get(code)
   if (known !== undefined) return known
   if (isNotImplemented(status, code))
     return { reason: "unsupported", advice: "A continuous backup needs a server with conditional writes" }
+  if (isTooLarge(status, code)) {
+    const advice =
+      "The server or its proxy limits the size of requests. Raise that limit to at least 8 MiB (client_max_body_size in nginx)"
+    // A writer retries after a proxy's answer, so it continues as soon as the limit is raised.
+    return { reason: code === "" ? "unreachable" : "invalid", advice }
+  }
   if (status === 401 || status === 403) return { reason: "denied", advice: "Check the credentials" }
   // An error with status 200 has happened after S3 began its answer. 409 is a conflict with a concurrent request.
   if (status < 300 || status >= 500 || [307, 408, 409, 429].includes(status)) return again

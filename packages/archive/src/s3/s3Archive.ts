@@ -2,8 +2,10 @@
 import { Clock, Effect, Stream } from "effect"
 import { type Archive, type ArchiveError, checkName, checkPrefix } from "../Archive.ts"
 import { Bucket } from "./Bucket.ts"
+import { deleteObject } from "./deleteObject.ts"
 import { download } from "./download.ts"
 import { listObjects, listUploads } from "./lists.ts"
+import { OverlapProbe } from "./OverlapProbe.ts"
 import type { S3Settings } from "./settings.ts"
 import { abortUpload, upload } from "./upload.ts"
 
@@ -16,20 +18,15 @@ const archiveIn = (bucket: Bucket): Archive => {
   const { settings } = bucket
   return {
     name: settings.name,
-    create: (name, content) => Effect.andThen(checkName(settings.name, name), upload(bucket, name, content)),
+    overlapCheck: new OverlapProbe(bucket),
+    create: (name, content, options) =>
+      Effect.andThen(checkName(settings.name, name), upload(bucket, name, content, options)),
     read: (name) => Effect.andThen(checkName(settings.name, name), download(bucket, name)),
     list: (prefix, options = {}) =>
       Stream.unwrap(Effect.map(checkPrefix(settings.name, prefix), () => listObjects(bucket, prefix, options))),
     delete: Effect.fnUntraced(function* (name) {
       yield* checkName(settings.name, name)
-      yield* bucket.send({
-        action: `delete ${name}`,
-        method: "DELETE",
-        name,
-        onSuccess: () => true,
-        // Amazon answers 204 for an absent object, and some other servers 404.
-        onRefusal: (_, code) => code === "NoSuchKey" || undefined
-      })
+      yield* deleteObject(bucket, name)
     }),
     removeUnfinished: Effect.fnUntraced(function* (prefix, ageMs) {
       yield* checkPrefix(settings.name, prefix)

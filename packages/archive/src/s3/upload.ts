@@ -3,11 +3,11 @@
  * upload. One part is sent while the next one is filled, so an upload holds at most two parts in memory.
  */
 import { Effect, Exit, Fiber } from "effect"
-import type { ArchiveError, Chunks } from "../Archive.ts"
-import { BlockReader, chunksOf } from "../chunks.ts"
+import type { ArchiveError, Chunks, CreateOptions } from "../Archive.ts"
+import { BlockReader, chunksOf, joinChunks } from "../chunks.ts"
 import type { Bucket, S3Request } from "./Bucket.ts"
 import { exists } from "./download.ts"
-import { isNotImplemented } from "./refusals.ts"
+import { isNotImplemented, isTooLarge } from "./refusals.ts"
 import { escapeXml, rootOf, textOf } from "./xml.ts"
 
 /** S3 needs at least 5 MiB in each part but the last, and some servers need parts of equal size. */
@@ -39,15 +39,23 @@ const sendIfAbsent = Effect.fnUntraced(function* <A>(
   return (yield* exists(bucket, request.name)) ? "exists" : yield* bucket.send(request)
 })
 
+export const putRequest = (
+  bucket: Bucket,
+  name: string,
+  body: Uint8Array
+): S3Request<"created"> & { readonly name: string } => ({
+  action: `write ${name}`,
+  method: "PUT",
+  name,
+  headers: bucket.settings.encryptionHeaders,
+  body,
+  // A server that answers 200 to everything has stored nothing.
+  onSuccess: ({ headers }) => (headers.has("etag") ? "created" : undefined)
+})
+
 const put = (bucket: Bucket, name: string, body: Uint8Array) =>
   sendIfAbsent<Outcome>(bucket, {
-    action: `write ${name}`,
-    method: "PUT",
-    name,
-    headers: bucket.settings.encryptionHeaders,
-    body,
-    // A server that answers 200 to everything has stored nothing.
-    onSuccess: ({ headers }) => (headers.has("etag") ? "created" : undefined),
+    ...putRequest(bucket, name, body),
     onRefusal: (status) => (status === 412 ? "exists" : undefined)
   })
 
@@ -136,11 +144,35 @@ const putInParts = Effect.fnUntraced(function* <E>(
   return yield* complete(bucket, name, uploadId, etags)
 }, Effect.scoped)
 
+/**
+ * Only a store with raised size limits has a log object above `partBytes`. If the server refuses such a request, the
+ * object is sent in parts after all, because the log could otherwise never continue.
+ */
+const putWhole = Effect.fnUntraced(function* (
+  bucket: Bucket,
+  name: string,
+  body: Uint8Array
+): Effect.fn.Return<Outcome, ArchiveError> {
+  if (body.length <= partBytes) return yield* put(bucket, name, body)
+  const outcome = yield* sendIfAbsent<Outcome | "too large">(bucket, {
+    ...putRequest(bucket, name, body),
+    onRefusal: (status, code) => (status === 412 ? "exists" : isTooLarge(status, code) ? "too large" : undefined)
+  })
+  if (outcome !== "too large") return outcome
+  yield* Effect.logWarning(
+    `${bucket.settings.name} refuses a request of ${body.length} bytes, so ${name} is sent in parts. Some servers ignore the condition of such an upload. Raise the limit on the size of requests`
+  )
+  return yield* upload<never>(bucket, name, body)
+})
+
 export const upload = Effect.fnUntraced(function* <E>(
   bucket: Bucket,
   name: string,
-  content: Uint8Array | Chunks<E>
+  content: Uint8Array | Chunks<E>,
+  { inOneRequest = false }: CreateOptions = {}
 ): Effect.fn.Return<Outcome, ArchiveError | E> {
+  if (inOneRequest)
+    return yield* putWhole(bucket, name, content instanceof Uint8Array ? content : yield* joinChunks(content))
   if (content instanceof Uint8Array && content.length < partBytes) return yield* put(bucket, name, content)
   const blocks = new BlockReader(chunksOf(content))
   const first = yield* blocks.fill(Buffer.allocUnsafe(partBytes))

@@ -1,5 +1,5 @@
 /** Backups and restores. Import this entry on first use only. */
-export { type Archive, checkConditions, tellingSilence } from "@reefkv/archive/internal"
+export { type Archive, tellingSilence } from "@reefkv/archive/internal"
 export { type Base, checkBase, readBase } from "../base/readBase.ts"
 export { restoreBase } from "../base/restoreBase.ts"
 export { writeBase } from "../base/writeBase.ts"
@@ -32,7 +32,7 @@ export { restoreDirectory, restoreDirectoryIfEmpty, restoreOpenIfEmpty } from ".
 export { restoreIfEmpty } from "../replay/restoreIfEmpty.ts"
 export { type RestoreOptions, restore, restoreManualDirectory } from "../replay/restoreManual.ts"
 export { type Verified, verifyArchive } from "../replay/verify.ts"
-export { awaitDurable, checkDurableOwner } from "../service/durableOpen.ts"
+export { awaitDurable, checkDurableArchive, checkDurableOwner } from "../service/durableOpen.ts"
 export { type BackupNotice, flushMsMax, keepBackup } from "../service/keepBackup.ts"
 export { keepDirectoryBackup } from "../service/keepDirectoryBackup.ts"
 export { ReportSaver } from "../service/ReportSaver.ts"

@@ -1,16 +1,28 @@
 /** The steps that the option `durable` adds to `open`. */
-import type { Archive } from "@reefkv/archive/internal"
+import { type Archive, checkConditions } from "@reefkv/archive/internal"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
+import { hasPrefix } from "../writer/losses.ts"
 import type { DirectoryBackup } from "./keepDirectoryBackup.ts"
 
 const checkEveryMs = 10
 const askEveryMs = 100
 /** For an owner that has just opened the directory, and has not started its writer yet. */
 const asksMax = 50
+const overlapCheckMsMax = 20_000
+
+/** Fails if the archive is away, or cannot keep two writers apart. */
+export const checkDurableArchive = Effect.fnUntraced(function* (archive: Archive) {
+  const { overlapCheck } = archive
+  if (overlapCheck === undefined) return yield* checkConditions(archive)
+  // If the list fails, the writer reports that, and checks a new archive itself.
+  const mayHaveLog = Effect.orElseSucceed(hasPrefix(archive, "log/"), () => true)
+  const [, hasLog] = yield* Effect.all([checkConditions(archive), mayHaveLog], { concurrency: 2 })
+  if (!hasLog) yield* overlapCheck.checkNew(overlapCheckMsMax)
+})
 
 /** Fails if another `open` decides about the commits of this store, and does not wait for this archive. */
 export const checkDurableOwner = Effect.fnUntraced(function* (embedded: EmbeddedStore, archive: Archive) {

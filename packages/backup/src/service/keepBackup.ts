@@ -10,8 +10,9 @@ import { Cause, Clock, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { isDamageProblem } from "../endpoint/storeDamage.ts"
 import type { Handover } from "../handover/Handover.ts"
-import type { WriterEvent } from "../writer/BackupStatus.ts"
+import type { BackupStatus, WriterEvent } from "../writer/BackupStatus.ts"
 import { runWriter, type Writer } from "../writer/runWriter.ts"
+import { checkServer } from "./checkServer.ts"
 
 /** How long a process that stops waits for the archive. Docker kills a container after 10 s, and the message must come first. */
 export const flushMsMax = 8_000
@@ -38,15 +39,17 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   readonly onNotice: (notice: BackupNotice) => void
 }
 
-/** Something that the writer has done. A warning means that some times cannot be restored. */
+/** Something that the writer has done. A warning means that some times cannot be restored, or are at risk. */
 export interface BackupNotice {
-  readonly type?: "base" | "gap" | "superseded" | "taken" | "damaged"
+  readonly type?: "base" | "gap" | "superseded" | "taken" | "damaged" | "warning"
   readonly isWarning: boolean
   readonly message: string
 }
 
 export interface KeptBackup {
   report(): BackupReport
+  /** Waits briefly for a check of the server that has just begun, so that the next report has its warning. */
+  readonly awaitServerCheck: Effect.Effect<void>
   /** Sends all that has committed. If the archive is refused or the database is damaged, or after `flushMsMax`, it returns the reason. */
   readonly flush: Effect.Effect<string | undefined>
   /** The same, with the raw keys of a cluster. */
@@ -54,6 +57,9 @@ export interface KeptBackup {
   /** The flush before a close. It also releases the archive to the next container. */
   readonly finish: Effect.Effect<string | undefined>
 }
+
+const isWorking = (status: BackupStatus | undefined): boolean =>
+  status?.state === "base" || status?.state === "following"
 
 export const keepBackup = Effect.fnUntraced(function* <R>(
   options: KeepOptions<R>
@@ -73,10 +79,15 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   /** What the earlier writers have reached. */
   let currentAtMs = nowMs()
   let restorable: BackupReport["restorable"] = []
+  const server = yield* checkServer(
+    archive,
+    () => isWorking(running?.status()),
+    (message) => options.onNotice({ type: "warning", isWarning: true, message })
+  )
 
   const report = (): BackupReport => {
     const status = running?.status()
-    const works = status?.state === "base" || status?.state === "following"
+    const works = isWorking(status)
     if (works) problem = undefined
     if (status?.state === "following") failures = 0
     if (status !== undefined && (works || status.restorable.length > 0)) {
@@ -86,6 +97,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
         .map(({ from, until }) => ({ from_ms: from, until_ms: until }))
     }
     const cause = status?.problem ?? problem
+    const warning = server.warning()
     const failing = status?.state === "failing" || status?.state === "stopped" || problem !== undefined
     return {
       to: archive.name,
@@ -96,6 +108,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       ...(intervalMs > backupIntervalMs.default && { interval_ms: intervalMs }),
       restorable,
       ...(cause !== undefined && { problem: cause }),
+      ...(warning !== undefined && { warning }),
       reported_ms: nowMs()
     }
   }
@@ -178,5 +191,11 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     })
   const lastFlush = Effect.ensuring(Effect.andThen(setClosing(true), flush()), setClosing(false))
   const finish = Effect.tap(lastFlush, (why) => (why === undefined && options.handover?.release) || Effect.void)
-  return { report, flush: inTime(flush()), flushAll: inTime(flush("flushAll")), finish: inTime(finish) }
+  return {
+    report,
+    awaitServerCheck: server.awaitBriefly,
+    flush: inTime(flush()),
+    flushAll: inTime(flush("flushAll")),
+    finish: Effect.tap(inTime(finish), () => server.awaitBriefly)
+  }
 })

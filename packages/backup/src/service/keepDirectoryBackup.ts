@@ -290,6 +290,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   })
   const settledReport = Effect.gen(function* () {
     for (let waitedMs = 0; ; waitedMs += closeCheckMs) {
+      if (kept !== undefined) yield* kept.awaitServerCheck
       const now = yield* report
       if (now.state !== "starting" || Math.max(waitedMs, nowMs() - openedMs) > ownerStartMs) return now
       yield* Effect.sleep(closeCheckMs)

@@ -34,7 +34,7 @@ import { claimOf, forgetLog, readMarks, restoredName } from "./marks.ts"
 import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import type { WriterState } from "./WriterState.ts"
 
-/** An object ends after this many bytes of changes, also in the middle of a transaction. */
+/** The maximum bytes of changes in an object, unless it has only one. It can end in the middle of a transaction. */
 export const objectBytesMax = 4 * 1_048_576
 const checkEveryMs = 10 * 60_000
 /** While objects are written, the run looks for missing ones at this interval. */
@@ -158,12 +158,13 @@ export class LogAppender implements Timeline {
     let bytes = 0
     for (let i = 0; i < changes.length; i++) {
       const change = changes[i] as LogChange
-      if (bytes >= objectBytesMax) {
+      const changeBytes = encodedBytesOf(change)
+      if (i > first && bytes + changeBytes > objectBytesMax) {
         yield* this.create({ changes: changes.slice(first, i), to: change.commitTs - 1n })
         first = i
         bytes = 0
       }
-      bytes += encodedBytesOf(change)
+      bytes += changeBytes
     }
     yield* this.create({ changes: first === 0 ? changes : changes.slice(first), to, catalog })
   })

@@ -16,6 +16,9 @@ import { type Marks, readMarks } from "./marks.ts"
 import { planTakeover } from "./takeover.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
+/** On a slow line, the check of a new archive must leave time for the first flush. */
+const overlapCheckMsMax = 4_000
+
 export interface Joined {
   readonly log: LogAppender
   /** Why the log cannot continue where it ends, if that is so. */
@@ -187,5 +190,7 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
   const marks = yield* readMarks(endpoint)
   const joined = yield* end === undefined ? beginLog(parts, marks) : continueLog(parts, marks, end)
   yield* checkConditions(archive)
+  const isNew = end === undefined && joined.loss === undefined
+  if (isNew && archive.overlapCheck !== undefined) yield* archive.overlapCheck.checkNew(overlapCheckMsMax)
   return joined
 })

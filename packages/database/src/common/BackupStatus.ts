@@ -16,4 +16,6 @@ export interface BackupStatus {
   readonly restorable: ReadonlyArray<{ readonly from: Date; readonly until: Date }>
   /** What is wrong and what to do, if the backup is stalled. */
   readonly problem?: string
+  /** Why the archive's server is unsafe, although the backup works. */
+  readonly warning?: string
 }

@@ -116,6 +116,8 @@ export type DatabaseEvent =
   | { readonly type: "backup-base"; readonly message: string }
   /** The archive of an embedded database cannot restore some times, or unsent writes were set aside. The message says why. */
   | { readonly type: "backup-gap"; readonly message: string }
+  /** The backup works, but the archive's server is unsafe. */
+  | { readonly type: "backup-warning"; readonly message: string }
   /** Another database has taken over the archive, so this one is a standby. */
   | { readonly type: "backup-superseded"; readonly message: string }
   /** This database has taken the archive from a holder that did not answer. */
@@ -202,6 +204,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)
   if (event.type === "backup-restoring" || event.type === "backup-restored") print(event.message)
   if (event.type === "backup-superseded" || event.type === "backup-taken") print(event.message)
+  if (event.type === "backup-warning") print(event.message)
   if (event.type === "backup-gap" || event.type === "watch-waits") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls continue if enough other nodes run`)

@@ -23,7 +23,8 @@ export const statusOf = (report: BackupReport, databaseKind: DatabaseKind): Back
       from: new Date(from_ms),
       until: new Date(until_ms)
     })),
-    ...(found?.kind === "backup-stands" && { problem: terminalLine(`${found.text}. ${found.advice}`) })
+    ...(found?.kind === "backup-stands" && { problem: terminalLine(`${found.text}. ${found.advice}`) }),
+    ...(report.warning !== undefined && { warning: terminalLine(report.warning) })
   }
 }
 
@@ -35,14 +36,22 @@ export class BackupAlarm {
   private readonly onEvent: OnEvent
   private told: "nothing" | "current" | "stalled" = "nothing"
   private stalledAtMs = Number.NEGATIVE_INFINITY
+  private warning: string | undefined
   private readonly causes = new Set<string>()
 
   constructor(onEvent: OnEvent) {
     this.onEvent = onEvent
   }
 
+  warn(message: string): void {
+    if (message === this.warning) return
+    this.warning = message
+    this.onEvent({ type: "backup-warning", message })
+  }
+
   /** `nowMs` is monotonic. */
   check(status: BackupStatus, nowMs: number): void {
+    if (status.warning !== undefined) this.warn(status.warning)
     if (status.problem !== undefined) {
       const cause = causeOf(status.problem)
       const isDue = nowMs - this.stalledAtMs >= (this.told === "stalled" ? repeatMs : calmMs)

@@ -3,7 +3,7 @@
 import {
   awaitDurable,
   type BackupNotice,
-  checkConditions,
+  checkDurableArchive,
   checkDurableOwner,
   describeRestored,
   embeddedEndpoint,
@@ -82,7 +82,7 @@ export const openWithBackup = async (
   } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
   // It also fails if the archive is away. The database could then neither write nor tell which commits it may show.
-  if (isDurable) await run(checkConditions(archive))
+  if (isDurable) await run(checkDurableArchive(archive))
   const withPlan = Effect.provideService(Memory, plan)
   const tell = guarded(onEvent)
   const tellRestored = (restored: Parameters<typeof describeRestored>[0] | undefined): void => {
@@ -141,7 +141,9 @@ export const openWithBackup = async (
         embedded: store.embedded,
         onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
         onNotice: ({ message, type = "base" }: BackupNotice) =>
-          tell({ type: type === "damaged" ? type : `backup-${type}`, message: terminalLine(message) }),
+          type === "warning"
+            ? alarm.warn(terminalLine(message))
+            : tell({ type: type === "damaged" ? type : `backup-${type}`, message: terminalLine(message) }),
         onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
       }).pipe(withPlan)
     )

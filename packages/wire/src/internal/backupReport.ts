@@ -20,6 +20,8 @@ export interface BackupReport {
   /** Unix milliseconds, oldest first. */
   readonly restorable: ReadonlyArray<{ readonly from_ms: number; readonly until_ms: number }>
   readonly problem?: string | undefined
+  /** The backup works, but its server is unsafe. */
+  readonly warning?: string | undefined
   /** The writer has sent everything, and the directory was closed. */
   readonly is_complete?: boolean | undefined
   /** Unix milliseconds, by the clock of the process that keeps the report. */
@@ -43,7 +45,7 @@ const textLengthMax = 2_000
 
 /** Returns undefined if the value is no report. Unknown fields are dropped, and long texts are cut. */
 export const parseBackupReport = (value: unknown): BackupReport | undefined => {
-  const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, writer } =
+  const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, warning, writer } =
     fieldsOf(value)
   const known = states.find((one) => one === state)
   if (known === undefined || (source !== "option" && source !== "follow")) return undefined
@@ -63,6 +65,7 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
     ...(isTime(interval_ms) && { interval_ms }),
     restorable: intervals,
     ...(typeof problem === "string" && { problem: problem.slice(0, textLengthMax) }),
+    ...(typeof warning === "string" && { warning: warning.slice(0, textLengthMax) }),
     ...(is_complete === true && { is_complete }),
     reported_ms
   }
@@ -96,6 +99,7 @@ export const continueReport = (last: BackupReport | undefined, next: BackupRepor
 export const hasNewState = (last: BackupReport | undefined, next: BackupReport): boolean =>
   last?.to !== next.to ||
   last.state !== next.state ||
+  last.warning !== next.warning ||
   last.writer !== next.writer ||
   last.is_complete !== next.is_complete ||
   last.restorable.length !== next.restorable.length

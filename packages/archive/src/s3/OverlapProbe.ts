@@ -1,0 +1,106 @@
+/**
+ * Finds a server that checks `If-None-Match` only when an upload begins, as SeaweedFS 4.09 does. It passes
+ * `checkConditions`, but a stalled upload of an old writer can replace an object of its successor.
+ *
+ * The probe sends several different bodies to one new name at once. Only two successes are a finding. The verdict is
+ * saved in the archive, unencrypted, so that it outlasts restarts and changes of the key.
+ */
+import { randomUUID } from "node:crypto"
+import { Effect } from "effect"
+import { ArchiveError, type OverlapCheck } from "../Archive.ts"
+import { joinChunks } from "../chunks.ts"
+import type { Bucket } from "./Bucket.ts"
+import { deleteObject } from "./deleteObject.ts"
+import { download } from "./download.ts"
+import { putRequest } from "./upload.ts"
+
+const verdictName = ".probe-overlap"
+const uploads = 4
+/** Large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
+const uploadBytes = 500_000
+/** An interrupted probe waits only this long for the deletion of its object. */
+const cleanUpMsMax = 1_000
+
+const finding = 'accepted two overlapping uploads to one name, although both had the condition "If-None-Match: *"'
+
+/** A failed request says nothing about conditions, and the backup's own requests report an archive that is away. */
+const logFailure = ({ message }: { readonly message: string }) =>
+  Effect.logDebug(`the check of overlapping uploads is incomplete: ${message}`)
+
+export class OverlapProbe implements OverlapCheck {
+  private readonly bucket: Bucket
+  /** A finding stays, because a writer that probed at each retry would eventually miss the race. */
+  private verdict: "passed" | "failed" | undefined
+  private isSaved = false
+  private hasProbed = false
+
+  constructor(bucket: Bucket) {
+    this.bucket = bucket
+  }
+
+  readonly checkNew = Effect.fnUntraced({ self: this }, function* (waitMsMax: number) {
+    if (!this.hasProbed) yield* Effect.timeoutOption(this.probe(), waitMsMax)
+    if (this.verdict !== "failed") return
+    return yield* new ArchiveError({
+      reason: "unsupported",
+      message: `${this.bucket.settings.name} ${finding}. A continuous backup needs a server with atomic conditional writes. Upgrade or replace the server, and restart this program`
+    })
+  })
+
+  readonly checkExisting = Effect.gen({ self: this }, function* () {
+    if (this.verdict === undefined) yield* this.load()
+    if (this.verdict === undefined) yield* this.probe()
+    if (this.verdict === undefined || this.isSaved) return
+    // It has no condition, so that it replaces the verdict of an archive that was emptied.
+    yield* this.bucket.send(putRequest(this.bucket, verdictName, Buffer.from(this.verdict)))
+    this.isSaved = true
+  }).pipe(Effect.catch(logFailure))
+
+  warning(): string | undefined {
+    if (this.verdict !== "failed") return undefined
+    return `${this.bucket.settings.name} ${finding}. The backup continues, but a takeover by another writer can damage it. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
+  }
+
+  private readonly load = Effect.fnUntraced(
+    { self: this },
+    function* () {
+      const pieces = yield* download(this.bucket, verdictName)
+      const text = pieces && new TextDecoder().decode(yield* joinChunks(pieces))
+      if (text !== "passed" && text !== "failed") return
+      this.verdict = text
+      this.isSaved = true
+    },
+    Effect.scoped
+  )
+
+  /** Leaves the verdict open if an upload has failed without a finding, or if all were throttled. */
+  private readonly probe = Effect.fnUntraced({ self: this }, function* () {
+    const { bucket } = this
+    this.hasProbed = true
+    // With a shared name, the clean-up of another process could free it between two uploads.
+    const name = `${verdictName}-${randomUUID()}`
+    const counts = { created: 0, refused: 0, throttled: 0 }
+    const send = Effect.fnUntraced({ self: this }, function* (body: Uint8Array) {
+      const request = putRequest(bucket, name, body)
+      const outcome = yield* bucket.send<keyof typeof counts>({
+        ...request,
+        headers: { ...request.headers, "if-none-match": "*" },
+        // These are not retried, because a later upload would overlap with no other.
+        onRefusal: (status, code) => {
+          if (status === 429 || code === "SlowDown") return "throttled"
+          return status === 409 || status === 412 || status === 413 ? "refused" : undefined
+        }
+      })
+      counts[outcome]++
+      if (counts.created > 1) this.verdict = "failed"
+    })
+    const bodies = Array.from({ length: uploads }, (_, index) => Buffer.alloc(uploadBytes, index))
+    const cleanUp = Effect.catch(deleteObject(bucket, name), logFailure)
+    yield* Effect.gen({ self: this }, function* () {
+      yield* Effect.forEach(bodies, (body) => Effect.catch(send(body), logFailure), { concurrency: uploads })
+      const { created, refused, throttled } = counts
+      if (created + refused + throttled === uploads && throttled < uploads) this.verdict ??= "passed"
+      yield* cleanUp
+    }).pipe(Effect.onInterrupt(() => Effect.asVoid(Effect.timeoutOption(Effect.interruptible(cleanUp), cleanUpMsMax))))
+  })
+}

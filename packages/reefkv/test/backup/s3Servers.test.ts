@@ -1,0 +1,135 @@
+/** S3 servers and proxies with known faults, behind a replaced `fetch`. */
+import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import { randomBytes } from "node:crypto"
+import { createOrRecognize, openArchive } from "@reefkv/archive/internal"
+import { checkDurableArchive, keepBackup } from "@reefkv/backup/internal"
+import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { Effect } from "effect"
+import { partBytes } from "../../../archive/src/s3/upload.ts"
+import { BackupAlarm, statusOf } from "../../src/backup/BackupAlarm.ts"
+import { dayMs, inWorld, keysAt, problemOf, startWriter } from "../writerWorld.ts"
+
+afterEach(() => mock.restore())
+
+const run = Effect.runPromise
+const refusal = (status: number, code: string) => new Response(`<Error><Code>${code}</Code></Error>`, { status })
+const stored = (body = "") => new Response(body, { headers: { etag: '"1"' } })
+
+/** `answers` are for the overlapping uploads, in turn. */
+const fakeS3 = (answers: ReadonlyArray<number> = [], bytesMax = Infinity) => {
+  const objects = new Map<string, Uint8Array>()
+  const requests: Array<string> = []
+  let uploads = 0
+  spyOn(globalThis, "fetch").mockImplementation(async (url, { body, headers, method }) => {
+    const { pathname, searchParams } = new URL(url)
+    const name = pathname.replace("/bucket/", "")
+    requests.push(method)
+    if (body?.length > bytesMax) return refusal(413, "TooLarge")
+    if (searchParams.has("uploads")) return stored("<Result><UploadId>1</UploadId></Result>")
+    if (searchParams.has("uploadId")) return stored("<CompleteMultipartUploadResult/>")
+    if (name === "") {
+      const entry = objects.has("log/1") ? "<Contents><Key>log/1</Key><Size>1</Size></Contents>" : ""
+      return stored(`<ListBucketResult>${entry}</ListBucketResult>`)
+    }
+    if (method === "GET") return objects.has(name) ? stored(objects.get(name)) : refusal(404, "NoSuchKey")
+    if (method === "DELETE") return new Response(null, { status: objects.delete(name) ? 204 : 200 })
+    const isTaken = headers.has("if-none-match") && objects.has(name)
+    const status = name.startsWith(".probe-overlap-") ? answers[uploads++] : isTaken ? 412 : 200
+    if (status !== 200) return refusal(status, status === 503 ? "SlowDown" : "Refused")
+    objects.set(name, body)
+    return stored()
+  })
+  const s3 = { endpoint: "http://127.0.0.1:1", accessKeyId: "id", secretAccessKey: "secret" }
+  // Each start has another key.
+  const start = () => run(openArchive({ location: "s3://bucket", s3, key: randomBytes(32) }, {}))
+  return { objects, requests, start }
+}
+const [atomic, racy] = [
+  [200, 412, 409, 412],
+  [200, 403, 200, 429]
+]
+
+test.each([
+  ["is atomic", atomic, true],
+  ["throttles some uploads", [429, 200, 503, 429], true],
+  ["limits their size", [413, 413, 413, 413], true],
+  ["throttles all uploads", [429, 429, 503, 503], false],
+  ["fails some uploads", [200, 403, 400, 501], false]
+])("a server that %s is accepted", async (_, answers, isSaved) => {
+  const { objects, start } = fakeS3([...answers, ...answers])
+  const archive = await start()
+  await run(Effect.andThen(checkDurableArchive(archive), archive.overlapCheck.checkExisting))
+  expect(archive.overlapCheck.warning()).toBeUndefined()
+  expect([...objects.keys()]).toEqual([".probe-conditions", ...(isSaved ? [".probe-overlap"] : [])])
+})
+
+test("a new archive stays refused after two successes, until a restart finds a better server", async () => {
+  const { start } = fakeS3([...racy, ...atomic])
+  const archive = await start()
+  expect((await run(Effect.flip(checkDurableArchive(archive)))).reason).toBe("unsupported")
+  await inWorld(function* (world) {
+    const writer = yield* startWriter(world.store, { ...world.archive, overlapCheck: archive.overlapCheck })
+    expect(yield* problemOf(writer)).toContain("two overlapping uploads")
+  })()
+  await run(checkDurableArchive(await start()))
+})
+
+test.each([
+  [racy, true],
+  [atomic, false]
+])("an existing archive is probed once, and a restart only reads the verdict: %j", async (answers, warns) => {
+  const { objects, requests, start } = fakeS3(answers)
+  objects.set("log/1", new Uint8Array(1))
+  for (const expected of ["GET PUT PUT PUT PUT DELETE PUT", "GET"]) {
+    const archive = await start()
+    await run(checkDurableArchive(archive))
+    requests.length = 0
+    await run(archive.overlapCheck.checkExisting)
+    expect([requests.join(" "), archive.overlapCheck.warning() !== undefined]).toEqual([expected, warns])
+  }
+})
+
+for (const warning of ["unsafe", undefined]) {
+  test(
+    `an existing archive keeps working if its check ${warning ? "has a finding" : "hangs"}`,
+    inWorld(function* ({ archive, store }) {
+      const old = yield* startWriter(store, archive)
+      yield* Effect.andThen(old.flush, old.close)
+      const overlapCheck = { checkExisting: warning ? Effect.void : Effect.never, warning: () => warning }
+      const notices: Array<string> = []
+      const backup = yield* keepBackup({
+        ...{ archive: { ...archive, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+        ...{ source: "option", writer: "test", onNotice: ({ message }) => notices.push(message) }
+      })
+      yield* store.write({ a: "1" })
+      expect([yield* backup.finish, yield* keysAt(archive)]).toEqual([undefined, { a: "1" }])
+      const status = statusOf(parseBackupReport(backup.report()), "cluster")
+      expect([status.problem, status.warning, notices[0]]).toEqual([undefined, warning, warning])
+      const events: Array<string> = []
+      const alarm = new BackupAlarm(({ type }) => events.push(type))
+      for (const nowMs of [0, 1]) alarm.check(status, nowMs)
+      expect(events).toEqual([...(warning ? ["backup-warning"] : []), "backup-current"])
+    })
+  )
+}
+
+test(
+  "the log objects of a transaction with large values are smaller than a part",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.write({ a: randomBytes(3_500_000), b: randomBytes(5_500_000) })
+    yield* writer.flush
+    const megabytes = [...archive.objects.values()].map(({ length }) => Math.floor(length / 1e6))
+    expect(megabytes.filter(Boolean).sort()).toEqual([3, 5])
+  })
+)
+
+test.each([
+  [Infinity, "PUT"],
+  [partBytes, "PUT POST PUT PUT POST"]
+])("a larger log object is sent in parts only if the server refuses it whole: %d", async (bytesMax, expected) => {
+  const { requests, start } = fakeS3([], bytesMax)
+  expect(await run(createOrRecognize(await start(), "log/1", Buffer.alloc(partBytes + 1)))).toBe("own")
+  expect(requests.join(" ")).toBe(expected)
+})
