@@ -78,6 +78,7 @@ const roomRules = [
   ]),
   ...rooms("network-client", "packages/network-client/src", [
     ["contract", "time"],
+    ["servers"],
     ["pd", "tracing"],
     ["keyForm", "store"],
     ["routing"],

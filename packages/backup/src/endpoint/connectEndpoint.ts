@@ -1,6 +1,14 @@
 /** Connects to a cluster on the network, with the certificates and the token of `Security`. */
 import { makeNetworkClient, type RawClientService, readApiVersion } from "@reefkv/client"
-import { forServers, keyspaceForm, makePdClient, type PdClient, schedulers, serversOf } from "@reefkv/client/internal"
+import {
+  forServers,
+  isKnownToHave,
+  keyspaceForm,
+  makePdClient,
+  type PdClient,
+  schedulers,
+  serversOf
+} from "@reefkv/client/internal"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { withRetries } from "../common/withRetries.ts"
@@ -75,7 +83,7 @@ export const connectEndpoint = Effect.fnUntraced(function* ({
   const { data, servers } = yield* connectCluster({ ...address, ...form })
   const endpoint: BackupEndpoint = {
     ...clusterEndpoint(forServers(pd, servers), data),
-    ...(data.isTikv && { reports: pdReports(pd) })
+    ...(!isKnownToHave({ pd: { servers } }, "schedulerExtensions") && { reports: pdReports(pd) })
   }
   return endpoint
 })

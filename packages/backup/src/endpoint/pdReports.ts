@@ -1,5 +1,5 @@
 /** TiKV's PD has no route `/backups`, so the reports of `ctl backup --follow` are records there. Their time is PD's. */
-import { type PdClient, serversOf, updatePdRecords } from "@reefkv/client/internal"
+import { learnAbility, type PdClient, updatePdRecords } from "@reefkv/client/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { type BackupReport, backupAsOf, continueReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect, Option, Schema } from "effect"
@@ -28,6 +28,7 @@ export type PdReports = ReturnType<typeof pdReports>
 
 /** Undefined for a cluster of ReefKV. */
 export const reportsIfPd = (pd: PdClient) =>
-  Effect.map(Effect.flatMap(answerDeadline, serversOf({ pd }).learn), ({ name }) =>
-    name === "TiKV" ? pdReports(pd) : undefined
+  Effect.map(
+    Effect.flatMap(answerDeadline, (deadlineMs) => learnAbility({ pd }, "schedulerExtensions", deadlineMs)),
+    (isServed) => (isServed ? undefined : pdReports(pd))
   )

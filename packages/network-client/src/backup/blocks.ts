@@ -5,10 +5,10 @@ import { nonEmpty } from "../contract/arguments.ts"
 import { own } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import { type Range, requestBounds } from "../contract/keys.ts"
-import { serversOf } from "../contract/Servers.ts"
 import { type Command, type RegionReply, unary } from "../routing/Command.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
+import { learnAbility } from "../servers/abilities.ts"
 
 export interface Block {
   /** Keys and values, as `decodeItems` reads them. */
@@ -35,10 +35,14 @@ export interface BlockReply extends RegionReply {
 
 /** Refuses to read a block from TiKV's stores. A backup scans them instead. */
 export const ifServed = <A>(routing: Routing, read: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
-  Effect.flatMap(serversOf(routing).learn(routing.runner.nowMs() + routing.settings.timeoutMs), ({ name }) =>
-    name === "ReefKV"
-      ? read
-      : Effect.fail(new KvError({ reason: "refused", message: "readBlock: only ReefKV's stores serve it; use a scan" }))
+  Effect.flatMap(
+    learnAbility(routing, "backupBlocks", routing.runner.nowMs() + routing.settings.timeoutMs),
+    (isServed) =>
+      isServed
+        ? read
+        : Effect.fail(
+            new KvError({ reason: "refused", message: "readBlock: only ReefKV's stores serve it; use a scan" })
+          )
   )
 
 /** `contextOf` adds what the read needs to the context of requests to the region. */

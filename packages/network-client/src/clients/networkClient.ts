@@ -7,8 +7,6 @@ import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { guardedListener } from "../contract/listeners.ts"
 import type { ServerKind } from "../contract/Servers.ts"
-import { askApiVersion } from "../keyForm/askApiVersion.ts"
-import { type AskedServers, askServers } from "../keyForm/askServers.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
 import { noV2 } from "../keyForm/refusals.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
@@ -17,6 +15,8 @@ import type { PdClient } from "../pd/PdClient.ts"
 import { forServers } from "../pd/pdRecords.ts"
 import { RawClient } from "../raw/RawClient.ts"
 import { type ClientOptions, settingsOf } from "../routing/makeRouting.ts"
+import { askApiVersion } from "../servers/askApiVersion.ts"
+import { type AskedServers, askServers } from "../servers/askServers.ts"
 import { makeStores } from "../store/Stores.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import type { TracingOptions } from "../tracing/CallTraces.ts"
@@ -174,7 +174,12 @@ const connect = Effect.fnUntraced(function* (
     pd: forServers(pd, servers),
     ...form,
     makeStores: (parts) =>
-      inOwnScope(makeStores({ ...pd, servers, allStores }, { ...parts, connectionsPerStore, batchMax, keepsProcess })),
+      inOwnScope(
+        makeStores(
+          { ...pd, servers, allStores },
+          { ...parts, connectionsPerStore, batchMax, keepsProcess, answered: servers.answers }
+        )
+      ),
     options,
     tikvHistoryMs,
     renewToken: (yield* Security).token?.renew,

@@ -1,17 +1,22 @@
-/**
- * Whether the stores are ReefKV's or TiKV's. Some requests that ours serve end the process of a TiKV store, so every part of the
- * client that sends one asks here first. A client on the network finds it out once (keyForm/askServers.ts).
- */
+/** Whether the stores are ReefKV's or TiKV's. servers/abilities.ts says what follows from that. */
 import { Effect } from "effect"
 import type { KvError } from "./KvError.ts"
 
 export type ServerKind =
   | { readonly name: "ReefKV" }
-  /** `isV1Ttl`: API version V1 with `storage.enable-ttl`. `isV2`: `storage.api-version` is 2; absent if no store has said it. */
-  | { readonly name: "TiKV"; readonly isV1Ttl: boolean; readonly isV2?: boolean }
+  /** At least one store is TiKV's. */
+  | {
+      readonly name: "TiKV"
+      /** API version V1 with `storage.enable-ttl`. */
+      readonly isV1Ttl: boolean
+      /** `storage.api-version` is 2. Absent if no TiKV store has said it. */
+      readonly isV2?: boolean
+      /** Other stores are registered as ours, which only ReefKV's scheduler can report. */
+      readonly hasOwnScheduler?: boolean
+    }
 
 export interface Servers {
-  /** Undefined until it was found out. */
+  /** Undefined until it was found out. It never changes after that. */
   readonly known: () => ServerKind | undefined
   readonly learn: (deadlineMs: number) => Effect.Effect<ServerKind, KvError>
 }
@@ -19,12 +24,9 @@ export interface Servers {
 export const reefKv: ServerKind = { name: "ReefKV" }
 const ownServers: Servers = { known: () => reefKv, learn: () => Effect.succeed(reefKv) }
 
-interface Cluster {
+export interface Cluster {
   readonly pd: { readonly servers?: Servers }
 }
 
 /** Embedded and simulated stores are always ReefKV's. */
 export const serversOf = ({ pd }: Cluster): Servers => pd.servers ?? ownServers
-
-/** False also while it is not known. */
-export const isReefKv = (cluster: Cluster): boolean => serversOf(cluster).known()?.name === "ReefKV"

@@ -12,15 +12,15 @@ import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
-import { askApiVersion } from "./askApiVersion.ts"
-import type { AskedServers } from "./askServers.ts"
+import { askApiVersion } from "../servers/askApiVersion.ts"
+import type { AskedServers } from "../servers/askServers.ts"
 import { type KeyForm, keyspaceForm, plainForm, type VersionSearch } from "./KeyForm.ts"
 
 export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,
   keepsProcess: boolean,
   isV1: boolean,
-  { learn, onKind }: AskedServers
+  { answers, learn, onKind }: AskedServers
 ): Effect.fn.Return<KeyForm> {
   // Calls may run in fibers that lack this client's certificates and token.
   const security = yield* Security
@@ -33,7 +33,7 @@ export const searchedForm = Effect.fnUntraced(function* (
   }
   const find = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (found !== undefined) return
-    const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, isV1, onKind, onWait })) ?? "V1"
+    const version = (yield* askApiVersion({ pd, answers, keepsProcess, deadlineMs, isV1, onKind, onWait })) ?? "V1"
     // What TiKV cannot serve is refused before the first request.
     yield* learn(deadlineMs)
     waitsFor = undefined

@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { toBytes, toText } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Servers } from "../contract/Servers.ts"
+import { learnAbility } from "../servers/abilities.ts"
 import type { PdClient } from "./PdClient.ts"
 
 export const pdRecordsPrefix = "/reefkv/backup/"
@@ -67,7 +68,9 @@ export const updatePdRecords = Effect.fnUntraced(function* (
 /** The same client, but it sends no method of ReefKV's scheduler to TiKV's PD. */
 export const forServers = (pd: PdClient, servers: Servers): PdClient => {
   const byKind = <A>(deadlineMs: number, own: () => Effect.Effect<A, KvError>, other: Effect.Effect<A, KvError>) =>
-    Effect.flatMap(servers.learn(deadlineMs), ({ name }) => (name === "ReefKV" ? own() : other))
+    Effect.flatMap(learnAbility({ pd: { servers } }, "schedulerExtensions", deadlineMs), (isServed) =>
+      isServed ? own() : other
+    )
   return {
     ...pd,
     servers,

@@ -20,11 +20,11 @@ import { invalidArgument, KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { CallOptions, PutOptions, ScanOptions, WriteOptions } from "../contract/options.ts"
 import { partlyWritten } from "../contract/partlyWritten.ts"
-import { isReefKv } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import { BATCH_CONCURRENCY, runBatch } from "../routing/runBatch.ts"
 import { pageLimitOf } from "../scan/pages.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import {
   batchDeleteCommand,
   batchGetCommand,
@@ -92,7 +92,7 @@ export const rawClientOver = (routing: Routing): RawClientService => {
       }),
     getAsync: (key, options) => runner.promised(() => get(key, options), valueOf),
     putAsync: (key, value, options) =>
-      options?.ttlSeconds === undefined || isReefKv(routing)
+      options?.ttlSeconds === undefined || isKnownToHave(routing, "rawTtls")
         ? runner.promised(() => put(key, value, options), nothing)
         : Effect.runPromise(putEffect(key, value, options), routing.runOptions),
     deleteAsync: (key, options) => runner.promised(() => remove(key, options), nothing),

@@ -9,8 +9,8 @@ import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
-import { isReefKv, serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
+import { isKnownToHave, learnAbility } from "../servers/abilities.ts"
 
 /** A refused page is requested again with this many times fewer entries. After that the size doubles each time. */
 const shrink = 8
@@ -27,7 +27,7 @@ export type PageLimitNow = () => kvrpcpb.PageLimit | undefined
 export const pageLimitOf =
   (routing: Routing): PageLimitNow =>
   () =>
-    routing.stores.readNow === undefined && isReefKv(routing) ? pageLimit : undefined
+    routing.stores.readNow === undefined && isKnownToHave(routing, "pageLimits") ? pageLimit : undefined
 
 export interface PageOptions {
   readonly limit: number
@@ -45,7 +45,7 @@ export interface SizedPage<Page> {
 const trialEntries = 32
 
 export const firstSize = (routing: Routing, size: number, keysOnly: boolean): number =>
-  keysOnly || isReefKv(routing) ? size : Math.min(size, trialEntries)
+  keysOnly || isKnownToHave(routing, "pageLimits") ? size : Math.min(size, trialEntries)
 
 /** Reads a page of at most `size` entries. Later ones have at most `sizeMax`. */
 export const readSized = Effect.fnUntraced(function* <
@@ -94,10 +94,10 @@ export const withEnd = <A>(
   deadlineMs: number,
   read: (range: Range) => Effect.Effect<A, KvError>
 ): Effect.Effect<A, KvError> =>
-  !reverse || range.end.length > 0 || routing.codec.api === "V2" || isReefKv(routing)
+  !reverse || range.end.length > 0 || routing.codec.api === "V2" || isKnownToHave(routing, "openReverseScans")
     ? read(range)
-    : Effect.flatMap(serversOf(routing).learn(deadlineMs), ({ name }) =>
-        read(name === "TiKV" ? { start: range.start, end: new Uint8Array(highestKeyBytes).fill(0xff) } : range)
+    : Effect.flatMap(learnAbility(routing, "openReverseScans", deadlineMs), (isServed) =>
+        read(isServed ? range : { start: range.start, end: new Uint8Array(highestKeyBytes).fill(0xff) })
       )
 
 /** Returns the part of the range after a page. `last` is the last key of the page, or undefined if the page has finished its region. */

@@ -14,8 +14,10 @@ import { type kvrpcpb, metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Effect, Exit, type Fiber, Result, Scope, Semaphore } from "effect"
 import type { ClientStats } from "../contract/ClientStats.ts"
 import type { KvError } from "../contract/KvError.ts"
-import { isReefKv } from "../contract/Servers.ts"
+import { serversOf } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
+import { whyAvoided } from "../servers/storeKinds.ts"
 import { afterInput } from "../time/afterInput.ts"
 import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
@@ -43,11 +45,13 @@ export interface StoresOptions {
   readonly keepsProcess: boolean
   /** For how much longer open calls wait for answers of this store to writes that cannot be sent again. */
   readonly awaitedMs: (id: StoreId) => number
+  /** The addresses that have answered the question for the API version. */
+  readonly answered?: Pick<ReadonlySet<string>, "has">
   readonly defer: Defer
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
-/** Undefined: the store does not exist, or no longer. */
+/** Undefined: the store does not exist, or is avoided. */
 export type Resolved = Result.Result<StoreConnection | undefined, KvError>
 
 export interface Stores {
@@ -63,6 +67,8 @@ export interface Stores {
   readonly giveUpConnecting?: (id: StoreId) => void
   /** True if the store has ever answered this client at its present address. */
   readonly hasAnswered?: (id: StoreId) => boolean
+  /** Why the client does not connect to a store that the scheduler has named. */
+  readonly whyAvoided?: (id: StoreId) => string | undefined
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
   /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
   readonly answersAll?: boolean
@@ -92,6 +98,8 @@ export const makeStores = Effect.fnUntraced(function* (
   const entries = new Map<StoreId, Entry>()
   /** The last known addresses. */
   const addresses = new Map<StoreId, string>()
+  /** These stores are not in `addresses`, so no request can reach them. */
+  const avoided = new Map<StoreId, string>()
   /** Open requests to the scheduler, with the callers that wait for them. */
   const resolving = new Map<StoreId, Waiting>()
   const defer = afterInput(options.defer, () => monotonicMs(clock))
@@ -112,7 +120,7 @@ export const makeStores = Effect.fnUntraced(function* (
     })
     const channels: Array<GrpcChannel> = []
     for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
-    const drains = isReefKv({ pd })
+    const drains = isKnownToHave({ pd }, "drainNotices")
     const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, drains, openChannel, rounds })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
@@ -164,7 +172,10 @@ export const makeStores = Effect.fnUntraced(function* (
   }
 
   const remember = (store: metapb.Store): void => {
-    if (store.address === "" || store.state === metapb.StoreState.Tombstone) addresses.delete(store.id)
+    const why = whyAvoided(store, serversOf({ pd }).known()?.name === "ReefKV")
+    if (why !== undefined) avoided.set(store.id, why)
+    if (why !== undefined || store.address === "" || store.state === metapb.StoreState.Tombstone)
+      addresses.delete(store.id)
     else addresses.set(store.id, store.address)
   }
   const ask = Effect.fnUntraced(function* (storeId: StoreId): Effect.fn.Return<StoreConnection | undefined, KvError> {
@@ -177,6 +188,7 @@ export const makeStores = Effect.fnUntraced(function* (
       // Ask for all stores, so that their addresses are known if the scheduler is unavailable later.
       const stores = yield* pd.allStores(deadlineMs)
       addresses.clear()
+      avoided.clear()
       for (const store of stores) remember(store)
     }
     return yield* pointTo(storeId, addresses.get(storeId))
@@ -215,7 +227,9 @@ export const makeStores = Effect.fnUntraced(function* (
     },
     onSilence: (id) => detours.check(id),
     giveUpConnecting: (id) => entries.get(id)?.links.giveUpConnecting(),
-    hasAnswered: (id) => entries.get(id)?.links.hasAnswered === true,
+    hasAnswered: (id) =>
+      entries.get(id)?.links.hasAnswered === true || options.answered?.has(addresses.get(id) ?? "") === true,
+    whyAvoided: (id) => avoided.get(id),
     stats: () => {
       let openRequests = 0
       for (const { links } of entries.values()) openRequests += links.openRequests

@@ -5,7 +5,7 @@ import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { Isolation } from "../contract/options.ts"
-import { isReefKv } from "../contract/Servers.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
@@ -111,7 +111,7 @@ export class BodyLocks {
       open.writes.setLocked(key, value && own(value))
       // The value is that of a newer version, and the commit must follow it.
       if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
-      if (isReefKv(open.parts.routing)) continue
+      if (isKnownToHave(open.parts.routing, "durableLocks")) continue
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)

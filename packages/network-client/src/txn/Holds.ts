@@ -4,8 +4,8 @@
  */
 import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
-import { isReefKv } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import { getCommand, givenRead } from "./commands.ts"
 import { getAtPeer } from "./getAtPeer.ts"
 import type { KeptVersions } from "./KeptVersions.ts"
@@ -72,7 +72,8 @@ export class Holds {
         .sort((a, b) => Number(a.ts - b.ts))
         .slice(0, readsMax)
       // The next interval does not wait for a silent store.
-      for (const one of oldest) yield* Effect.forkChild(isReefKv(this.routing) ? this.read(one) : this.keep(one))
+      for (const one of oldest)
+        yield* Effect.forkChild(isKnownToHave(this.routing, "protectedHistory") ? this.read(one) : this.keep(one))
     }
   })
 

@@ -1,8 +1,8 @@
 /** ReefKV's stores refuse a timestamp below the safe point, and hold any other. For TiKV the client does both (tikv/ReadBarriers.ts). */
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import { isReefKv, serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
+import { isKnownToHave, learnAbility } from "../servers/abilities.ts"
 import { trustedMs } from "./safePoints.ts"
 import type { ReadBarriers } from "./tikv/ReadBarriers.ts"
 
@@ -18,7 +18,7 @@ export class KeptVersions {
 
   /** `takenMs`: when the scheduler gave the timestamp. */
   needsCheck(takenMs: number): boolean {
-    return !isReefKv(this.routing) && this.routing.runner.nowMs() - takenMs >= trustedMs
+    return !isKnownToHave(this.routing, "protectedHistory") && this.routing.runner.nowMs() - takenMs >= trustedMs
   }
 
   /** Fails if the stores may have answered a request at `ts` without some of its versions. */
@@ -35,8 +35,8 @@ export class KeptVersions {
       this.barriers ??= new ReadBarriers(this.routing, this.historyMs)
       return this.barriers
     })
-    return Effect.flatMap(serversOf(this.routing).learn(deadlineMs), ({ name }) =>
-      name === "TiKV" ? load : Effect.undefined
+    return Effect.flatMap(learnAbility(this.routing, "protectedHistory", deadlineMs), (isProtected) =>
+      isProtected ? Effect.undefined : load
     )
   }
 }

@@ -3,8 +3,8 @@ import { TIMESTAMP_MAX, terminalLine } from "@reefkv/wire"
 import { shown } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
-import { serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
+import { learnAbility } from "../servers/abilities.ts"
 import type { HistoryStart } from "./HistoryStart.ts"
 
 /** JSON has no bigints, so programs also pass the digits of a timestamp. Any other value is left for the check. */
@@ -29,9 +29,9 @@ export const makeCheckGiven = (routing: Routing, history: HistoryStart) => {
   let pastTs = 0n
   return Effect.fnUntraced(function* (ts: bigint, deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (!isTimestamp(ts)) return yield* notATimestamp(ts)
-    const { name } = yield* serversOf(routing).learn(deadlineMs)
+    const storesCheck = yield* learnAbility(routing, "futureReadCheck", deadlineMs)
     yield* history.check("snapshot", ts, deadlineMs)
-    if (name === "ReefKV" || ts <= pastTs || ts === TIMESTAMP_MAX) return
+    if (storesCheck || ts <= pastTs || ts === TIMESTAMP_MAX) return
     const now = yield* routing.pd.timestamp(deadlineMs)
     if (now > pastTs) pastTs = now
     if (ts > now)

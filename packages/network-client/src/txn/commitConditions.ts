@@ -1,7 +1,7 @@
 /** What must hold at a timestamp for a transaction to end there, apart from its locks. Each check returns the conflict, if any. */
 import { Effect } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
-import { isReefKv } from "../contract/Servers.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import { checkReads } from "./checkReads.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { conflictAt } from "./TxnParts.ts"
@@ -35,7 +35,8 @@ export const renewedLimit = Effect.fnUntraced(function* (
 })
 
 /** Releasing a rerun lock can remove a lock that the body has taken. TiKV keeps such locks in memory, and loses them with a leader. */
-export const mayLoseLocks = (open: OpenTransaction): boolean => open.hasTwoTimestamps || !isReefKv(open.parts.routing)
+export const mayLoseLocks = (open: OpenTransaction): boolean =>
+  open.hasTwoTimestamps || !isKnownToHave(open.parts.routing, "durableLocks")
 
 /**
  * For a transaction that ends without a prewrite, because it has only locked keys or its body has failed. A lock returns the newest

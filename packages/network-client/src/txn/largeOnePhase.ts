@@ -5,8 +5,8 @@
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { sizeOf } from "../contract/keys.ts"
-import { isReefKv } from "../contract/Servers.ts"
 import { holds } from "../routing/RegionCache.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import { type Begun, PrewriteRound } from "./commitAtOnce.ts"
 import { type Prewriting, prewriteCommand } from "./commitCommands.ts"
 import { renewedLimit } from "./commitConditions.ts"
@@ -22,7 +22,7 @@ export const fitsOnePhase = ({ parts: { routing } }: OpenTransaction, txn: Prewr
   const { checksReads, isSmall, mutations, onlyRead } = txn
   const [first, last] = [mutations[0], mutations.at(-1)]
   if (first === undefined || last === undefined || mutations.length > onePhaseKeysMax) return false
-  if (isSmall || (checksReads && onlyRead === undefined) || !isReefKv(routing)) return false
+  if (isSmall || (checksReads && onlyRead === undefined) || !isKnownToHave(routing, "largeOnePhase")) return false
   const region = routing.cache.locate(first.key)
   // The mutations are in key order.
   if (region === undefined || !holds(region, last.key)) return false

@@ -1,7 +1,7 @@
 /** `collectGarbage`, and the background work of the option `tikvHistoryMs`. */
 import { Context, Deferred, Effect, References, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import { serversOf } from "../contract/Servers.ts"
+import { learnAbility } from "../servers/abilities.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 import { ownSafePoints } from "./safePoints.ts"
 import type { TxnParts } from "./TxnParts.ts"
@@ -22,14 +22,14 @@ export const makeCollector = Effect.fnUntraced(function* (
   tikvHistoryMs: number | undefined
 ): Effect.fn.Return<(historyMs: number, deadlineMs: number) => Effect.Effect<bigint, KvError>, never, Scope.Scope> {
   const { routing } = parts
-  const isTikv = (deadlineMs: number) => Effect.map(serversOf(routing).learn(deadlineMs), ({ name }) => name === "TiKV")
+  const isAutomatic = (deadlineMs: number) => learnAbility(routing, "automaticGc", deadlineMs)
   if (tikvHistoryMs !== undefined) {
     const onFailure = yield* OnFailure
     const round = Effect.gen(function* () {
-      const kind = yield* Effect.result(isTikv(routing.runner.nowMs() + routing.settings.timeoutMs))
+      const automatic = yield* Effect.result(isAutomatic(routing.runner.nowMs() + routing.settings.timeoutMs))
       // The cluster may be ReefKV's, which ignores the option. Each call reports the cause.
-      if (kind._tag === "Failure") return againMs
-      return kind.success ? yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs) : undefined
+      if (automatic._tag === "Failure") return againMs
+      return automatic.success ? undefined : yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs)
     }).pipe(
       Effect.tapError((error) => Effect.sync(() => onFailure("collecting old versions on TiKV", error))),
       Effect.tapDefect(Effect.logError),
@@ -48,7 +48,8 @@ export const makeCollector = Effect.fnUntraced(function* (
   }
   return Effect.fnUntraced(function* (historyMs, deadlineMs) {
     yield* routing.formKnown(deadlineMs)
-    if (yield* isTikv(deadlineMs)) return yield* (yield* onTikv).collectNow(parts, partsOf, historyMs, deadlineMs)
+    if (!(yield* isAutomatic(deadlineMs)))
+      return yield* (yield* onTikv).collectNow(parts, partsOf, historyMs, deadlineMs)
     const own = yield* ownSafePoints(routing, deadlineMs)
     return yield* collectGarbage(partsOf(own !== undefined), own ?? routing.pd, historyMs, deadlineMs)
   })

@@ -1,9 +1,9 @@
 /** Finds the region of each span and a connection to the store that leads it, again after every error. */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import { serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
+import { learnAbility, stateOfAbility } from "../servers/abilities.ts"
 import type { StoreConnection } from "../store/Stores.ts"
 import { Backoff, type BackoffSchedule, backoffs } from "../time/backoff.ts"
 import type { Span } from "./ChangeOrder.ts"
@@ -84,10 +84,11 @@ export class SpanFinder {
 
   private toStore(span: Span, region: CachedRegion, attempt: object): void {
     const { onFound, routing } = this.parts
-    const servers = serversOf(routing)
     // The first request of a stream depends on the kind of the store.
-    if (servers.known() === undefined) {
-      const learned = Effect.result(servers.learn(routing.runner.nowMs() + routing.settings.timeoutMs))
+    if (stateOfAbility(routing, "plainFeed") === "unknown") {
+      const learned = Effect.result(
+        learnAbility(routing, "plainFeed", routing.runner.nowMs() + routing.settings.timeoutMs)
+      )
       this.parts.fork(
         Effect.map(learned, (kind) => {
           if (this.isVoid(span, attempt)) return

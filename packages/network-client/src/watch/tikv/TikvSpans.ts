@@ -11,7 +11,7 @@ import { compareBytes, EMPTY, type kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../../contract/KvError.ts"
 import { clip, type Range } from "../../contract/keys.ts"
-import { isReefKv } from "../../contract/Servers.ts"
+import { isKnownToHave } from "../../servers/abilities.ts"
 import type { Span } from "../ChangeOrder.ts"
 import type { Registration, WatcherParts } from "../Registration.ts"
 import { longWaitMs } from "../unblock.ts"
@@ -80,7 +80,7 @@ export class TikvSpans {
 
   private zoneOf(key: Uint8Array): Range | undefined {
     const { routing } = this.parts
-    if (isReefKv(routing) || routing.codec.api === "V2") return undefined
+    if (isKnownToHave(routing, "feedOfAllKeys") || routing.codec.api === "V2") return undefined
     return compareBytes(key, polled.start) < 0 ? before : compareBytes(key, polled.end) < 0 ? polled : after
   }
 

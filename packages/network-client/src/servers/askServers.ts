@@ -3,9 +3,9 @@ import { Security } from "@reefkv/grpc"
 import { Clock, Duration, Effect, Semaphore } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind, type Servers } from "../contract/Servers.ts"
-import type { PdClient } from "../pd/PdClient.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
-import { askApiVersion, isOwnStore } from "./askApiVersion.ts"
+import { type Answers, askApiVersion, type StoreList } from "./askApiVersion.ts"
+import { areOwnStores } from "./storeKinds.ts"
 
 /** The pause while no store answers. */
 const againMs = 100
@@ -14,17 +14,19 @@ export interface AskedServers extends Servers {
   /** For the search of the API version, whose answers tell the kind too. */
   readonly onKind: (kind: ServerKind) => void
   /** For the first connection to a store. After it a stale read does not need the scheduler to learn the kind. */
-  readonly allStores: PdClient["allStores"]
+  readonly allStores: StoreList["allStores"]
+  readonly answers: Answers
 }
 
 export const askServers = Effect.fnUntraced(function* (
-  pd: PdClient,
+  pd: StoreList,
   keepsProcess: boolean
 ): Effect.fn.Return<AskedServers> {
   // Calls may run in fibers that lack this client's certificates, token and clock.
   const security = yield* Security
   const clock = yield* Clock.Clock
   const asking = yield* Semaphore.make(1)
+  const answers: Answers = new Map()
   let kind: ServerKind | undefined
   let waitsFor = "the scheduler has not named the stores"
   const onKind = (found: ServerKind): void => {
@@ -36,7 +38,7 @@ export const askServers = Effect.fnUntraced(function* (
   const ask = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<ServerKind, KvError> {
     while (kind === undefined) {
       yield* Effect.catchIf(
-        askApiVersion({ pd, keepsProcess, deadlineMs, onKind, onWait, needsOnlyKind: true }),
+        askApiVersion({ pd, answers, keepsProcess, deadlineMs, onKind, onWait, needsOnlyKind: true }),
         ({ reason }) => reason === "unavailable",
         ({ message }) =>
           Effect.andThen(
@@ -56,10 +58,10 @@ export const askServers = Effect.fnUntraced(function* (
         Effect.flatMap(over, () => Effect.fail(new KvError({ reason: "unavailable", message: waitsFor })))
       )
     })
-  const allStores: PdClient["allStores"] = (deadlineMs) =>
+  const allStores: StoreList["allStores"] = (deadlineMs) =>
     Effect.map(pd.allStores(deadlineMs), (stores) => {
-      if (stores.some(isOwnStore)) onKind(reefKv)
+      if (areOwnStores(stores)) onKind(reefKv)
       return stores
     })
-  return { known: () => kind, learn, onKind, allStores }
+  return { known: () => kind, learn, onKind, allStores, answers }
 })

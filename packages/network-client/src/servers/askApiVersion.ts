@@ -3,8 +3,9 @@ import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel, 
 import { TokenRetries } from "@reefkv/grpc/internal"
 import {
   type ApiVersion,
+  type ClusterId,
   kvrpcpb,
-  metapb,
+  type metapb,
   type StoreId,
   services,
   versionInRefusal,
@@ -16,7 +17,7 @@ import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind } from "../contract/Servers.ts"
 import { storeProblem, unreachableStores } from "../contract/unreachable.ts"
-import type { PdClient } from "../pd/PdClient.ts"
+import { areOwnStores, hasStoreOf, servesKeys } from "./storeKinds.ts"
 
 /** The longest wait for one store. */
 const answerMsMax = 3_000
@@ -25,8 +26,19 @@ const nextStoreMs = 50
 /** After so many stores all others are asked at once. */
 const staggeredStoresMax = 8
 
+/** The part of the scheduler's client that the questions need. */
+export interface StoreList {
+  readonly clusterId: ClusterId
+  readonly allStores: (deadlineMs: number) => Effect.Effect<ReadonlyArray<metapb.Store>, KvError>
+}
+
+/** By address, the stores that have answered a question, with the error if the last answer was one. */
+export type Answers = Map<string, GrpcError | undefined>
+
 export interface VersionQuestion {
-  readonly pd: PdClient
+  readonly pd: StoreList
+  /** Kept between attempts, so that a store that has answered is not reported as unreachable during the next one. */
+  readonly answers?: Answers
   readonly keepsProcess: boolean
   readonly deadlineMs: number
   /** The caller was told V1, and needs to know only whether the cluster is dual. No store is asked. */
@@ -39,8 +51,10 @@ export interface VersionQuestion {
   readonly needsOnlyKind?: boolean
 }
 
-/** Only our stores fill these fields. The first releases do not, but the stores of every release answer `versionQuestion`. */
-export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVersion !== "" || run !== undefined
+type TikvKind = Extract<ServerKind, { name: "TiKV" }>
+
+/** For TiKV's stores if one of ours beside them has answered first. */
+const defaultTikv: TikvKind = { name: "TiKV", isV1Ttl: false }
 
 /**
  * TiKV refuses a read of another API version, and names its own before it looks for the region. With V1 and TTLs it refuses every
@@ -48,8 +62,8 @@ export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVer
  */
 const tikvKind = Effect.fnUntraced(function* (
   channel: GrpcChannel,
-  { clusterId }: PdClient
-): Effect.fn.Return<ServerKind, GrpcError> {
+  { clusterId }: StoreList
+): Effect.fn.Return<TikvKind, GrpcError> {
   const ask = (apiVersion: kvrpcpb.APIVersion) => {
     const context = kvrpcpb.Context.create({ clusterId, apiVersion })
     const request = kvrpcpb.GetRequest.create({ context, key: Uint8Array.of(0) })
@@ -69,8 +83,12 @@ const tikvKind = Effect.fnUntraced(function* (
 const isNotUnderstood = ({ code, message }: GrpcError): boolean =>
   code === GrpcCode.unimplemented || (code === GrpcCode.internal && /deserialize|InvalidEnumValue/.test(message))
 
+const isAnswer = ({ code }: GrpcError): boolean =>
+  code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded && code !== GrpcCode.cancelled
+
 /** Undefined: the stores answer but name no version, as those of TiKV. Fails as `unavailable` if no store answers. */
 export const askApiVersion = Effect.fnUntraced(function* ({
+  answers = new Map(),
   deadlineMs,
   isV1 = false,
   keepsProcess,
@@ -79,21 +97,21 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   onWait,
   pd
 }: VersionQuestion): Effect.fn.Return<ApiVersion | undefined, KvError> {
-  const stores = (yield* pd.allStores(deadlineMs)).filter(
-    ({ address, state }) => address !== "" && state !== metapb.StoreState.Tombstone
-  )
+  const stores = (yield* pd.allStores(deadlineMs)).filter(servesKeys)
   if (stores.length === 0) {
     return yield* new KvError({ reason: "unavailable", message: "the cluster has no store yet" })
   }
-  const isReefKv = stores.some(isOwnStore)
-  if (isReefKv) onKind?.(reefKv)
-  if (isReefKv && needsOnlyKind) return undefined
+  const areOurs = areOwnStores(stores)
+  if (areOurs) onKind?.(reefKv)
+  if (areOurs && needsOnlyKind) return undefined
   if (stores.some(({ apiVersion }) => apiVersion === "DUAL")) return "DUAL"
   if (isV1) return "V1"
   const problems = new Map<StoreId, string>()
-  const note = ({ address, id }: metapb.Store, error?: GrpcError): void => {
+  const described = (): string =>
+    unreachableStores(problems, (id) => stores.some((store) => store.id === id && answers.has(store.address)))
+  const note = ({ address, id }: metapb.Store, error = answers.get(address)): void => {
     problems.set(id, storeProblem(id, address, error))
-    onWait(unreachableStores(problems))
+    onWait(described())
   }
   const { token } = yield* Security
   let denial: GrpcError | undefined
@@ -113,18 +131,29 @@ export const askApiVersion = Effect.fnUntraced(function* ({
       if (renew === undefined || Result.isFailure(yield* Effect.result(renew))) break
       answer = yield* question
     }
-    if (Result.isSuccess(answer) || isNotUnderstood(answer.failure)) {
-      const version = Result.isSuccess(answer) ? versionInRefusal(answer.success) : undefined
-      if (!isReefKv) onKind?.(version === undefined ? yield* tikvKind(channel, pd) : reefKv)
-      return version
+    if (Result.isFailure(answer) && !isNotUnderstood(answer.failure)) return yield* answer.failure
+    if (!answers.has(store.address)) answers.set(store.address, undefined)
+    note(store)
+    const version = Result.isSuccess(answer) ? versionInRefusal(answer.success) : undefined
+    if (areOurs || onKind === undefined) return version
+    if (version !== undefined && !hasStoreOf(stores, "TiKV")) onKind(reefKv)
+    else {
+      const kind = version === undefined ? yield* tikvKind(channel, pd) : defaultTikv
+      onKind({ ...kind, hasOwnScheduler: hasStoreOf(stores, "ReefKV") })
     }
-    if (isDenial(answer.failure)) denial = answer.failure
-    note(store, answer.failure)
-    return yield* answer.failure
+    return version
   }, Effect.scoped)
-  return yield* Effect.mapError(Effect.raceAll(stores.map(ask)), () =>
+  const onFailure = (store: metapb.Store, error: GrpcError): void => {
+    if (isDenial(error)) denial = error
+    if (isAnswer(error)) answers.set(store.address, error)
+    note(store, error)
+  }
+  const asked = stores.map((store, position) =>
+    Effect.tapError(ask(store, position), (error) => Effect.sync(() => onFailure(store, error)))
+  )
+  return yield* Effect.mapError(Effect.raceAll(asked), () =>
     denial === undefined
-      ? new KvError({ reason: "unavailable", message: unreachableStores(problems) })
+      ? new KvError({ reason: "unavailable", message: described() })
       : new KvError({ reason: "denied", code: codeOfStatus(denial), message: denial.message, cause: denial })
   )
 })

@@ -1,0 +1,40 @@
+/** What the registration of a store at the scheduler says about its program. */
+import { metapb } from "@reefkv/wire"
+
+/**
+ * `unmarked`: the store must be asked. Our first releases register without a mark, and PD drops the marks of later ones.
+ * TiKV always has a mark, so an unmarked store beside one of ours is ours too.
+ */
+export type StoreKind = "ReefKV" | "TiKV" | "TiFlash" | "unmarked"
+
+/** Source: pd `pkg/core/store.go`, `EngineKey`. A compute node has the value `tiflash_compute`. */
+export const hasTiflashLabel = (labels: ReadonlyArray<metapb.StoreLabel>): boolean =>
+  labels.some(({ key, value }) => key === "engine" && value.startsWith("tiflash"))
+
+export const kindOfStore = ({ apiVersion, deployPath, labels, run }: metapb.Store): StoreKind => {
+  // TiKV registers the folder of its program (tikv `src/server/raft_server.rs`, `init_store`). No release of ReefKV does.
+  if (deployPath === "" && (apiVersion !== "" || run !== undefined)) return "ReefKV"
+  if (hasTiflashLabel(labels)) return "TiFlash"
+  return deployPath === "" ? "unmarked" : "TiKV"
+}
+
+export const servesKeys = (store: metapb.Store): boolean =>
+  store.address !== "" && store.state !== metapb.StoreState.Tombstone && kindOfStore(store) !== "TiFlash"
+
+export const hasStoreOf = (stores: ReadonlyArray<metapb.Store>, kind: StoreKind): boolean =>
+  stores.some((store) => servesKeys(store) && kindOfStore(store) === kind)
+
+/** True if the registrations alone show that all stores are ours. */
+export const areOwnStores = (stores: ReadonlyArray<metapb.Store>): boolean =>
+  hasStoreOf(stores, "ReefKV") && !hasStoreOf(stores, "TiKV")
+
+/**
+ * Why the client must not connect to this store, if so. A client that uses ReefKV's extensions avoids a TiKV store that joins later,
+ * because its running calls rely on them. Such a store cannot read our snapshots, so it has no data to serve.
+ */
+export const whyAvoided = (store: metapb.Store, usesExtensions: boolean): string | undefined => {
+  const kind = kindOfStore(store)
+  if (kind === "TiFlash") return `store ${store.id} is a TiFlash store, which serves no keys`
+  if (kind !== "TiKV" || !usesExtensions) return undefined
+  return `store ${store.id} is a TiKV store that has joined ReefKV's stores: remove it with \`reefkv ctl remove-store\``
+}
