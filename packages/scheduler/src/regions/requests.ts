@@ -19,6 +19,8 @@ import { makeScatterRequests } from "./scatterRequests.ts"
 
 /** The maximum number of keys per `splitRegions` request. */
 const requestItemsMax = 10_000
+/** The stores of all releases accept a split at this many keys. Further keys get the next operator. */
+const stepKeysMax = 1_000
 const splitPollMs = 50
 const splitDesc = "split-region"
 
@@ -179,7 +181,7 @@ export const makeRequests = (parts: Parts) => {
       for (const [region, inside] of byRegion) {
         if (region.leader === undefined || operators.status(region.meta.id)?.state === "running") continue
         inside.sort(Buffer.compare)
-        const decision = splitPlan(region, pdpb.CheckPolicy.USEKEY, inside)
+        const decision = splitPlan(region, pdpb.CheckPolicy.USEKEY, inside.slice(0, stepKeysMax))
         if (decision._tag === "Plan" && operators.add(decision.plan)._tag === "Started") asked.add(region.meta.id)
       }
       yield* Effect.sleep(splitPollMs)

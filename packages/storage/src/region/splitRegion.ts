@@ -4,12 +4,10 @@
  */
 
 import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
+import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
 import type { Command } from "../command/Command.ts"
 import { roundedRegions } from "./roundedBounds.ts"
 import { checkBoundSizes } from "./sizeLimits.ts"
-
-/** Split keys in one request; a client with more asks again. */
-const splitKeysMax = 1_024
 
 export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegionResponse> = {
   method: services.Tikv.methods.SplitRegion,
@@ -25,8 +23,8 @@ export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegio
     if (plain.length === 0 || plain.some((key) => key.length === 0)) {
       return refuse("SplitRegion needs split keys, none of them empty")
     }
-    if (plain.length > splitKeysMax) {
-      return refuse(`SplitRegion accepts at most ${splitKeysMax} split keys, got ${plain.length}`)
+    if (plain.length > SPLIT_KEYS_MAX) {
+      return refuse(`SplitRegion accepts at most ${SPLIT_KEYS_MAX} split keys, got ${plain.length}`)
     }
     let abort: string | undefined
     for (const key of plain) abort ??= checkBoundSizes(config, key, key)

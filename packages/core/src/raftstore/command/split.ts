@@ -31,6 +31,7 @@ import {
   type RegionId,
   sameEpoch
 } from "@reefkv/wire"
+import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
 import { Cause } from "effect"
 import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
@@ -127,11 +128,24 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
 
 // ---- asking
 
+/** A follower accepts messages of up to 64 MiB. Only keys far above the default `keyMaxBytes` reach this limit. */
+const splitBytesMax = 60 * 1024 * 1024
+
 /**
- * The maximum number of keys in one request. One entry splits the region at all keys of a request, as in TiKV. A client
- * that needs more splits sends several requests. The split check has a limit of its own, `batchSplitLimit`.
+ * One entry splits the region at all keys of a request, as in TiKV. Only the leader checks these limits, so replicas of
+ * releases with other limits apply the entry too. The split check has a limit of its own, `batchSplitLimit`.
  */
-export const splitKeysMax = 1_024
+const checkSplitSize = (regionId: RegionId, keys: ReadonlyArray<Uint8Array>): RegionError | undefined => {
+  if (keys.length > SPLIT_KEYS_MAX) {
+    return refused(
+      `region ${regionId}: ${keys.length} split keys in one request, at most ${SPLIT_KEYS_MAX} are allowed`
+    )
+  }
+  const entryBytes = keys.reduce((sum, key) => sum + key.length, 0)
+  return entryBytes > splitBytesMax
+    ? { _tag: "RaftEntryTooLarge", regionId, entryBytes, maxBytes: splitBytesMax }
+    : undefined
+}
 
 export const askSplit = (
   store: StoreState,
@@ -143,15 +157,16 @@ export const askSplit = (
   const { answers, storeId } = store
   // A client may send the key of a version. All versions of a user key must stay in one region, so split at the user key.
   const isDual = isDualStore(store.engine)
-  const wanted = keys
+  const bounds = keys
     .map((key) => userKeyOf(key, isDual))
     // Different raw keys can give the same bound.
     .filter((key, i, all) => !isDual || i === 0 || !equalBytes(key, all[i - 1]!))
   const { region, regionId } = peer
+  // As in TiKV, the region's start key is skipped among other keys, and refused alone.
+  const others = bounds.filter((key) => !equalBytes(key, region.startKey))
+  const wanted = others.length > 0 ? others : bounds
   const refusal =
-    (wanted.length > splitKeysMax
-      ? refused(`region ${regionId}: ${wanted.length} split keys in one request, at most ${splitKeysMax} are allowed`)
-      : undefined) ??
+    checkSplitSize(regionId, wanted) ??
     checkSplitKeys(region, wanted) ??
     (peer.pendingSplit !== undefined
       ? ({ _tag: "ServerIsBusy", reason: `region ${regionId}: a split is already in progress` } as const)

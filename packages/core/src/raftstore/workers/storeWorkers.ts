@@ -12,6 +12,7 @@ import type { TransportService } from "../contract/Transport.ts"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import type { ApplyState } from "../disk/records.ts"
 import { registerAgain } from "../disk/register.ts"
+import { askSplitIds } from "./askSplitIds.ts"
 import { type HashResult, type HashTask, runHashTask } from "./hashRegion.ts"
 import { compactLogs, type LogGcTask } from "./logGc.ts"
 import { pageCheck } from "./pageCheck.ts"
@@ -72,7 +73,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
     logGc: yield* Worker.make((tasks: ReadonlyArray<LogGcTask>) => compactLogs(engine, raftLog, tasks), waits),
     askSplit: yield* Worker.make(
       ({ region, count }: { readonly region: metapb.Region; readonly count: number }) =>
-        scheduler.askBatchSplit(region, count),
+        askSplitIds(scheduler, region, count),
       { ...waits, concurrency: 4 }
     ),
     reportSplit: yield* Worker.make((regions: ReadonlyArray<metapb.Region>) => scheduler.reportBatchSplit(regions), {
