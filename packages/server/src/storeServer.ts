@@ -59,6 +59,7 @@ import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, isWildcard, listen, type OnePort, parseAddress, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 import { layerServerFiles } from "./serverFiles.ts"
+import { checkNewStoreKind, withKindCheck } from "./store/checkStoreKind.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
 import { handOverReplicas } from "./store/handOverReplicas.ts"
@@ -197,7 +198,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
 
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const events = makeProcessEvents(nowMs)
-  const scheduler = withMoves(yield* SchedulerClient)
+  const scheduler = withKindCheck(withMoves(yield* SchedulerClient))
   const notices = yield* Notices
   let rejection: string | undefined
   let closeAtMs: number | undefined
@@ -240,7 +241,12 @@ const makeStoreServer = Effect.fnUntraced(function* (
       const stored = (yield* peekIdent(peek))?.apiVersion
       const wanted = options.apiVersion ?? stored
       const admit = admitStore(peek, scheduler, meta, wanted ?? "DUAL")
-      if (stored === undefined || stored !== wanted) return yield* admit
+      if (stored === undefined) {
+        yield* admit
+        // An absent scheduler must not hide an error of the directory. The check is repeated below.
+        return yield* Effect.asVoid(Effect.timeoutOption(checkNewStoreKind(scheduler, meta), ALONE_AFTER_MS))
+      }
+      if (stored !== wanted) return yield* admit
       const isAdmitted =
         (yield* answersWithin(scheduler, ALONE_AFTER_MS)) &&
         (yield* Effect.raceFirst(Effect.as(admit, true), Effect.as(untilSilent(scheduler, ALONE_AFTER_MS), false)))
@@ -248,6 +254,8 @@ const makeStoreServer = Effect.fnUntraced(function* (
     })
   )
   const engine = Context.get(engines, Engine)
+  const ident = yield* peekIdent({ getConstant: (cf, key) => engine.latest.get(cf, key) })
+  if (ident === undefined) yield* checkNewStoreKind(scheduler, meta)
   const apiVersion = yield* apiVersionOf(engine, scheduler, options.apiVersion)
   const addresses = yield* makeAddressBook(scheduler, yield* loadAddresses(engine))
   const access = yield* PortAccess

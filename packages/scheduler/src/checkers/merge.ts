@@ -10,7 +10,7 @@
  */
 
 import { findPeer } from "@reefkv/wire"
-import { abilitiesOf } from "../cluster/abilities.ts"
+import { abilitiesOf, isOnTikv } from "../cluster/abilities.ts"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { whyNotReplicaTarget } from "../cluster/filters.ts"
 import { loadOf } from "../cluster/load.ts"
@@ -59,6 +59,8 @@ const whyNotSettled = (view: ClusterView, region: RegionInfo): string | undefine
     return `region ${id} waits for split-merge-interval, after a split or the scheduler's start`
   }
   if (region.loadSeconds === 0) return `region ${id} has not reported its load`
+  // TiKV reports 0 until it has measured a region, and 1 for an empty one.
+  if (region.approximateBytes === 0 && isOnTikv(view, region.meta)) return `region ${id} has not reported its size`
   return checkRegion(view, region)._tag === "Plan" ? `the replicas of region ${id} must be changed first` : undefined
 }
 

@@ -4,7 +4,9 @@
  */
 
 import { type metapb, pdpb, type RegionId } from "@reefkv/wire"
+import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
 import { Effect } from "effect"
+import { isOnTikv } from "../cluster/abilities.ts"
 import { checkRegionShape, epochText, judgeHeartbeat, metaChanged } from "../cluster/heartbeat.ts"
 import { confVerOf, versionOf } from "../cluster/RegionInfo.ts"
 import { isTombstone } from "../cluster/StoreInfo.ts"
@@ -12,7 +14,7 @@ import { schedulerError } from "../common/SchedulerError.ts"
 import { allocSplitIds } from "../records/IdAllocator.ts"
 import { checkBootstrapped, type Parts, whenBootstrapped } from "../state/Parts.ts"
 
-/** The maximum number of new regions per ask-split request. */
+/** The maximum number of new regions per ask-split request of our stores, which send several for a larger split. */
 const splitCountMax = 1_000
 
 /** True if `right` starts where `left` ends. */
@@ -50,10 +52,12 @@ export const makeRegionReports = (parts: Parts) => {
     yield* checkBootstrapped(parts)
     const malformed = checkRegionShape(region)
     if (malformed !== undefined) return yield* schedulerError("refused", malformed)
-    if (!Number.isSafeInteger(count) || count < 1 || count > splitCountMax) {
+    // TiKV requests all ids of a split at once.
+    const countMax = isOnTikv(cluster, region) ? SPLIT_KEYS_MAX : splitCountMax
+    if (!Number.isSafeInteger(count) || count < 1 || count > countMax) {
       return yield* schedulerError(
         "refused",
-        `the number of new regions must be between 1 and ${splitCountMax}, got ${count}`
+        `the number of new regions must be between 1 and ${countMax}, got ${count}`
       )
     }
     const stale = whyNotSplit(region)

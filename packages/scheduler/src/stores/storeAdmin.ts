@@ -33,6 +33,7 @@ import {
   whyNotAtAddress,
   whyNotGiveUp,
   whyNotHeartbeat,
+  whyNotKind,
   whyNotReplace,
   whyNotRun,
   whyNotVersion
@@ -142,7 +143,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         pdpb.ErrorType.STORE_TOMBSTONE
       )
     }
-    const unfit = whyNotVersion(cluster, store) ?? whyTooOld(cluster, store)
+    const unfit = whyNotKind(cluster, store) ?? whyNotVersion(cluster, store) ?? whyTooOld(cluster, store)
     if (unfit !== undefined) return yield* unfit
     const isAlive = (one: StoreInfo) => livenessOf(one, parts.nowMs(), parts.config()) === "alive"
     const old = store.run?.isProbe === true ? undefined : predecessorOf(cluster, store)

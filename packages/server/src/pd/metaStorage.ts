@@ -11,6 +11,7 @@ import { reservedUnary } from "@reefkv/grpc/internal"
 import type { EtcdRefusal, SchedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, meta_storagepb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { withControllerConfig } from "./controllerConfig.ts"
 import { answerEtcd, refusalTextOf } from "./etcd/etcdCall.ts"
 import type { PdContext } from "./pdCall.ts"
 
@@ -40,16 +41,17 @@ export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       })
     )
   return [
-    reservedUnary(methods.Get, ({ key, limit, rangeEnd, revision }, reply) =>
-      answer(
+    reservedUnary(methods.Get, (request, reply) => {
+      const { key, limit, rangeEnd, revision } = request
+      return answer(
         reply,
         Effect.map(
           etcd.range(etcdserverpb.RangeRequest.create({ key, rangeEnd, limit, revision })),
-          ({ header, ...found }) => ({ ...found, header: headerOf(header) })
+          ({ header, ...found }) => withControllerConfig(request, { ...found, header: headerOf(header) })
         ),
         meta_storagepb.GetResponse.create
       )
-    ),
+    }),
     reservedUnary(methods.Put, ({ key, lease, prevKv, value }, reply) =>
       answer(
         reply,
