@@ -11,7 +11,7 @@ export type ServerKind =
       readonly isV1Ttl: boolean
       /** `storage.api-version` is 2. Absent if no TiKV store has said it. */
       readonly isV2?: boolean
-      /** Other stores are registered as ours, which only ReefKV's scheduler can report. */
+      /** Other stores are ours, and so is the scheduler, which may have records of their backups. */
       readonly hasOwnScheduler?: boolean
     }
 

@@ -5,7 +5,9 @@ import {
   type ApiVersion,
   type ClusterId,
   kvrpcpb,
+  type Method,
   type metapb,
+  pdpb,
   type StoreId,
   services,
   versionInRefusal,
@@ -27,16 +29,21 @@ const nextStoreMs = 50
 const staggeredStoresMax = 8
 
 /** The part of the scheduler's client that the questions need. */
-export interface StoreList {
+export interface AskedScheduler {
   readonly clusterId: ClusterId
   readonly allStores: (deadlineMs: number) => Effect.Effect<ReadonlyArray<metapb.Store>, KvError>
+  readonly call: <Request extends { header: pdpb.RequestHeader | undefined }, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    deadlineMs: number
+  ) => Effect.Effect<Response, KvError>
 }
 
 /** By address, the stores that have answered a question, with the error if the last answer was one. */
 export type Answers = Map<string, GrpcError | undefined>
 
 export interface VersionQuestion {
-  readonly pd: StoreList
+  readonly pd: AskedScheduler
   /** Kept between attempts, so that a store that has answered is not reported as unreachable during the next one. */
   readonly answers?: Answers
   readonly keepsProcess: boolean
@@ -62,7 +69,7 @@ const defaultTikv: TikvKind = { name: "TiKV", isV1Ttl: false }
  */
 const tikvKind = Effect.fnUntraced(function* (
   channel: GrpcChannel,
-  { clusterId }: StoreList
+  { clusterId }: AskedScheduler
 ): Effect.fn.Return<TikvKind, GrpcError> {
   const ask = (apiVersion: kvrpcpb.APIVersion) => {
     const context = kvrpcpb.Context.create({ clusterId, apiVersion })
@@ -82,6 +89,13 @@ const tikvKind = Effect.fnUntraced(function* (
 /** TiKV cannot decode the unknown enum value in `versionQuestion`. A broken connection can have the status INTERNAL too. */
 const isNotUnderstood = ({ code, message }: GrpcError): boolean =>
   code === GrpcCode.unimplemented || (code === GrpcCode.internal && /deserialize|InvalidEnumValue/.test(message))
+
+/** The registration of one of our stores does not show that, because PD keeps fields that it does not know. */
+const isOwnScheduler = (pd: AskedScheduler, deadlineMs: number): Effect.Effect<boolean, KvError> =>
+  Effect.map(
+    pd.call(services.PD.methods.IsBootstrapped, pdpb.IsBootstrappedRequest.create(), deadlineMs),
+    ({ servesDual }) => servesDual
+  )
 
 const isAnswer = ({ code }: GrpcError): boolean =>
   code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded && code !== GrpcCode.cancelled
@@ -104,8 +118,9 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   const areOurs = areOwnStores(stores)
   if (areOurs) onKind?.(reefKv)
   if (areOurs && needsOnlyKind) return undefined
-  if (stores.some(({ apiVersion }) => apiVersion === "DUAL")) return "DUAL"
+  if (!needsOnlyKind && stores.some(({ apiVersion }) => apiVersion === "DUAL")) return "DUAL"
   if (isV1) return "V1"
+  const hasOwnScheduler = !areOurs && hasStoreOf(stores, "ReefKV") && (yield* isOwnScheduler(pd, deadlineMs))
   const problems = new Map<StoreId, string>()
   const described = (): string =>
     unreachableStores(problems, (id) => stores.some((store) => store.id === id && answers.has(store.address)))
@@ -139,7 +154,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     if (version !== undefined && !hasStoreOf(stores, "TiKV")) onKind(reefKv)
     else {
       const kind = version === undefined ? yield* tikvKind(channel, pd) : defaultTikv
-      onKind({ ...kind, hasOwnScheduler: hasStoreOf(stores, "ReefKV") })
+      onKind({ ...kind, hasOwnScheduler })
     }
     return version
   }, Effect.scoped)

@@ -4,7 +4,7 @@ import { Clock, Duration, Effect, Semaphore } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind, type Servers } from "../contract/Servers.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
-import { type Answers, askApiVersion, type StoreList } from "./askApiVersion.ts"
+import { type Answers, type AskedScheduler, askApiVersion } from "./askApiVersion.ts"
 import { areOwnStores } from "./storeKinds.ts"
 
 /** The pause while no store answers. */
@@ -14,12 +14,12 @@ export interface AskedServers extends Servers {
   /** For the search of the API version, whose answers tell the kind too. */
   readonly onKind: (kind: ServerKind) => void
   /** For the first connection to a store. After it a stale read does not need the scheduler to learn the kind. */
-  readonly allStores: StoreList["allStores"]
+  readonly allStores: AskedScheduler["allStores"]
   readonly answers: Answers
 }
 
 export const askServers = Effect.fnUntraced(function* (
-  pd: StoreList,
+  pd: AskedScheduler,
   keepsProcess: boolean
 ): Effect.fn.Return<AskedServers> {
   // Calls may run in fibers that lack this client's certificates, token and clock.
@@ -58,7 +58,7 @@ export const askServers = Effect.fnUntraced(function* (
         Effect.flatMap(over, () => Effect.fail(new KvError({ reason: "unavailable", message: waitsFor })))
       )
     })
-  const allStores: StoreList["allStores"] = (deadlineMs) =>
+  const allStores: AskedScheduler["allStores"] = (deadlineMs) =>
     Effect.map(pd.allStores(deadlineMs), (stores) => {
       if (areOwnStores(stores)) onKind(reefKv)
       return stores

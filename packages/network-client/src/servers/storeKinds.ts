@@ -2,7 +2,7 @@
 import { metapb } from "@reefkv/wire"
 
 /**
- * `unmarked`: the store must be asked. Our first releases register without a mark, and PD drops the marks of later ones.
+ * `unmarked`: the store must be asked. Our first releases register without a mark, and their scheduler drops it.
  * TiKV always has a mark, so an unmarked store beside one of ours is ours too.
  */
 export type StoreKind = "ReefKV" | "TiKV" | "TiFlash" | "unmarked"
