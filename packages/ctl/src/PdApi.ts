@@ -2,6 +2,7 @@
  * The part of the scheduler's HTTP API that this tool uses: PD's, and `/status`. Responses are decoded, so that an unexpected
  * format is an error of its own. An error message of the server is shown unchanged.
  */
+import { hasTiflashLabel } from "@reefkv/client/internal"
 import { connectionProblem, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
 import { isUnknownPath } from "@reefkv/wire/internal"
@@ -33,6 +34,8 @@ const isPdsUnknownPath = (status: number, text: string): boolean =>
 const underPd = new CtlError({
   message: "this command needs ReefKV's servers, and the scheduler is TiKV's PD: use pd-ctl or tikv-ctl"
 })
+
+export const holdsKeys = ({ store }: formats.PdStore): boolean => !hasTiflashLabel(store.labels ?? [])
 
 const schedulerHint = "is a scheduler running there? (--pd host:port, or REEFKV_PD)"
 
@@ -164,13 +167,15 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   })
 
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
-  /** For a request that TiKV or PD would take in another sense. Any other failure is left to that request. */
-  const needsReefKv = Effect.flatMap(
-    Effect.option(execute((base) => HttpClientRequest.get(`${base}/ready`))),
-    (found) => (Option.exists(found, ({ status, text }) => isPdsUnknownPath(status, text)) ? underPd : Effect.void)
+  /** False also if the scheduler does not answer. */
+  const isPd = Effect.map(Effect.option(execute((base) => HttpClientRequest.get(`${base}/ready`))), (found) =>
+    Option.exists(found, ({ status, text }) => isPdsUnknownPath(status, text))
   )
+  /** For a request that TiKV or PD would take in another sense. Any other failure is left to that request. */
+  const needsReefKv = Effect.flatMap(isPd, (isUnderPd) => (isUnderPd ? underPd : Effect.void))
   return {
     get,
+    isPd,
     needsReefKv,
     /** What is wrong, what to do next, and the cluster in numbers. Undefined if the scheduler has no such page: see `clusterHealth`. */
     ownHealth: Effect.catchIf(
@@ -212,12 +217,14 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
      * none of them responds.
      */
     apiVersion: Effect.gen(function* () {
-      const asked = (yield* stores).map((store, position) =>
-        Effect.delay(
-          askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS),
-          Math.min(position, STAGGERED_STORES_MAX) * NEXT_STORE_MS
+      const asked = (yield* stores)
+        .filter(holdsKeys)
+        .map((store, position) =>
+          Effect.delay(
+            askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS),
+            Math.min(position, STAGGERED_STORES_MAX) * NEXT_STORE_MS
+          )
         )
-      )
       const settings = asked.length === 0 ? Option.none() : yield* Effect.option(Effect.raceAll(asked))
       if (Option.isNone(settings)) return undefined
       const { "api-version": version, dual, "enable-ttl": hasTtl } = settings.value.storage
