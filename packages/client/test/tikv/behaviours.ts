@@ -9,12 +9,14 @@ import { memoryLocks } from "./memoryLocks.ts"
 import { onlyKvproto } from "./onlyKvproto.ts"
 import { pdHttp } from "./pdHttp.ts"
 import { plainCommands } from "./plainCommands.ts"
+import { releasedReplies } from "./releasedReplies.ts"
 import { reverseScans } from "./reverseScans.ts"
 import { safePoints } from "./safePoints.ts"
 import { staleReads } from "./staleReads.ts"
 
 export const behaviours = [
   onlyKvproto,
+  releasedReplies,
   apiVersions,
   futureTimestamps,
   staleReads,

@@ -2,7 +2,7 @@
  * A timestamp that PD has not reached ends a TiKV store. Only TiDB is allowed a drift.
  * Source: tikv `components/concurrency_manager/src/lib.rs`, `update_max_ts` and `double_check`, and their callers in `src/storage`.
  */
-import { composeTimestamp, TIMESTAMP_MAX } from "@reefkv/wire"
+import { composeTimestamp, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import type { Behaviour } from "./Behaviour.ts"
 
 const checkedFields: Readonly<Record<string, ReadonlyArray<string>>> = {
@@ -25,6 +25,7 @@ export const futureTimestamps: Behaviour = (tikv) => {
   return {
     calls: {
       every: async (request, next, { method }) => {
+        if (request.context?.requestOrigin === kvrpcpb.RequestOrigin.RequestOriginTiDB) return next(request)
         for (const field of checkedFields[method.name] ?? []) {
           const ts: bigint = request[field]
           if (ts <= newest || ts === TIMESTAMP_MAX) continue

@@ -1,6 +1,6 @@
 /** Forbids ReefKV's extensions in requests, and removes them from replies. */
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import { encode, equalBytes, kvrpcpb, regionError, versionQuestion } from "@reefkv/wire"
+import { encode, equalBytes, kvrpcpb, versionQuestion } from "@reefkv/wire"
 import type { AnyMethod, Behaviour, OnCall } from "./Behaviour.ts"
 import { ownMethods } from "./extensions.ts"
 import { removeExtensions } from "./findExtensions.ts"
@@ -31,16 +31,12 @@ export const onlyKvproto: Behaviour = (tikv) => {
   return {
     calls: {
       every,
-      // The one exception: a client must ask before it can know. TiKV takes an unknown enum value as the default, and then finds
-      // no region 0. Source: tikv `src/storage/mod.rs`, `raw_batch_get`.
-      RawBatchGet: (request, next, call) =>
-        isVersionQuestion(request)
-          ? kvrpcpb.RawBatchGetResponse.create(
-              tikv.apiVersion === "V2"
-                ? { pairs: [kvrpcpb.KvPair.create({ error: kvrpcpb.KeyError.create({ abort: notV2 }) })] }
-                : { regionError: regionError.regionNotFound(0) }
-            )
-          : (every(request, next as never, call) as never)
+      // The one exception: a client must ask before it can know. TiKV cannot decode an unknown enum value.
+      RawBatchGet: (request, next, call) => {
+        if (!isVersionQuestion(request)) return every(request, next as never, call) as never
+        const message = `Failed to deserialize response message: Codec(WireError(InvalidEnumValue(${request.context?.apiVersion})))`
+        throw new GrpcError({ code: GrpcCode.internal, message })
+      }
     },
     streams: {
       every: (client, open, { method }) => {
@@ -56,5 +52,3 @@ export const onlyKvproto: Behaviour = (tikv) => {
     }
   }
 }
-
-const notV2 = "Error(ApiVersionNotMatched { cmd: raw_batch_get, storage_api_version: V2, req_api_version: V1 })"
