@@ -11,11 +11,12 @@ export const lives = [
   { seed: 6, origin: "384ad4f6/aged-killed", episodes: ["killOwner"] },
   { seed: 7, origin: "ba76eb20/aged-killed", episodes: ["restart"] },
   { seed: 8, origin: "906a403c/aged-killed", episodes: ["killOwner"] },
-  { seed: 9, origin: "7d13fa79/aged-killed", episodes: ["restart"] }
+  { seed: 9, origin: "7d13fa79/aged-killed", episodes: ["restart"] },
+  { seed: 10, origin: "fcf6233d/aged-killed", episodes: ["closeOwner"] }
 ]
 
 /** The number of the newest lives that CI plays. The hunt plays the others. */
-export const livesInCi = 2
+export const livesInCi = 3
 
 export const testLives = (some: typeof lives): void =>
   test.concurrent.each(some)("the life of seed $seed from $origin agrees with the model", (life) => live(life), 600_000)

@@ -11,7 +11,8 @@ const releases = [
   ["0.6", "384ad4f6"],
   ["0.7", "ba76eb20"],
   ["0.8", "906a403c"],
-  ["0.9", "7d13fa79"]
+  ["0.9", "7d13fa79"],
+  ["0.10", "fcf6233d"]
 ]
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300

@@ -17,6 +17,7 @@ import { writeHandover } from "./handoverSample.ts"
 import { writeMarked } from "./markedSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { writeOutboxes } from "./outboxSample.ts"
+import { writeReferences } from "./referencesSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
 const { positionals, values } = parseArgs({
@@ -276,6 +277,13 @@ if (has("packages/engine/src/resumedCheck.ts")) {
 if (has("packages/engine-sqlite/src/commitCounter.ts")) {
   await archive("marked", async (directory, pack) => {
     await writeMarked(load, Effect, directory)
+    pack(directory)
+  })
+}
+
+if (has("packages/database/src/collections/references")) {
+  await archive("references", async (directory, pack) => {
+    await writeReferences(await load("reefkv/src/index.ts"), join(directory, "store"))
     pack(directory)
   })
 }

@@ -30,9 +30,16 @@ test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and qu
 })
 
 /** All replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
-const lockCounts = { "ba76eb20/nodes-killed": 63, "906a403c/nodes-killed": 63, "7d13fa79/nodes-killed": 63 }
+const lockCounts = {
+  "ba76eb20/nodes-killed": 63,
+  "906a403c/nodes-killed": 63,
+  "7d13fa79/nodes-killed": 63,
+  "fcf6233d/nodes-killed": 63
+}
 
 test.each([
+  ["fcf6233d/nodes-killed", "node-1"],
+  ["fcf6233d/cluster-rocksdb-killed", "store-2"],
   ["7d13fa79/nodes-killed", "node-1"],
   ["7d13fa79/cluster-rocksdb-killed", "store-2"],
   ["906a403c/nodes-killed", "node-1"],

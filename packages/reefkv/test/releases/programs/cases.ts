@@ -8,6 +8,7 @@ const kinds = {
   deploys: { libraries: libraryNames, count: 32 },
   queues: { libraries: libraryNames, count: 5 },
   counters: { libraries: ["unchecked"], count: 10 },
+  references: { libraries: ["unchecked"], count: 10 },
   concurrent: { libraries: ["zod"], count: 10 },
   // Each of 13 tasks meets each of 9 reads.
   loops: { libraries: ["zod"], count: 13 * 9 }

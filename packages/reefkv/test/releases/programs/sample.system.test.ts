@@ -1,4 +1,4 @@
-/** A seeded sample of the random programs beside 0.8 and the previous release. main.ts runs them all. */
+/** A seeded sample of the random programs beside 0.8, 0.9 and the previous release. main.ts runs them all. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { commits } from "../../../../../scripts/released/releases.ts"
@@ -7,7 +7,7 @@ import { hasCommit } from "../checkout.ts"
 import { differencesOf } from "./differences.ts"
 
 const timeoutMs = 900_000
-const releases = ["0.8", [...commits.keys()].at(-1)]
+const releases = ["0.8", "0.9", [...commits.keys()].at(-1)]
 
 test.skipIf(!releases.every((release) => hasCommit(commits.get(release)))).each(releases)(
   "random programs behave as on %s",

@@ -8,12 +8,13 @@ import { counters } from "../kinds/counters.ts"
 import { deploys } from "../kinds/deploys.ts"
 import { loops } from "../kinds/loops.ts"
 import { queues } from "../kinds/queues.ts"
+import { references } from "../kinds/references.ts"
 import { rows } from "../kinds/rows.ts"
 import { loadLibrary } from "../schemas/libraries.ts"
 import { traceMark } from "../Trace.ts"
 import { Hang, Program } from "./Program.ts"
 
-const programs = { concurrent, counters, deploys, loops, queues, rows }
+const programs = { concurrent, counters, deploys, loops, queues, references, rows }
 const [checkout, previous, ...cases] = process.argv.slice(2)
 const release = await import(join(checkout, "packages/reefkv/src/index.ts"))
 const names = publicNamesOf(previous)
