@@ -9,6 +9,8 @@ export class Contention {
   wasOvertaken = false
   /** Where the call has lost or waited last. Undefined if it has met no other transaction. */
   key: Uint8Array | undefined
+  /** The key of the last conflict, if its attempt had only read that key. */
+  readKey: Uint8Array | undefined
   /** The time of the waits, and of the attempts that were lost. */
   waitedMs = 0
   /** Names the limit that keeps the call from getting a rerun lock on all its keys. */

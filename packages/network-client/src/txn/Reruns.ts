@@ -52,6 +52,7 @@ export class Reruns {
     const { contended, runMs, winnerTs } = open
     const { call, parts, rerunLock } = this
     this.longestRunMs = Math.max(this.longestRunMs, runMs)
+    call.contention.readKey = key !== undefined && open.writes.find(key) === undefined ? key : undefined
     if (key === undefined) return
     call.nesting.releaseRerunLocksAt(key)
     call.contention.key = key
