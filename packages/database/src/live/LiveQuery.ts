@@ -6,9 +6,10 @@
  */
 import { hold } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
-import { encodeExactly, msOf, Unstorable } from "@reefkv/format"
+import { encodeExactly, msOf, type Range, Unstorable } from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
 import { errorIn } from "../common/errors.ts"
+import { livePolicies, type PlanPolicy, PlanRotation } from "../common/PlanRotation.ts"
 import { makeSequence } from "../common/sequence.ts"
 import type { Dependencies } from "./Dependencies.ts"
 import type { Subscriber } from "./Feed.ts"
@@ -36,7 +37,10 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private readonly query: Query<A>
   private readonly ending = new AbortController()
   private readonly inOrder = makeSequence()
+  private readonly plans = new PlanRotation(livePolicies)
   private isStale = true
+  /** The policy of the last run, if a collection has changed in which that policy has decided the reads. */
+  private stalePolicy: PlanPolicy | undefined
   /** The last result that the reader got. It is kept encoded, because the reader may change the result itself. */
   private last: Uint8Array | undefined
   /** The error that the reader has not got yet. */
@@ -94,10 +98,14 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private async run(): Promise<IteratorResult<A> | undefined> {
     const { signal } = this.ending
     try {
-      return await this.host.runs.run(this.query, signal, (value, dependencies) => {
+      return await this.host.runs.run(this.query, this.plans, signal, (value, dependencies) => {
         const encoded = encodedResult(value)
+        const isCausedByPolicy = this.stalePolicy === this.plans.policy
         this.follow(dependencies)
-        if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) return undefined
+        if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) {
+          if (isCausedByPolicy) this.plans.advance()
+          return undefined
+        }
         // The encoder returns a part of a large buffer.
         this.last = new Uint8Array(encoded)
         return { done: false, value }
@@ -114,13 +122,28 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private follow(dependencies: Dependencies): void {
     const { expiresMs, ts } = dependencies
     this.isStale = false
+    this.stalePolicy = undefined
     const { feeds } = this.host.runs
-    const unsubscribes = dependencies.byFeed().map(({ ranges, watched }) => feeds.subscribe(watched, this, ts, ranges))
+    const unsubscribes = dependencies
+      .byFeed()
+      .map(({ ranges, watched }) => feeds.subscribe(watched, this.subscriberOf(watched), ts, ranges))
     this.unfollow()
     this.unsubscribes = unsubscribes
     if (expiresMs === Number.POSITIVE_INFINITY) return
     this.expiry = new AbortController()
     void this.awaitExpiry(expiresMs, msOf(ts), this.expiry.signal)
+  }
+
+  private subscriberOf(watched: Range): Subscriber {
+    if (this.plans.choiceAt(watched.start) === undefined) return this
+    const { policy } = this.plans
+    return {
+      onChange: () => {
+        this.stalePolicy = policy
+        this.onChange()
+      },
+      onFailure: (error) => this.onFailure(error)
+    }
   }
 
   private unfollow(): void {

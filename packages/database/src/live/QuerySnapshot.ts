@@ -6,6 +6,7 @@ import type { CountReader } from "../collections/queries/countKeys.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes/shapes.ts"
 import { makeTableReader } from "../collections/tables/makeTableReader.ts"
 import { errorIn } from "../common/errors.ts"
+import type { PlanRotation } from "../common/PlanRotation.ts"
 import { partsOf, storedKey } from "../common/storedKey.ts"
 import { type Counter, readCounter } from "../counters/storedCounter.ts"
 import { isQueue } from "../queues/queue.ts"
@@ -58,14 +59,14 @@ export class QuerySnapshot {
   }
 
   /** Takes the timestamp, and returns the argument of the query. */
-  async begin(shapes: Shapes): Promise<DatabaseSnapshot> {
+  async begin(shapes: Shapes, plans: PlanRotation): Promise<DatabaseSnapshot> {
     const { dependencies, reader } = this
     dependencies.ts = await this.read(reader.timestamp)
     const view: DatabaseSnapshot = {
       in: (collection) => {
         if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
-        const table = makeTableReader({ shapes, reader: () => reader }, collection, () => listRefusals)
+        const table = makeTableReader({ shapes, plans, reader: () => reader }, collection, () => listRefusals)
         return Object.assign(table, refusals)
       },
       total: async (key) => (await this.counter(partsOf(key))).total,

@@ -3,6 +3,7 @@ import type { ByteStore } from "@reefkv/client/facade"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { Clock } from "../common/Clock.ts"
 import { errorIn } from "../common/errors.ts"
+import type { PlanRotation } from "../common/PlanRotation.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 import type { Dependencies } from "./Dependencies.ts"
 import { Feeds } from "./Feeds.ts"
@@ -41,7 +42,12 @@ export class Runs {
    * Runs the query once, and passes its result to `finish`. The feeds keep their recent changes until `finish` has
    * returned, so it can subscribe. If `signal` is aborted, the call rejects at once and releases all that the run holds.
    */
-  async run<A, B>(query: Query<A>, signal: AbortSignal, finish: (result: A, read: Dependencies) => B): Promise<B> {
+  async run<A, B>(
+    query: Query<A>,
+    plans: PlanRotation,
+    signal: AbortSignal,
+    finish: (result: A, read: Dependencies) => B
+  ): Promise<B> {
     const { context, shapes, store } = this.host
     const ended = new AbortController()
     const { promise: stopped, reject: stop } = Promise.withResolvers<never>()
@@ -53,7 +59,7 @@ export class Runs {
       await Promise.race([stopped, this.acquireSlot(ended)])
       snapshot = new QuerySnapshot(store, this.feeds)
       this.limitTime(ended, snapshot).catch(stop)
-      const view = await Promise.race([stopped, snapshot.begin(shapes)])
+      const view = await Promise.race([stopped, snapshot.begin(shapes, plans)])
       const result = await Promise.race([stopped, context.enter(ended, async () => query(view))])
       signal.throwIfAborted()
       if (snapshot.failure !== undefined) throw snapshot.failure

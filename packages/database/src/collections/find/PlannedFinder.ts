@@ -8,7 +8,6 @@ import type { Position } from "../reports/FirstRows.ts"
 import type { Term } from "../reports/terms.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import {
-  afterReading,
   cheapestOf,
   fewRows,
   narrowestOf,
@@ -22,9 +21,11 @@ import {
   secondInputOf,
   walksWithoutCount
 } from "./plan.ts"
-import type { Source } from "./Source.ts"
+import { Replanner } from "./Replanner.ts"
+import { SortBuffer } from "./SortBuffer.ts"
+import { fixedValueOf, type Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
-import { BetterPlanFound, plannedIfLong, Trial } from "./Trial.ts"
+import { BetterPlanFound, plannedIfLong, type Trial } from "./Trial.ts"
 
 /** A walk compares its cost with that of a sort each time that it has grown by this factor. */
 const budgetGrowth = 4
@@ -72,8 +73,8 @@ export class PlannedFinder implements RowFinder {
     const planned = planPage(this.input, this.selection.offset + limit).next()
     if (planned.done !== true) return this.rowsByCounts(limit)
     const [plan, page] = [planned.value, this.orderedRows(limit)]
-    const second = this.secondInputOf(plan.source)
-    return second === undefined ? this.rowsByPlan(plan, page) : this.rowsOnTrial(plan, page, second)
+    const replanner = this.replannerOf(plan)
+    return replanner === undefined ? this.rowsByPlan(plan, page) : this.rowsOnTrial(plan, page, replanner)
   }
 
   /** Only for a query that is a plain `by` or `list`. A cursor of any other needs the values of its row. */
@@ -98,9 +99,63 @@ export class PlannedFinder implements RowFinder {
     return this.scan(unlimited, (rows, source) => totalOf(rows.sorted(source)))
   }
 
-  unordered(): Pages<Listed> | undefined {
+  allRows(wantsOrder: boolean): Pages<Listed> | undefined {
     const { limit, offset } = this.selection
-    return limit === unlimited && offset === 0 && this.after === undefined ? this.eachRowOnce() : undefined
+    if (limit !== unlimited || offset > 0 || this.after !== undefined) return undefined
+    if (!wantsOrder) return this.eachRowOnce()
+    const planned = planPage(this.input, unlimited).next()
+    const source = planned.done === true ? planned.value.source : undefined
+    const needsNoSort = source?.residual.length === 0 && !source.isSparse && this.walksAnyLength(source)
+    return needsNoSort ? this.orderedRows(unlimited).walk(source) : this.sortedIfPossible()
+  }
+
+  /** Sorts what an unsorted total would read. Beyond the limits of a sort, only a walk can give the order. */
+  private async *sortedIfPossible(): Pages<Listed> {
+    let buffer: SortBuffer | undefined = new SortBuffer(this.reader, this.terms)
+    for await (const page of this.eachRowOnce()) {
+      if (buffer === undefined) {
+        yield page
+        continue
+      }
+      await buffer.add(page)
+      if (!buffer.isOverfull) continue
+      const source = await this.sourceOfLongTotal()
+      if (source !== undefined) return yield* this.walkAgain(source, buffer.rows)
+      yield* buffer.pages()
+      buffer = undefined
+    }
+    if (buffer !== undefined) yield* buffer.pages()
+  }
+
+  /** Whether a total can walk this source, however many rows it has. */
+  private walksAnyLength(source: Source): boolean {
+    const { input, terms } = this
+    const { conditions, order, path, prefix } = source
+    if (order === undefined) return false
+    // A transaction or a live query must read what its unsorted total reads, or it could conflict with more writes.
+    if (!input.mayCount && (planScan(input).next().value !== source || secondInputOf(input, source) !== undefined))
+      return false
+    // A walk sorts its ties, which can exceed the limits too, unless only their keys are left to order them.
+    const isServed = ({ on }: Term): boolean =>
+      order.columns.includes(on as string) || fixedValueOf(conditions, terms, on) !== undefined
+    return order.isExact || (terms.every(isServed) && prefix.length + order.columns.length === path.fields.length)
+  }
+
+  private async sourceOfLongTotal(): Promise<Source | undefined> {
+    for (const source of this.input.sources) {
+      if (!this.walksAnyLength(source)) continue
+      if (!source.isSparse || (await this.reader.count({ source, limit: "absent" })) === 0) return source
+    }
+    return undefined
+  }
+
+  /** `where` is not called again for the rows that it has accepted. */
+  private walkAgain(source: Source, accepted: ReadonlyArray<Position>): Pages<Listed> {
+    const { reader, selection, terms } = this
+    const { where: given } = selection
+    const keys = new Set(given && accepted.map(({ key }) => mapKey(key)))
+    const where = given && ((listed: Listed) => keys.has(mapKey(listed[0])) || given(listed))
+    return new OrderedRows(reader, terms, { ...selection, where }, undefined, unlimited).walk(source)
   }
 
   /** A better plan leaves out the rows that the first one has yielded, so the program's functions get no row twice. */
@@ -144,26 +199,20 @@ export class PlannedFinder implements RowFinder {
   }
 
   private trialOf(source: Source, choose: (input: PlanInput) => Planning<Source>): Trial | undefined {
-    const second = this.secondInputOf(source)
-    if (second === undefined) return undefined
-    return new Trial(source, async (rowsRead) => ({
-      source: await this.reader.run(afterReading(source, rowsRead, choose(second))),
-      method: "sort"
-    }))
+    return this.replannerOf({ source, method: "sort" })?.trial(function* (input) {
+      return { source: yield* choose(input), method: "sort" }
+    })
   }
 
   /** A better plan continues after the last row that the first one has taken. */
-  private async *rowsOnTrial(first: Plan, page: OrderedRows, second: PlanInput): Pages<Listed> {
-    const { reader, selection } = this
-    page.trial = new Trial(first.source, (rowsRead) =>
-      reader.run(afterReading(first.source, rowsRead, planPage(second, selection.offset + page.wanted)))
-    )
+  private async *rowsOnTrial(first: Plan, page: OrderedRows, replanner: Replanner): Pages<Listed> {
+    page.trial = replanner.trial((input) => planPage(input, this.selection.offset + page.wanted))
     try {
-      yield* this.rowsByPlan(first, page, second)
+      yield* this.rowsByPlan(first, page, replanner)
     } catch (error) {
       if (!(error instanceof BetterPlanFound)) throw error
       this.completeSort = undefined
-      yield* this.rowsByPlan(error.plan, page, second)
+      yield* this.rowsByPlan(error.plan, page, replanner)
     } finally {
       // `total` can use the sort again.
       page.trial.end()
@@ -171,11 +220,12 @@ export class PlannedFinder implements RowFinder {
   }
 
   /** Undefined if the plan needs no trial. */
-  private secondInputOf(first: Source): PlanInput | undefined {
+  private replannerOf(first: Plan): Replanner | undefined {
     const { input, reader } = this
-    if (input.mayCount || first.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
+    if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
     // Another index could lack a locked row that the first source has.
-    return reader.mayHaveNewerRows ? undefined : secondInputOf(input, first)
+    const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)
+    return second && new Replanner(reader, this.terms, first, second)
   }
 
   private orderedRows(limit: number): OrderedRows {
@@ -198,13 +248,14 @@ export class PlannedFinder implements RowFinder {
     }
   }
 
-  private rowsByPlan({ method, source }: Plan, page: OrderedRows, input = this.input): Pages<Listed> {
+  private rowsByPlan({ method, source }: Plan, page: OrderedRows, replanner?: Replanner): Pages<Listed> {
+    const input = replanner?.input ?? this.input
     if (method === "sort") {
       this.completeSort = page.sorted(source)
       return this.sort(page, this.completeSort, input)
     }
     const mayGiveUp = input.mayCount && source.residual.length > 0 && input.sources.length > 1
-    return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp, input) : page.walk(source)
+    return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp, replanner) : page.walk(source)
   }
 
   private async *sort(page: OrderedRows, sort: RowFinder, input = this.input): Pages<Listed> {
@@ -223,21 +274,25 @@ export class PlannedFinder implements RowFinder {
     }
   }
 
-  private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean, input = this.input): Pages<Listed> {
+  private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean, replanner?: Replanner): Pages<Listed> {
     const { reader } = this
-    let budget = fewRows * rowCostOf(source)
+    const input = replanner?.input ?? this.input
+    let budget = (replanner?.rejectedMax ?? fewRows) * rowCostOf(source)
     let cheapest: Source | undefined
     const reconsider = async (spent: number): Promise<boolean> => {
       if (cheapest !== undefined) return true
-      const estimate = await reader.run(cheapestOf(input.sources, budgetGrowth * spent))
+      const estimate = await reader.run(cheapestOf(input.sources, budgetGrowth * spent), replanner === undefined)
       cheapest = estimate?.source
+      const other = cheapest === source ? undefined : cheapest
+      if (other !== undefined && (await replanner?.allows({ source: other, method: "sort" })) === false)
+        cheapest = source
       budget = cheapest === source ? unlimited : (estimate?.cost ?? budgetGrowth * spent)
       return spent > budget
     }
     const givesUp: GiveUp = (rejected) =>
       rejected * rowCostOf(source) > budget && reconsider(rejected * rowCostOf(source))
     if (!(yield* page.walk(source, mayGiveUp ? givesUp : undefined)))
-      return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page, input)
+      return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page, replanner)
     // The rows that a sparse index lacks come last in reverse. For the other direction, the plan has counted none.
     if (page.wanted === 0 || !source.isSparse || source.order?.reverse !== true) return
     if (input.mayCount && (await reader.count({ source, limit: "absent" })) === 0) return

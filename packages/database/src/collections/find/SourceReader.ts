@@ -5,6 +5,7 @@ import {
   entryStart,
   hasElements,
   join,
+  type KeyPart,
   keyBytesMax,
   packKey,
   type Range,
@@ -13,6 +14,7 @@ import {
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../../common/PageSize.ts"
+import type { PlanRotation } from "../../common/PlanRotation.ts"
 import { onSearchWithoutIndex } from "../../common/programCalls.ts"
 import { keyReadsOf, read, smallReadMax, storable } from "../../common/read.ts"
 import { rowIn } from "../../common/storedRows.ts"
@@ -31,7 +33,7 @@ import { gapRowsFor } from "../queries/searchGaps.ts"
 import { inIndex, storedIndexOf } from "../queries/searchIndex.ts"
 import type { Part } from "../reports/order.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
-import { isPath } from "./conditions.ts"
+import { isPath, onlyValueOf } from "./conditions.ts"
 import type { Count, Planning } from "./plan.ts"
 import { type AccessPath, isLookup, type Source } from "./Source.ts"
 
@@ -56,13 +58,15 @@ export class SourceReader {
   readonly shapes: Shapes
   readonly definition: AnyCollection
   readonly view: CountReader
+  readonly plans: PlanRotation | undefined
   /** The stored index of each usable path. Its name and its uniqueness can differ from the declared ones. */
   readonly stored = new Map<AccessPath, ReadyIndex>()
 
-  constructor(shapes: Shapes, definition: AnyCollection, view: CountReader) {
+  constructor(shapes: Shapes, definition: AnyCollection, view: CountReader, plans?: PlanRotation) {
     this.shapes = shapes
     this.definition = definition
     this.view = view
+    this.plans = plans
   }
 
   /** Leaves out the indexes that are not filled. A search by one of them would omit the rows that do not fit it. */
@@ -98,9 +102,29 @@ export class SourceReader {
     return values.reduce<Uint8Array>((start, part) => join(start, part === null ? packedNull : packKey([part])), rows)
   }
 
+  /**
+   * The fixed first parts of the key, if they narrow the source. The entries of a non-unique index end with their rows'
+   * keys, so that needs values for all of its fields. The conditions on these parts are still tested on each row.
+   */
+  keyPrefixOf({ conditions, next, path, prefix, residual }: Source): ReadonlyArray<KeyPart> {
+    const fixedFields = prefix.length + (next?.values === undefined ? 0 : 1)
+    if (residual.length === 0 || fixedFields < path.fields.length) return []
+    if (this.stored.get(path)?.isUnique !== false || this.plans?.policy === "unnarrowed") return []
+    const parts: Array<KeyPart> = []
+    for (const field of this.definition.keyFields?.slice(0, -1) ?? []) {
+      const value = onlyValueOf(conditions.get(field))
+      if (value === undefined || value === null) break
+      parts.push(value)
+    }
+    return parts
+  }
+
   /** For a list of values, it is the range of the prefix. */
-  rangeOf({ next, path, prefix }: Source): Range {
-    const all = tuplesWith(this.startOf(path, prefix))
+  rangeOf(source: Source, isNarrowed = true): Range {
+    const { next, path, prefix } = source
+    const head = this.startOf(path, prefix)
+    const keyPrefix = isNarrowed && next === undefined ? this.packedKeyPrefixOf(source) : undefined
+    const all = tuplesWith(keyPrefix === undefined ? head : join(head, keyPrefix))
     if (next === undefined || next.values !== undefined) return all
     const { from, startsWith, to } = next
     const at = (value: Part): Uint8Array => this.startOf(path, [...prefix, value])
@@ -143,14 +167,14 @@ export class SourceReader {
     }
   }
 
-  /** Answers the counts that the planning asks for. */
-  async run<Result>(planning: Planning<Result>): Promise<Result> {
+  /** Answers the counts that the planning asks for. Unless `isNarrowed`, they ignore `keyPrefixOf`. */
+  async run<Result>(planning: Planning<Result>, isNarrowed = true): Promise<Result> {
     let step = planning.next()
-    while (step.done !== true) step = planning.next(await this.count(step.value))
+    while (step.done !== true) step = planning.next(await this.count(step.value, isNarrowed))
     return step.value
   }
 
-  async count({ limit, source }: Count): Promise<number> {
+  async count({ limit, source }: Count, isNarrowed = true): Promise<number> {
     const { definition, view } = this
     if (limit === "absent") {
       // The answer depends on these counts, so they are recorded.
@@ -167,7 +191,8 @@ export class SourceReader {
     const index = this.stored.get(path)
     let rows = 0
     for (const part of parts) {
-      const range = index === undefined ? this.rangeOf(part) : inIndex(this.searchOf(part), index.field).all
+      const declared = this.rangeOf(part, isNarrowed)
+      const range = index === undefined ? declared : inIndex(this.searchOf(part, declared), index.field).all
       const left = Math.ceil(((limit - rows) * parts.length) / seeks)
       rows += Math.ceil(((await this.estimate(storable(range), left)) * seeks) / parts.length)
       if (rows >= limit) return limit
@@ -197,6 +222,11 @@ export class SourceReader {
     }
   }
 
+  private packedKeyPrefixOf(source: Source): Uint8Array | undefined {
+    const parts = this.keyPrefixOf(source)
+    return parts.length === 0 ? undefined : packKey(parts)
+  }
+
   private searchOf(source: Source, all = this.rangeOf(source), range = all, reverse = false): Search {
     const { path, prefix } = source
     const isOneValue = prefix.length === path.fields.length && !prefix.includes(null)
@@ -209,6 +239,7 @@ export class SourceReader {
     const { definition, shapes, view } = this
     const { path, prefix } = source
     const slices = new TimeSlices()
+    const keyPrefix = this.packedKeyPrefixOf(source)
     // `byAny` sends its requests together, but needs a value for each field.
     const step = path.name !== undefined && prefix.length + 1 === path.fields.length ? valuesMax : 1
     for (let at = 0; at < values.length; at += step) {
@@ -218,7 +249,7 @@ export class SourceReader {
       else {
         const fields = prefix.length === 0 ? (path.fields[0] as string) : path.fields
         const tuples = prefix.length === 0 ? some : some.map((value) => [...prefix, value])
-        yield queryByAny(shapes, definition, fields, tuples, {}, undefined).open(view, undefined)
+        yield queryByAny(shapes, definition, fields, tuples, {}, undefined, keyPrefix).open(view, undefined)
       }
     }
   }

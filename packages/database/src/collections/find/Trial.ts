@@ -1,6 +1,6 @@
 /**
  * Watches the first plan of a transaction or a live query. That plan is chosen without estimates, because they would
- * cost more than most plans do. Once it has rejected more than `fewRows` rows, the query is planned again, with estimates.
+ * cost more than most plans do. Once it has rejected more than `rejectedMax` rows, Replanner.ts plans the query again.
  *
  * The rows that were read until then stay recorded, and so do all that the next plan reads. Only the estimates are
  * not, and no answer depends on them.
@@ -41,14 +41,16 @@ export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => P
 export class Trial {
   hasEnded = false
   private readonly source: Source
+  private readonly rejectedMax: number
   private readonly planAgain: (rowsRead: number) => Promise<Plan>
   private rowsRead = 0
   private rejected = 0
   /** The results of `where` during the trial, by key. */
   private readonly results = new Map<string, boolean | Promise<boolean>>()
 
-  constructor(source: Source, planAgain: (rowsRead: number) => Promise<Plan>) {
+  constructor(source: Source, rejectedMax: number, planAgain: (rowsRead: number) => Promise<Plan>) {
     this.source = source
+    this.rejectedMax = rejectedMax
     this.planAgain = planAgain
   }
 
@@ -82,7 +84,7 @@ export class Trial {
   }
 
   get isDue(): boolean {
-    return !this.hasEnded && this.rejected > fewRows
+    return !this.hasEnded && this.rejected > this.rejectedMax
   }
 
   /** Ends the trial. Throws BetterPlanFound if another source is cheaper. */

@@ -60,9 +60,9 @@ const cursorsOf = (definition: AnyCollection, terms: ReadonlyArray<Term> | undef
 class FindQuery implements RowQuery {
   readonly after: Uint8Array | undefined
   readonly selection: Selection
+  readonly hasSort: boolean
   private readonly access: ReadAccess
   private readonly definition: AnyCollection
-  private readonly hasSort: boolean
   private readonly terms: ReadonlyArray<Term>
   /** The sources of the key and of all declared indexes, filled or not. */
   private readonly declared: ReadonlyArray<Source>
@@ -91,7 +91,7 @@ class FindQuery implements RowQuery {
     if (declared.length === 0) return emptyFinder
     const meter = meterOf(view)
     if (meter !== undefined) meter.advice ??= adviceFor(definition, declared, terms).advice
-    const reader = new SourceReader(access.shapes, definition, view)
+    const reader = new SourceReader(access.shapes, definition, view, access.plans)
     const input = this.inputOf(view, await reader.usable(declared), hasTotal)
     return new PlannedFinder(reader, input, terms, selection, after && this.cursors().positionOf(after))
   }

@@ -124,8 +124,12 @@ export const listOf = <Key, Value>(
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     }, hasTotal)
 
-  const reported = <Answer>(report: Report<Answer>): Promise<Answer> =>
-    read(async (finder) => report(finder.unordered?.() ?? selectRows(...(await skipping(finder, selection)))))
+  /** Only a function of the program can observe the order of the rows. */
+  const reported = <Answer>(report: Report<Answer>, hasFunction: boolean): Promise<Answer> =>
+    read(async (finder) => {
+      const all = finder.allRows?.(hasFunction && query.hasSort === true)
+      return report(all ?? selectRows(...(await skipping(finder, selection))))
+    })
 
   const iterate = () =>
     new PageItems(tracked(selectRows), (listed: Listed) => {
@@ -171,11 +175,11 @@ export const listOf = <Key, Value>(
     },
     sum: async (on: unknown, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("sum", 1, surplus)
-      return reported(summing(access.shapes, definition, on))
+      return reported(summing(access.shapes, definition, on), typeof on === "function")
     },
     groupBy: (async (by: unknown, options = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("groupBy", 2, surplus)
-      return reported(grouping(access.shapes, definition, by, options))
+      return reported(grouping(access.shapes, definition, by, options), true)
     }) as List<Key, Value>["groupBy"],
     // It stands last, because V8 adds the properties after a computed name one by one.
     [Symbol.asyncIterator]: iterate

@@ -25,8 +25,8 @@ export interface RowFinder {
   count(limit: number): Promise<number | undefined>
   /** A finder that applies `where` and `offset` itself counts the `total` of a page too. */
   total?(): Promise<number>
-  /** Each row once, in any order. Undefined if the order decides which rows the list has. */
-  unordered?(): Pages<Listed> | undefined
+  /** Each row once, for a total. Undefined if the order decides which rows the list has. */
+  allRows?(wantsOrder: boolean): Pages<Listed> | undefined
   /** Passes as many of the first `count` rows as it can without reading values. */
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: RowFinder } | undefined>
 }
@@ -42,6 +42,8 @@ export interface RowQuery {
   readonly scope: Scope
   /** The sort key of the cursor. */
   readonly after: Uint8Array | undefined
+  /** For a finder with `allRows`: the program has given a `sort`. */
+  readonly hasSort?: boolean
   /** For rows that have sort values. */
   sortKeyOf?(keyed: Keyed): Uint8Array
   /** `hasTotal`: the caller will also ask for the total. */

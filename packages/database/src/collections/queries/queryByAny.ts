@@ -49,13 +49,15 @@ const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown
   return [...searches.values()].sort((a, b) => Buffer.compare(a.all.start, b.all.start))
 }
 
+/** `keyPrefix` leaves out the entries of other rows. It needs an index that is not unique, and the caller must still test the keys. */
 export const queryByAny = (
   shapes: Shapes,
   definition: AnyCollection,
   fields: IndexFields,
   values: Iterable<unknown>,
   { reverse = false }: Pick<FindOptions, "reverse">,
-  cursor: unknown
+  cursor: unknown,
+  keyPrefix?: Uint8Array
 ): Query => {
   const { name: collection } = definition
   const whole = searchOf(definition, fields, {}, reverse)
@@ -87,7 +89,10 @@ export const queryByAny = (
       }
       await shapes.checkVersion(definition, index, view)
       const stored = index.field === whole.name ? searches : searches.map((search) => inIndex(search, index.field))
-      return finderInIndex({ collection, gaps, has, hasPaths, index, reverse, searches: stored, view }, after)
+      return finderInIndex(
+        { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches: stored, view },
+        after
+      )
     }
   }
 }
@@ -117,6 +122,7 @@ interface Opened {
   readonly index: ReadyIndex
   /** They have the name of the stored index. */
   readonly searches: ReadonlyArray<Search>
+  readonly keyPrefix: Uint8Array | undefined
   readonly reverse: boolean
   readonly hasPaths: boolean
   /** The keys of the rows that get an indexed value only when they are read. */
@@ -125,14 +131,17 @@ interface Opened {
 }
 
 const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder => {
-  const { collection, gaps, has, hasPaths, index, reverse, searches, view } = opened
+  const { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches, view } = opened
   const rows = rowsOf(collection)
   const direction = reverse ? -1 : 1
   const isLeft = ({ packed }: { readonly packed: Uint8Array }) =>
     after === undefined || direction * Buffer.compare(packed, after) > 0
   /** The entry of a value in a unique index does not have the key, so `isLeft` decides. */
-  const entriesLeft = ({ all, isOneValue }: Search) =>
-    after === undefined || (index.isUnique && isOneValue) ? all : rangeAfter(all, join(all.start, after), reverse)
+  const entriesLeft = ({ all, isOneValue }: Search) => {
+    if (index.isUnique && isOneValue) return all
+    const range = keyPrefix === undefined ? all : tuplesWith(join(all.start, keyPrefix))
+    return after === undefined ? range : rangeAfter(range, join(all.start, after), reverse)
+  }
 
   const merged = (limit: number, expired: ReadonlyArray<Uint8Array> = []): MergedEntries => {
     const ids = new Set(expired.map(mapKey))

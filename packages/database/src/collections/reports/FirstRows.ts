@@ -19,7 +19,7 @@ export interface Kept extends Position {
 export const comparePositions = (terms: ReadonlyArray<Term>, a: Position, b: Position): number =>
   compareByTerms(terms, a.parts, b.parts) || compareBytes(a.key, b.key)
 
-const bytesOf = ({ key, parts }: Position): number => {
+export const bytesOf = ({ key, parts }: Position): number => {
   let bytes = key.length
   for (let i = 0; i < parts.length; i++) bytes += sizeOf(parts[i] as Part)
   return bytes

@@ -2,6 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
 import type { CallOrder } from "../../common/CallOrder.ts"
+import type { PlanRotation } from "../../common/PlanRotation.ts"
 import type { ReadSource } from "../../common/ReadSource.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
@@ -15,6 +16,8 @@ export interface ReadAccess {
   /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
+  /** Only a transaction and a live query have it. */
+  readonly plans?: PlanRotation | undefined
   /** The share of their usual size that the batches of `load` have. Default 1. */
   readonly batchShare?: number
   /** That of the whole transaction. */

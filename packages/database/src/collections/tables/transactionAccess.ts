@@ -4,6 +4,7 @@ import { frozenView } from "@reefkv/client/internal"
 import { attachMeter, type CallMeter } from "../../common/CallMeter.ts"
 import { CallOrder } from "../../common/CallOrder.ts"
 import type { OnLateWrite } from "../../common/lateWrites.ts"
+import type { PlanRotation } from "../../common/PlanRotation.ts"
 import { tryReadIn } from "../../common/read.ts"
 import { makeSequence } from "../../common/sequence.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -23,7 +24,8 @@ export const transactionAccess = (
   txn: KvTransaction,
   intendWrite = (): void => {},
   meter?: CallMeter,
-  onLateWrite?: OnLateWrite
+  onLateWrite?: OnLateWrite,
+  plans?: PlanRotation
 ): TransactionAccess => {
   attachMeter(txn, meter)
   const calls = new CallOrder(onLateWrite)
@@ -43,6 +45,7 @@ export const transactionAccess = (
     shapes,
     calls,
     meter,
+    plans,
     reader,
     view: () => {
       calls.onRead()

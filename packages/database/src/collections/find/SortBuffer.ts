@@ -1,0 +1,85 @@
+/** Sorts the rows of a total. Unlike `FirstRows` it drops no row, so a total that exceeds its limits can continue unsorted. */
+import type { Row } from "@reefkv/format"
+import { pageBytesMax } from "../../common/PageSize.ts"
+import { read, smallReadMax } from "../../common/read.ts"
+import { rowIn } from "../../common/storedRows.ts"
+import { TimeSlices } from "../../common/TimeSlices.ts"
+import type { Listed, Pages } from "../queries/Query.ts"
+import { ColumnReader } from "../reports/columns.ts"
+import { bytesOf, comparePositions, type Position } from "../reports/FirstRows.ts"
+import { Heap } from "../reports/Heap.ts"
+import { detached, keptBytesMax, keptMax } from "../reports/order.ts"
+import type { Term } from "../reports/terms.ts"
+import type { SourceReader } from "./SourceReader.ts"
+
+/** Values beyond this total size are not copied, but read again. */
+const copiedBytesMax = 16 * 2 ** 20
+
+interface Buffered extends Position {
+  readonly row: Row | undefined
+  readonly rowBytes: number
+}
+
+export class SortBuffer {
+  /** In the order of their arrival. */
+  readonly rows: Array<Buffered> = []
+  private readonly reader: SourceReader
+  private readonly sortValues: ColumnReader
+  private readonly heap: Heap<Buffered>
+  private positionBytes = 0
+  private valueBytes = 0
+
+  constructor(reader: SourceReader, terms: ReadonlyArray<Term>) {
+    this.reader = reader
+    this.sortValues = new ColumnReader(reader.shapes, reader.definition, terms)
+    this.heap = new Heap((a, b) => comparePositions(terms, a, b))
+  }
+
+  /** True beyond the limits of a sort. The caller must then add no more. */
+  get isOverfull(): boolean {
+    return this.rows.length > keptMax || this.positionBytes > keptBytesMax
+  }
+
+  /** It keeps copies, because a view would keep the whole page in memory. */
+  async add(page: ReadonlyArray<Listed>): Promise<void> {
+    for (const listed of page) {
+      const { 0: key, 1: row } = listed
+      const reading = this.sortValues.read(listed)
+      if (reading !== undefined) await reading
+      this.valueBytes += row.encoded.length
+      const buffered: Buffered = {
+        key: new Uint8Array(key),
+        parts: this.sortValues.parts(key).map(detached),
+        row: this.valueBytes > copiedBytesMax ? undefined : { ...row, encoded: new Uint8Array(row.encoded) },
+        rowBytes: row.encoded.length
+      }
+      this.positionBytes += bytesOf(buffered)
+      this.rows.push(buffered)
+      this.heap.push(buffered)
+    }
+  }
+
+  /** Yields all rows, sorted unless the buffer is overfull. Call it once. */
+  async *pages(): Pages<Listed> {
+    const rows = this.isOverfull ? this.rows : await this.heap.drain()
+    const slices = new TimeSlices()
+    for (let start = 0, end = 0; start < rows.length; start = end) {
+      const endMax = Math.min(rows.length, start + smallReadMax)
+      for (let bytes = 0; end < endMax && bytes < pageBytesMax; end++) bytes += rows[end]!.rowBytes
+      await slices.before(end - start)
+      yield await this.withValues(rows.slice(start, end))
+    }
+  }
+
+  private async withValues(page: ReadonlyArray<Buffered>): Promise<ReadonlyArray<Listed>> {
+    const { view } = this.reader
+    const uncopied = page.filter(({ row }) => row === undefined).map(({ key }) => key)
+    const values = (await read(view, uncopied)).values()
+    const found: Array<Listed> = []
+    for (const { key, row: copy } of page) {
+      const row = copy ?? (await rowIn(key, values.next().value, view))
+      if (row !== undefined) found.push([key, row])
+    }
+    return found
+  }
+}
