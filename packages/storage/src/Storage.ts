@@ -22,6 +22,7 @@ import { OldLocks } from "./gc/OldLocks.ts"
 import { noOtherStores } from "./gc/OtherStores.ts"
 import { type Cleaned, startCleaning } from "./gc/startCleaning.ts"
 import { endExpired } from "./locks/endExpired.ts"
+import { endingForeignLocks } from "./locks/endingForeignLocks.ts"
 import { keepingCommits } from "./locks/keepingCommits.ts"
 import type { Fork } from "./region/SlicedReads.ts"
 import type { StorageConfig } from "./StorageConfig.ts"
@@ -89,7 +90,13 @@ export const makeStorage = Effect.fnUntraced(function* (
   const runner = new Runner(parts, forkLogged, (regionId, expired) => onExpired(regionId, expired))
   const locks: OldLocks = new OldLocks(router, runner, others, scheduler.getRegion ?? (() => Effect.undefined))
   const onExpired = endExpired(locks, scheduler.timestamp, forkLogged)
-  const run = withinReplyMemory(keepingCommits(runner, locks, forkLogged), parts.clocks.monotonicMs)
+  const withLocks = endingForeignLocks(
+    keepingCommits(runner, locks, forkLogged),
+    locks,
+    scheduler.timestamp,
+    forkLogged
+  )
+  const run = withinReplyMemory(withLocks, parts.clocks.monotonicMs)
   const cleaned = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {

@@ -111,16 +111,34 @@ describe("ResolveLock without keys", () => {
     expect(locks.map(({ key }) => text(key))).toEqual([foreign])
   })
 
-  storeTest("is refused while the transaction has only locks that the client may not remove", function* (s) {
+  storeTest("succeeds for a second client, and the store ends the foreign locks", function* (s) {
     yield* s.prewrite(["bill/1", "bill/2", "shop/a"])
     yield* s.commit("bill/1")
-    const errorOf = (who, startVersion = 10n) =>
-      Effect.map(s.call(who, "KvResolveLock", { startVersion, commitVersion: 20n }), ({ error }) => error)
-    expect(yield* errorOf(shop)).toBeUndefined()
-    expect((yield* errorOf(shop))?.abort).toStartWith(PERMISSION_DENIED)
-    expect([yield* errorOf(shop, 11n), yield* s.locked]).toEqual([undefined, ["bill/2"]])
-    expect([yield* errorOf(admin), yield* errorOf(shop)]).toEqual([undefined, undefined])
+    const resolve = s.call(shop, "KvResolveLock", { startVersion: 10n, commitVersion: 20n })
+    for (const left of [["bill/2"], []]) {
+      expect(yield* resolve).toMatchObject({ error: undefined, regionError: undefined })
+      expect(yield* s.locked).toEqual(left)
+    }
+    expect(yield* s.valueOf("bill/2")).toBe("new")
   })
+
+  for (const commitVersion of [0n, 25n, 40n]) {
+    for (const isCommitted of [true, false]) {
+      const end = isCommitted ? "commit" : "rollback"
+      storeTest(
+        `a foreign key follows the ${end} of its primary key, not the client's ${commitVersion}`,
+        function* (s) {
+          yield* s.prewrite(["bill/1", "bill/2"], { lockTtl: 2 ** 50 })
+          const resolve = s.call(shop, "KvResolveLock", { startVersion: 10n, commitVersion })
+          expect([(yield* resolve).error, yield* s.locked]).toEqual([undefined, ["bill/1", "bill/2"]])
+          if (isCommitted) yield* s.commit("bill/1")
+          else yield* s.call(admin, "KvBatchRollback", { keys: [bytes("bill/1")], startVersion: 10n })
+          yield* resolve
+          expect([yield* s.locked, yield* s.valueOf("bill/2")]).toEqual([[], isCommitted ? "new" : ""])
+        }
+      )
+    }
+  }
 
   storeTest("is refused for a client that may only read", function* (s) {
     const { message } = yield* Effect.flip(s.call(header({ read: ["shop/"] }), "KvResolveLock", { startVersion: 10n }))

@@ -4,10 +4,11 @@
  * The filter is a property of the request, so that a copy such as that of `withExactId` keeps it. It is not encoded, so
  * such a request must not be sent to another store.
  */
+import type { LockRecord } from "../mvcc/LockRecord.ts"
 import type { CommandRequest } from "./Command.ts"
 
-/** Takes a key in the form of requests. */
-export type KeyFilter = (key: Uint8Array) => boolean
+/** Takes a key in the form of requests, and the lock that the request would end there. */
+export type KeyFilter = (key: Uint8Array, lock?: LockRecord) => boolean
 
 const property: unique symbol = Symbol("keyFilter")
 type Filtered = CommandRequest & { [property]?: KeyFilter }

@@ -70,12 +70,12 @@ export class OldLocks {
     }
   )
 
-  /** As `resolve`, for the region of a key. Another store may lead it. */
+  /** As `resolve`, for the region of a key. Another store may lead it. False if the locks may still be there. */
   readonly resolveAt = Effect.fnUntraced(
     { self: this },
-    function* (key: Uint8Array, lock: LockSample, currentTs: bigint): Effect.fn.Return<void> {
+    function* (key: Uint8Array, lock: LockSample, currentTs: bigint): Effect.fn.Return<boolean> {
       const end = yield* this.endOf(lock, currentTs, false)
-      if (end !== undefined) yield* this.remove(yield* this.locate(key), lock, end)
+      return end !== undefined && (yield* this.remove(yield* this.locate(key), lock, end))
     }
   )
 
@@ -113,13 +113,14 @@ export class OldLocks {
       lock: LockSample,
       commitVersion: bigint,
       filter?: KeyFilter
-    ): Effect.fn.Return<void> {
+    ): Effect.fn.Return<boolean> {
       const startVersion = lock.startTs
       const reply =
         lock.type === "pessimistic"
           ? yield* this.send(here, kvPessimisticRollback, { startVersion, forUpdateTs: TIMESTAMP_MAX }, filter)
           : yield* this.send(here, kvResolveLock, { startVersion, commitVersion }, filter)
       if (reply !== undefined) this.resolved++
+      return reply !== undefined && ("errors" in reply ? reply.errors.length === 0 : reply.error === undefined)
     }
   )
 

@@ -20,11 +20,15 @@ export const ClientOutage = Context.Reference<() => number>("reefkv/storage/Clie
   defaultValue: () => () => 0
 })
 
-export const endExpired = (locks: OldLocks, timestamp: TakeTimestamp, fork: Fork): OnExpired => {
-  const busy = new Set<number>()
-  const currentTs = ClientOutage.use((outageMs) =>
+/** The timestamp by which the store decides whether a lock has expired. */
+export const expiryTimestamp = (timestamp: TakeTimestamp): TakeTimestamp =>
+  ClientOutage.use((outageMs) =>
     Effect.map(timestamp, (ts) => composeTimestamp(Math.max(0, physicalMsOf(ts) - outageMs()), 0))
   )
+
+export const endExpired = (locks: OldLocks, timestamp: TakeTimestamp, fork: Fork): OnExpired => {
+  const busy = new Set<number>()
+  const currentTs = expiryTimestamp(timestamp)
   return (regionId, expired) => {
     if (busy.has(regionId) || busy.size >= regionsAtOnce) return
     busy.add(regionId)

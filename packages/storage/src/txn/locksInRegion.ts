@@ -30,10 +30,8 @@ export const keysLockedBy =
     view.scan("lock", { ...range, limit: searchedAtOnce }, (key, bytes) => {
       seen++
       last = key
-      if (
-        locksIn(decodeStoredLock(bytes)).some(isMeant) &&
-        (filter === undefined || filter(decodeMemcomparable(key)))
-      ) {
+      const lock = locksIn(decodeStoredLock(bytes)).find(isMeant)
+      if (lock !== undefined && (filter === undefined || filter(decodeMemcomparable(key), lock))) {
         keys.push(key)
         // Its end writes the key to each of the three families at most, and the value that is in the lock.
         bytesLeft -= 3 * key.length + bytes.length

@@ -3,7 +3,7 @@
  * their locks in the region, on the keys that the client may write.
  */
 import type { ReadView } from "@reefkv/engine"
-import { decodeMemcomparable, kvrpcpb, PERMISSION_DENIED, services } from "@reefkv/wire"
+import { decodeMemcomparable, kvrpcpb, services } from "@reefkv/wire"
 import type { Command, Environment, Outcome } from "../command/Command.ts"
 import { keyFilterOf } from "../command/keyFilter.ts"
 import { errorText } from "../command/TransactionSteps.ts"
@@ -18,9 +18,6 @@ import { refusalOf } from "./checks.ts"
 import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 
 const { ResolveLockResponse } = kvrpcpb
-
-/** It names no key, because the client may have no right to read it. */
-const onlyForbiddenLocks = `${PERMISSION_DENIED}the remaining locks of the transaction are on keys that this client may not write`
 
 /** `commitTs` 0n: the transaction was rolled back. */
 const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { mayBeFar, txnMemory }: Environment): void => {
@@ -77,16 +74,9 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
     const ends = new Map(
       startVersion === 0n ? txnInfos.map(({ status, txn }) => [txn, status]) : [[startVersion, commitVersion]]
     )
-    const mayWrite = keyFilterOf(request)
-    const met = { writable: false, forbidden: false }
-    const filter = (key: Uint8Array): boolean => {
-      const isWritable = mayWrite?.(key) ?? true
-      met[isWritable ? "writable" : "forbidden"] = true
-      return isWritable
-    }
     return {
       type: "sweep",
-      find: keysLockedBy(env.config, ({ startTs }) => ends.has(startTs), mayWrite && filter),
+      find: keysLockedBy(env.config, ({ startTs }) => ends.has(startTs), keyFilterOf(request)),
       run: (view: ReadView, found) =>
         atomically(undefined, (writes) => {
           const reader = new MvccReader(view)
@@ -103,8 +93,7 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
             }
           }
         }),
-      // After a success, the Rust client would read again at once, and meet the same lock without end.
-      reply: () => (met.forbidden && !met.writable ? kvResolveLock.refused(onlyForbiddenLocks) : resolved)
+      reply: () => resolved
     }
   }
 }
