@@ -33,7 +33,7 @@ import { allocSplitIds, makeIdAllocator } from "./records/IdAllocator.ts"
 import { identify } from "./records/identity.ts"
 import { type Command, makeCommandLog } from "./records/persist.ts"
 import { verifiedIds } from "./records/verifyRecords.ts"
-import { makeTso, type Tso } from "./time/Tso.ts"
+import { makeTso, type Timestamp, type Tso } from "./time/Tso.ts"
 
 /** Ids that are reserved with one write. */
 const idStep = 1_000
@@ -49,6 +49,8 @@ export interface SingleStoreScheduler {
   readonly client: LocalSchedulerClient
   /** Returns undefined if it would have to wait. The caller then uses `client.timestamp`. */
   readonly timestampUnsafe: () => bigint | undefined
+  /** The highest timestamp that was issued since the start, or 0n. It needs neither the clock nor the disk. */
+  readonly lastTimestamp: () => bigint
   /** The clock of the timestamps. The owner calls `ready` first, `checkClock` at intervals, and `close` last. */
   readonly time: Pick<
     Tso,
@@ -175,6 +177,13 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       return { safePoints, isImmediate: true, intervalMs, ...lockOrders(nowMs, lives) }
     })
 
+    let lastTs = 0n
+    const issue = ({ logical, physical }: Timestamp): bigint => {
+      const ts = composeTimestamp(physical, logical)
+      if (ts > lastTs) lastTs = ts
+      return ts
+    }
+
     return {
       clusterId,
       time: tso,
@@ -182,8 +191,9 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       collecting: (historyMs) => (_storeId, ts, report) => changing.withPermit(onReport(ts, report, historyMs())),
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)
-        return ts && composeTimestamp(ts.physical, ts.logical)
+        return ts && issue(ts)
       },
+      lastTimestamp: () => lastTs,
       advanceTxnSafePoint: (target) => changing.withPermit(advanceTxnSafePoint(target)),
       advanceGcSafePoint: (target) => changing.withPermit(advanceGcSafePoint(target)),
       client: {
@@ -191,10 +201,10 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         isBootstrapped: Effect.sync(() => bootstrapped),
         bootstrap,
         allocId: ids.alloc(1),
-        timestamp: Effect.map(tso.next(1), ({ logical, physical }) => composeTimestamp(physical, logical)),
+        timestamp: Effect.map(tso.next(1), issue),
         savedTimestamp: () => {
           const ts = tso.nextSaved()
-          return ts && composeTimestamp(ts.physical, ts.logical)
+          return ts && issue(ts)
         },
         gcSafePoint: Effect.sync(() => points.gc),
         // This scheduler is copied with its store, so it cannot detect a restored copy, and needs no record of the run.

@@ -47,6 +47,8 @@ export interface StoreParts<Links extends TransportService> {
   readonly others?: OtherStores
   /** As in RunnerParts. */
   readonly timestampNow?: (() => bigint | undefined) | undefined
+  /** As in RunnerParts. */
+  readonly lastTimestamp?: (() => bigint) | undefined
   readonly steps?: TransactionStepSink
   /** Default: those of Effect's Clock. */
   readonly clocks?: StorageClocks
@@ -83,6 +85,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
     clocks,
     router,
     timestampNow: parts.timestampNow,
+    lastTimestamp: parts.lastTimestamp,
     engine: yield* Engine,
     raftLog: yield* RaftLog,
     scheduler: yield* SchedulerClient,

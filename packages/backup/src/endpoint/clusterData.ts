@@ -44,7 +44,6 @@ const callsMax = 64
 const timestampBytes = 8
 /** `findKind` looks at so many keys from the starts of all regions together, and as many from their ends. */
 const sampleKeys = 256
-const anyKey = Uint8Array.of(0)
 
 export interface KeyForm {
   readonly apiVersion: ApiVersion
@@ -77,11 +76,6 @@ export interface ClusterData {
   /** The further column families of raw keys, if the API version has them. With V1 they belong to either kind. */
   readonly families: ReadonlyArray<KindData<DataKind>>
   readonly timestamp: Effect.Effect<bigint, KvError>
-  /**
-   * A new timestamp, at which one key was read. So an embedded store commits every later prewrite above it, also one whose
-   * client took its own timestamps earlier. In a cluster that holds only for the store of that key.
-   */
-  readonly readTimestamp: Effect.Effect<bigint, KvError>
   /** How far the newest timestamp is ahead of the clock. Absent means 0. */
   readonly leadMs?: Effect.Effect<number, KvError>
   /** A new timestamp, whose versions in the range are kept until the scope closes. */
@@ -271,12 +265,6 @@ export const dataOf = Effect.fnUntraced(function* (
       ...rawData(raw, hasTtl, nowSeconds, { columnFamily })
     })),
     timestamp,
-    readTimestamp: withRetries(
-      Effect.suspend(() => {
-        const snapshot = txn.snapshot()
-        return Effect.tap(snapshot.timestamp, () => snapshot.get(anyKey))
-      })
-    ),
     leadMs: withRetries(Effect.suspend(() => txn.snapshot().leadMs ?? Effect.succeed(0))),
     heldTimestamp: ({ start }) =>
       Effect.suspend(() => {

@@ -27,7 +27,6 @@ export const loaderEndpoint = (loader: Loader): BackupEndpoint => {
       families: [],
       timestamp,
       nowSeconds,
-      readTimestamp: unreadable,
       heldTimestamp: () => unreadable,
       openCommitFeed: undefined
     },

@@ -117,8 +117,8 @@ export class Follower {
     if (this.next === undefined) yield* this.applyLog(timeline, last.to)
     // Only a gap keeps the first part of a transaction out of later restores.
     if (this.next !== last.number + 1) return { type: "gap", reason: "the log ends inside a large transaction" }
-    // The writes that wait at the gate have older timestamps, and the log gets only the commits after this one.
-    return { type: "continue", untilTs: yield* endpoint.data.readTimestamp }
+    // The writes that wait at the gate commit above this timestamp: rule 7 in CommitTimestamps.ts.
+    return { type: "continue", untilTs: yield* endpoint.data.timestamp }
   })
 
   /** True if the database has exactly the state of its position, also in its raw keys. It changes nothing. */
@@ -261,17 +261,8 @@ export class Follower {
   )
 
   private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    // Damage at the key that is read must not stop the standby. Without `cleanTs`, its next start compares all keys.
-    const cleanTs = yield* Effect.catchIf(
-      this.parts.endpoint.data.readTimestamp,
-      ({ code }) => code === "damaged",
-      () => Effect.undefined
-    )
-    this.position = {
-      ts: newestTsOf(timeline),
-      number: timeline.last.number,
-      ...(cleanTs !== undefined && { cleanTs })
-    }
+    const cleanTs = yield* this.parts.endpoint.data.timestamp
+    this.position = { ts: newestTsOf(timeline), number: timeline.last.number, cleanTs }
     this.reached = timeline
     yield* this.save(timeline)
   })

@@ -162,6 +162,7 @@ const start = Effect.fnUntraced(function* (
       trustsTimestamps: true
     },
     timestampNow: scheduler.timestampUnsafe,
+    lastTimestamp: scheduler.lastTimestamp,
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),

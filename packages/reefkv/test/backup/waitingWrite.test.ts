@@ -7,9 +7,9 @@ import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { Effect, Fiber } from "effect"
-import { dayMs, failedRead, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
+import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
 
-const start = Effect.fnUntraced(function* (shared, isDurable, { volume, data } = {}) {
+const start = Effect.fnUntraced(function* (shared, isDurable, { volume } = {}) {
   const archive = viewOf(shared)
   const store = volume ?? (yield* openStore())
   const { gate, ungatedClients } = gateOf(store.embedded)
@@ -18,7 +18,7 @@ const start = Effect.fnUntraced(function* (shared, isDurable, { volume, data } =
   yield* Effect.addFinalizer(() => Effect.sync(endGuard))
   const endpoint = yield* embeddedEndpoint(yield* ungatedClients, store.embedded)
   const openCommitFeed = (...args) => Effect.delay(endpoint.data.openCommitFeed(...args), 1_000)
-  const connect = Effect.succeed({ ...endpoint, data: { ...endpoint.data, openCommitFeed, ...data } })
+  const connect = Effect.succeed({ ...endpoint, data: { ...endpoint.data, openCommitFeed } })
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable, wasGuest: false, openFolder })
   yield* gate.control(handover)
@@ -63,21 +63,5 @@ test(
     const next = yield* start(archive, false, { volume: store })
     expect(yield* next.flush).toBeUndefined()
     expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2" })
-  })
-)
-
-test(
-  "a standby that cannot read the key for its timestamp follows the log, but does not take the archive",
-  inWorld(function* ({ archive }) {
-    const holder = yield* start(archive, true)
-    yield* holder.write({ a: "1" })
-    const standby = yield* start(archive, false, { data: { readTimestamp: Effect.fail(failedRead) } })
-    for (const a of ["2", "3"]) {
-      yield* holder.write({ a })
-      yield* Effect.sleep(1_500)
-      expect(yield* standby.all).toEqual({ a })
-    }
-    expect(yield* holder.finish).toBeUndefined()
-    expect(yield* Effect.flip(standby.write({ b: "1" }))).toMatchObject({ reason: "refused", code: "damaged" })
   })
 )

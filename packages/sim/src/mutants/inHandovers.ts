@@ -34,11 +34,11 @@ export const inHandovers: MutantsByName = {
     from: "gate.staleBeforeTs = yield* endpoint.data.timestamp"
   },
   "waiting-write-commits-before-the-log": {
-    what: "a standby continues the log from a timestamp at which its store has served no read",
+    what: "a write that has waited for a takeover commits below the timestamp from which the log continues",
     workload: "deploys",
-    in: "Follower.takeover",
-    from: "endpoint.data.readTimestamp",
-    to: "endpoint.data.timestamp"
+    in: "plainPrewrite",
+    from: "env.lastTimestamp !== undefined",
+    to: "false"
   },
   "successor-lacks-raw-keys": {
     what: "a standby applies only the log",

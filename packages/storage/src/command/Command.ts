@@ -71,6 +71,8 @@ export interface Environment {
   readonly mayBeFar: (ts: bigint) => boolean
   /** A new timestamp, while the scheduler's leader is in this process and has one at once. */
   readonly timestampNow?: (() => bigint | undefined) | undefined
+  /** As in RunnerParts. */
+  readonly lastTimestamp?: (() => bigint) | undefined
   /** True if the read would have to wait for a commit that the view does not have yet. */
   readonly isCommitting: (regionId: RegionId, read: ReadAt) => boolean
   /** Undefined if this store has no replica of the region any more. */

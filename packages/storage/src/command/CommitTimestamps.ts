@@ -17,6 +17,8 @@
  * 6. A timestamp that is over a minute beyond the scheduler's last one is pending, and this store asks for a new one. If it
  *    is over a minute beyond that too, it is far, and is forgotten: HighestTimestamp.ts. No clock of this store can
  *    make it forget a timestamp, because a slow clock would then break rule 1.
+ * 7. In an embedded store it is above every timestamp that was issued before the prewrite. A `get` takes no timestamp there,
+ *    so rule 1 would let a delayed write commit after that `get`, but below the start of a watch or of a backup's log.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */

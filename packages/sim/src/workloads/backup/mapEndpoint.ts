@@ -55,7 +55,6 @@ export const mapEndpoint = () => {
       kindsFor: (wanted) => kinds.filter(({ kind }) => wanted.includes(kind)),
       families: [],
       timestamp,
-      readTimestamp: timestamp,
       heldTimestamp: () => timestamp,
       openCommitFeed: undefined,
       nowSeconds: () => 0
