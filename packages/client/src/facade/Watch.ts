@@ -1,7 +1,14 @@
 /** Watches as async iterables. */
 
-import { openWatchOf, sinceOf, type TxnClientService, withOwnSince } from "@reefkv/network-client/internal"
-import type { Change, WatchOptions } from "@reefkv/network-client/internal/types"
+import {
+  ofThisMoment,
+  openWatchOf,
+  sinceOf,
+  type TxnClientService,
+  withOwnSince,
+  withoutYield
+} from "@reefkv/network-client/internal"
+import type { Change, SnapshotOptions, WatchOptions } from "@reefkv/network-client/internal/types"
 import { Effect, Stream } from "effect"
 import type { Watch } from "./ByteStore.ts"
 import { checkSignal, endedBy, type SignalOptions } from "./endedBy.ts"
@@ -22,14 +29,23 @@ interface OwnWatch extends Watch {
 export const pagesInBackground = (watch: Watch): AsyncIterable<ReadonlyArray<Change>> =>
   (watch as OwnWatch)[backgroundPages]
 
-/**
- * A write that is under way can commit below a new timestamp until its store has served a read at or above it. A `get` from
- * a store in this process takes no timestamp, so both it and the watch would miss that write. A read of any key prevents
- * that, whatever its result. `getNow` sends nothing to other stores, whose reads all have timestamps.
- */
-const startTimestamp = (client: TxnClientService) => {
-  const snapshot = client.snapshot()
-  return Effect.tap(snapshot.timestamp, () => Effect.sync(() => snapshot.getNow(Uint8Array.of(0))))
+const untilAborted = (signal: AbortSignal): Effect.Effect<undefined> =>
+  Effect.callback((resume) => {
+    const onAbort = (): void => resume(Effect.undefined)
+    if (signal.aborted) return onAbort()
+    signal.addEventListener("abort", onAbort, { once: true })
+    return Effect.sync(() => signal.removeEventListener("abort", onAbort))
+  })
+
+const thisMoment: SnapshotOptions & { readonly [ofThisMoment]: true } = { [ofThisMoment]: true }
+
+/** Later calls of the client stay behind this timestamp. An aborted watch releases them, and takes any timestamp for `ready`. */
+const startTimestamp = (client: TxnClientService, signal: AbortSignal | undefined) => {
+  const { timestamp } = client.snapshot(thisMoment)
+  if (signal === undefined) return timestamp
+  return Effect.flatMap(Effect.raceFirst(timestamp, untilAborted(signal)), (ts) =>
+    ts === undefined ? client.snapshot().timestamp : Effect.succeed(ts)
+  )
 }
 
 export const watchOf = (client: TxnClientService, { signal, ...options }: WatchOptions & SignalOptions = {}): Watch => {
@@ -37,8 +53,8 @@ export const watchOf = (client: TxnClientService, { signal, ...options }: WatchO
   const ready = run(
     Effect.suspend(() => {
       const since = sinceOf(options)
-      return since === undefined ? startTimestamp(client) : Effect.succeed(since)
-    })
+      return since === undefined ? startTimestamp(client, signal) : Effect.succeed(since)
+    }).pipe(withoutYield)
   )
   // Its error is also that of the first `next()`. A program need not wait for both.
   ready.catch(() => {})

@@ -12,6 +12,7 @@ import { directReadsOf, type KvDirectReads, viewNow } from "@reefkv/client/inter
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { isBytes } from "@reefkv/wire"
 import { PairPage } from "@reefkv/wire/internal"
+import { KvError } from "./errors.ts"
 import type { ReadSource } from "./ReadSource.ts"
 
 /** A transaction or a snapshot. */
@@ -40,7 +41,8 @@ export function read(from: Reader, keys: Keys): Values | Promise<Values>
 export function read(from: Reader, page: PageRequest): Entries | Promise<Entries>
 export function read(from: Reader, keys: Keys, page: PageRequest): Promise<[Values, Entries]>
 export function read(from: ReadSource | Reader, what: Uint8Array | Keys | PageRequest, page?: PageRequest): unknown {
-  if (typeof from === "function") return tryRead(from, what as Uint8Array) ?? readFirstKey(from(), what as Uint8Array)
+  if (typeof from === "function")
+    return tryRead(from, what as Uint8Array) ?? readFirstKey(from, from(), what as Uint8Array)
   if (isBytes(what)) return readKey(from, what)
   if ("range" in what) return readPage(from, what)
   return page === undefined ? readKeys(from, what) : readKeysAndPage(from, what, page)
@@ -84,10 +86,19 @@ const inOneRequest = (reader: Reader, lookup: Parameters<KvDirectReads["lookUpNo
 }
 
 /** As the first read of a snapshot, the lookup saves the request for a timestamp. */
-const readFirstKey = async (reader: Reader, key: Uint8Array): Promise<Found> => {
+const readFirstKey = async (from: ReadSource, reader: Reader, key: Uint8Array): Promise<Found> => {
   const asking = directOf(reader)?.lookUpLater({ keys: [key] })
   const found = asking && (await asking)
-  return { value: found?.values.length === 1 ? found.values[0] : await reader.get(key), reader }
+  try {
+    return { value: found?.values.length === 1 ? found.values[0] : await reader.get(key), reader }
+  } catch (error) {
+    // A full disk gives no timestamps. An embedded read needs one only while an earlier watch or snapshot waits for its own.
+    const isTransaction = "put" in reader
+    if (isTransaction || !(error instanceof KvError && error.reason === "unavailable")) throw error
+    const now = from.newestNow?.(key)
+    if (now === undefined) throw error
+    return now
+  }
 }
 
 const readKey = (reader: Reader, key: Uint8Array): Value | Promise<Value> => {

@@ -253,6 +253,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     },
     newestNow: (key) => {
       runner.check()
+      if (parts.timestamps.hasWaitingMoment) return undefined
       const values = lookUpNow(routing, { keys: [key] }, newest)?.values
       return values?.length === 1 ? { value: values[0] } : undefined
     },

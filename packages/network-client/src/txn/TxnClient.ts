@@ -103,6 +103,7 @@ export interface TxnClientService {
    * Every change of the range that transactions commit, once and in the order of their commit timestamps. It has no end, and no
    * deadline: after a loss of stores or of the scheduler it goes on where it was. Fails with `too-old` if the stores have deleted
    * changes that the stream has not had, because it began at an old revision or its reader was too slow.
+   * Without `since`, it begins when the stream is run.
    */
   readonly watch: (options?: WatchOptions) => Stream.Stream<Change, KvError>
   /**

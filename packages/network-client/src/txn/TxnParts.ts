@@ -14,9 +14,11 @@ import { KeptVersions } from "./KeptVersions.ts"
 import { KeyQueue } from "./KeyQueue.ts"
 import { RerunQueue } from "./RerunQueue.ts"
 import { RunningBodies } from "./RunningBodies.ts"
+import { Timestamps } from "./Timestamps.ts"
 
 export class TxnParts {
   readonly routing: Routing
+  readonly timestamps: Timestamps
   readonly kept: KeptVersions
   readonly holds: Holds
   readonly bodies: RunningBodies
@@ -39,6 +41,7 @@ export class TxnParts {
     tikvHistoryMs?: number
   ) {
     this.routing = routing
+    this.timestamps = new Timestamps(routing.pd)
     this.kept = new KeptVersions(routing, tikvHistoryMs)
     this.holds = new Holds(routing, this.kept)
     this.bodies = new RunningBodies(routing)
@@ -63,8 +66,10 @@ export class TxnParts {
     return Effect.raceFirst(work, Effect.flatMap(over, orElse))
   }
 
-  timestamp(deadlineMs: number): Effect.Effect<bigint, KvError> {
-    return this.routing.pd.timestamp(deadlineMs)
+  /** With `onMoment`, later calls stay behind this one: `Timestamps.takeForMoment`. */
+  timestamp(deadlineMs: number, onMoment?: (ts: bigint) => void): Effect.Effect<bigint, KvError> {
+    const { timestamps } = this
+    return onMoment === undefined ? timestamps.take(deadlineMs) : timestamps.takeForMoment(deadlineMs, onMoment)
   }
 
   /** Sends the items to their regions. `onReply` gets each reply, with the items of the request. */

@@ -14,10 +14,11 @@ import type { OpenTransaction } from "./OpenTransaction.ts"
 
 /** `items` has a key of each region that the transaction writes. */
 export const storesTakeTimestamp = (
-  { parts: { routing } }: OpenTransaction,
+  { parts: { routing, timestamps } }: OpenTransaction,
   items: ReadonlyArray<KeyItem>,
   onlyRead: OnlyRead | undefined
 ): boolean =>
+  !timestamps.hasWaitingMoment &&
   items.every(({ key }) => routing.runner.savesRoundTrip(key, StoreFeature.commitTimestamp)) &&
   // The ranges of absences depend on the time of the commit, so the client must know it.
   (onlyRead === undefined || onlyRead.emptyAt(onlyRead.ts).length === 0)

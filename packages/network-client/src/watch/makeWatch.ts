@@ -167,7 +167,9 @@ export const makeWatch = Effect.fnUntraced(function* (
       )
       if (range === undefined)
         return yield* invalidArgument("watch: the range is empty, because its end is not after its start")
-      const now = yield* parts.timestamp(deadlineMs())
+      const now = yield* since === undefined
+        ? parts.timestamps.takeForMoment(deadlineMs())
+        : parts.timestamp(deadlineMs())
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)
       }

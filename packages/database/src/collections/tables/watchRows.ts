@@ -27,7 +27,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
     throw new CollectionError("invalid-key", tooLong("the prefix", start.length, keyBytesMax), { collection: name })
   }
   const range = tuplesWith(start)
-  const changes = store.watch({ ...range, ...(since === undefined ? {} : { since }) })
+  const changes = store.watch({ ...range, signal, ...(since === undefined ? {} : { since }) })
   // The collection's types hold for everything that was written through it.
   const changeOf = async (
     packed: Uint8Array,
