@@ -2,6 +2,27 @@
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inWatches: MutantsByName = {
+  "read-overtakes-watch": {
+    what: "a read takes its timestamp from a store while an earlier watch waits for the scheduler",
+    workload: "watch",
+    in: "Timestamps.hasWaitingMoment",
+    from: "this.oldest !== undefined",
+    to: "false"
+  },
+  "read-overtakes-retry-of-watch": {
+    what: "a read keeps a timestamp of the scheduler while an earlier watch waits to repeat its request",
+    workload: "watch",
+    in: "Timestamps.takeAfter",
+    from: "this.oldest === undefined || this.oldest.number > lastMoment",
+    to: "true"
+  },
+  "delayed-write-commits-below-watch": {
+    what: "an embedded store commits a delayed write below the timestamp of a watch",
+    workload: "watch",
+    in: "plainPrewrite",
+    from: "env.lastTimestamp !== undefined",
+    to: "false"
+  },
   "feed-survives-splits": {
     what: "a registration goes on after its region has split, without the changes of the new region",
     workload: "watch",

@@ -15,6 +15,7 @@ import { drawOptions, type RunOptions } from "./options.ts"
 import { whyNotSettled } from "./settled.ts"
 import { TxnProcess } from "./TxnProcess.ts"
 import { trouble } from "./trouble.ts"
+import { WatchStarts } from "./watchStarts.ts"
 
 const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const watchers = 4
@@ -28,6 +29,8 @@ const longValue = "x".repeat(300)
 const longValues = 0.1
 /** Average interval at which a watching client is killed. */
 const watcherLifeMs = 1_500
+/** Few rounds of WatchStarts end during faults, so they begin this much earlier. */
+const calmStartsMs = 1_000
 
 const draw = (seed: number): RunOptions => {
   const drawn = drawOptions(seed)
@@ -55,6 +58,8 @@ export const watch: Workload = {
     run.start()
     const watching = Array.from({ length: watchers }, (_, i) => new WatchingClient(run, `w${i + 1}`))
     for (const one of watching) one.start()
+    const starts = new WatchStarts(run, settings)
+    run.forMs(calmStartsMs)
     const writers: Array<Writer> = []
     trouble(run, {
       acting: (i) => {
@@ -64,9 +69,11 @@ export const watch: Workload = {
       }
     })
     for (const one of watching) one.stopDying()
+    starts.end()
     run.nemesis.calm()
-    const busy = () => (writers.every(({ isIdle }) => isIdle) ? undefined : "a transaction has not ended")
+    const busy = () => ([starts, ...writers].every(({ isIdle }) => isIdle) ? undefined : "a transaction has not ended")
     run.until("all writers are idle", busy, 2 * settings.timeoutMs)
+    starts.kill()
     // It ends the transactions of clients that were killed.
     run.wait(
       "all keys are read",

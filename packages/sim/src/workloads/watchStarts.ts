@@ -1,0 +1,142 @@
+/**
+ * Watchers that read and write directly after the start of a watch, without waiting for its timestamp. The watch must report
+ * that write, and every increment of a counter that the read has not seen. One watcher uses the cluster, over a slow link to
+ * the scheduler. Another uses an embedded store, whose writes are delayed at its gate.
+ */
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
+import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client/parts"
+import * as memoryEngine from "@reefkv/engine-memory"
+import { Host, type Rng } from "@reefkv/sim-world/internal"
+import { Effect, Fiber, Scheduler, Stream } from "effect"
+import type { Run } from "../Run.ts"
+import { TxnProcess } from "./TxnProcess.ts"
+
+const prefix = "start/"
+const counterKey = new TextEncoder().encode(`${prefix}counter`)
+const ownKey = `${prefix}own`
+const pauseMsMax = 100
+/** During a fault, a round can take longer. It then ends without a verdict. */
+const roundMsMax = 2_000
+
+const textOf = (value: Uint8Array | undefined): string => new TextDecoder().decode(value)
+
+const increment = (client: TxnClientService): Effect.Effect<number, KvError> =>
+  client.transaction((txn) =>
+    Effect.map(txn.get(counterKey), (value) => {
+      const next = Number(textOf(value)) + 1
+      txn.put(counterKey, String(next))
+      return next
+    })
+  )
+
+/** The same steps as `get` of a table. */
+const readCounter = (client: TxnClientService): Effect.Effect<number, KvError> =>
+  Effect.suspend(() => {
+    const now = client.newestNow(counterKey)
+    return now === undefined ? client.snapshot().get(counterKey) : Effect.succeed(now.value)
+  }).pipe(Effect.map((value) => Number(textOf(value))))
+
+export class WatchStarts {
+  private readonly run: Run
+  private readonly rng: Rng
+  private readonly hosts: Array<Host> = []
+  private loops = 0
+  private rounds = 0
+  private isEnding = false
+
+  constructor(run: Run, settings: Partial<ClientOptions>) {
+    this.run = run
+    this.rng = run.world.rng("watch starts")
+    this.startOnCluster(settings)
+    this.startEmbedded()
+  }
+
+  get isIdle(): boolean {
+    return this.loops === 0
+  }
+  /** The running rounds are the last ones. */
+  end(): void {
+    this.isEnding = true
+  }
+  kill(): void {
+    for (const host of this.hosts) host.kill()
+  }
+
+  private startOnCluster(settings: Partial<ClientOptions>): void {
+    const { cluster } = this.run
+    const begin = (name: string, step: (client: TxnClientService) => Effect.Effect<unknown, unknown>): Host => {
+      const process = new TxnProcess(cluster, `client ${name}`, settings)
+      process.run(
+        name,
+        (client) => this.repeat(step(client)),
+        () => {}
+      )
+      this.hosts.push(process.host)
+      return process.host
+    }
+    begin("counter", increment)
+    const watcher = begin("starts", (client) => this.round(client, "cluster"))
+    const delayMs = this.rng.pick([15, 30, 60])
+    cluster.network.delayMsOf = ({ from, to }) =>
+      from === watcher && cluster.scheduler.hosts.includes(to) ? delayMs : 0
+  }
+
+  private startEmbedded(): void {
+    const { world } = this.run
+    const host = new Host(world, "embedded")
+    const program = Effect.gen({ self: this }, function* () {
+      const { embedded, txn } = yield* makeEmbeddedClient({ onClockWarning: (message) => world.log(message) })
+      const delayWrites = Effect.suspend(() => Effect.map(this.pause(), gateOf(embedded).gate.guard()))
+      // Later watches share this registration, so the store does not learn of their start.
+      yield* Effect.forkScoped(Stream.runDrain(txn.watch({ prefix })))
+      for (const step of [delayWrites, increment(txn), this.round(txn, "embedded")])
+        yield* Effect.forkScoped(this.repeat(step))
+    })
+    host.start(Effect.provideService(program, LoadedMemoryEngine, memoryEngine), {
+      onStarted: () => {},
+      onFailure: (cause) => world.fail(`${host.name} cannot start: ${cause}`)
+    })
+    this.hosts.push(host)
+  }
+
+  private pause(): Effect.Effect<void> {
+    return Effect.sleep(this.rng.double() * pauseMsMax)
+  }
+
+  /** A step may fail because of a fault. */
+  private repeat(step: Effect.Effect<unknown, unknown>): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      this.loops++
+      while (!this.isEnding) yield* Effect.andThen(Effect.ignore(step), this.pause())
+      this.loops--
+    })
+  }
+
+  private round(client: TxnClientService, where: "cluster" | "embedded"): Effect.Effect<void, unknown> {
+    const { rng, run } = this
+    return Effect.gen({ self: this }, function* () {
+      const [own, last] = [`write ${++this.rounds}`, `end ${this.rounds}`]
+      // After a read, a store can take the timestamp of the commit too.
+      const write = (value: string) =>
+        client.transaction((txn) => Effect.tap(txn.get(counterKey), () => Effect.sync(() => txn.put(ownKey, value))))
+      const values = client.watch({ prefix }).pipe(
+        Stream.map(({ value }) => textOf(value)),
+        Stream.takeUntil((value) => value === last)
+      )
+      // A stream begins only when its fiber runs it, so that fiber must not be preempted before the read.
+      const collect = Effect.provideService(Stream.runCollect(values), Scheduler.PreventSchedulerYield, true)
+      const watching = yield* Effect.forkChild(collect, { startImmediately: true })
+      const read = yield* readCounter(client)
+      const wanted = rng.chance(0.5) ? yield* Effect.as(write(own), [own]) : []
+      yield* this.pause()
+      const counter = Number(textOf(yield* write(last)))
+      for (let value = read + 1; value <= counter; value++) wanted.push(String(value))
+      const reported = yield* Fiber.join(watching)
+      const missed = wanted.find((value) => !reported.includes(value))
+      if (missed !== undefined)
+        run.world.fail(`${where}: a read after the start of a watch got ${read}, and the watch missed "${missed}"`)
+      run.count(`${where}WatchStarts`)
+    }).pipe(Effect.timeout(roundMsMax))
+  }
+}
