@@ -1,5 +1,5 @@
-/** Where the replies of TiKV and PD 8.5 have another form than ReefKV's. recorded.test.ts compares them with recordings. */
-import { type keyspacepb, kvrpcpb, type metapb } from "@reefkv/wire"
+/** Where the replies of TiKV and PD 8.5 have another form than ReefKV's. recorded.test.ts and sequences.test.ts compare them with recordings. */
+import { EMPTY, type keyspacepb, kvrpcpb, type metapb } from "@reefkv/wire"
 import type { Behaviour } from "./Behaviour.ts"
 
 /** Source: tikv `src/server/raft_server.rs`, `init_store`. */
@@ -42,6 +42,11 @@ export const releasedReplies: Behaviour = () => ({
     GetAllKeyspaces: async (request, next) => {
       const reply = await next(request)
       return { ...reply, keyspaces: reply.keyspaces.map(withPlainId) }
+    },
+    KvPessimisticLock: async (request, next) => {
+      const reply = await next(request)
+      for (const { deadlock } of reply.errors) if (deadlock) deadlock.deadlockKey = EMPTY
+      return reply.errors[0]?.abort ? { ...reply, results: [] } : reply
     },
     KvCommit: withLostLockAsText,
     KvResolveLock: withLostLockAsText
