@@ -2,10 +2,9 @@
  * The part of the scheduler's HTTP API that this tool uses: PD's, and `/status`. Responses are decoded, so that an unexpected
  * format is an error of its own. An error message of the server is shown unchanged.
  */
-import { hasTiflashLabel } from "@reefkv/client/internal"
 import { connectionProblem, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
-import { isUnknownPath } from "@reefkv/wire/internal"
+import { hasTiflashLabel, isUnknownPath } from "@reefkv/wire/internal"
 import { Effect, Inspectable, Option, Predicate, Schema } from "effect"
 import { HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"

@@ -6,13 +6,17 @@ import * as metapb from "./generated/metapb.ts"
 
 type StoreKind = "ReefKV" | "TiKV" | "TiFlash"
 
+/** Source: pd `pkg/core/store.go`, `EngineKey`. A compute node has the value `tiflash_compute`. */
+export const hasTiflashLabel = (labels: ReadonlyArray<metapb.StoreLabel>): boolean =>
+  labels.some(({ key, value }) => key === "engine" && value.startsWith("tiflash"))
+
 /**
  * TiKV registers with the folder of its program (tikv `init_store`), and no release of ReefKV does. ReefKV's own fields
- * are not enough to tell them apart: PD drops them, and early releases have none.
+ * are not enough to tell them apart, because early releases have none.
  */
 export const storeKindOf = ({ apiVersion, deployPath, labels }: metapb.Store): StoreKind => {
   if (apiVersion !== "") return "ReefKV"
-  if (labels.some(({ key, value }) => key === "engine" && value.startsWith("tiflash"))) return "TiFlash"
+  if (hasTiflashLabel(labels)) return "TiFlash"
   return deployPath === "" ? "ReefKV" : "TiKV"
 }
 

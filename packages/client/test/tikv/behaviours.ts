@@ -1,6 +1,7 @@
 /** What makes ReefKV look like TiKV and PD. A request passes the layers from the top, and its reply from the bottom. */
 import { apiVersions } from "./apiVersions.ts"
 import { collectedReads } from "./collectedReads.ts"
+import { fatalWrites } from "./fatalWrites.ts"
 import { feed } from "./feed.ts"
 import { futureTimestamps } from "./futureTimestamps.ts"
 import { lockWaits } from "./lockWaits.ts"
@@ -18,6 +19,7 @@ export const behaviours = [
   onlyKvproto,
   releasedReplies,
   apiVersions,
+  fatalWrites,
   futureTimestamps,
   staleReads,
   memoryLocks,

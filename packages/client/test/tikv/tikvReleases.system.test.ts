@@ -41,11 +41,14 @@ test("the default and a named keyspace have their own keys", async () => {
   expect((await failureOf(v2.connect({ keyspace: "other" }))).message).toContain('no keyspace "other"')
 })
 
-test.each(["RawBatchGet", "KvGet"])("a store that refuses the first %s is not called unreachable", async (name) => {
+test.each([
+  ["RawBatchGet", {}],
+  ["KvGet", { apiVersion: "V1" }]
+])("a store that refuses the first %s is not called unreachable", async (name, options) => {
   let calls = 0
   const refusal = new GrpcError({ code: GrpcCode.internal, message: "out of order" })
   intercept({ calls: { [name]: () => (calls++ === 0 ? Promise.reject(refusal) : never()) } })
-  const kv = await t.connect({ timeoutMs: 500 })
+  const kv = await t.connect({ ...options, timeoutMs: 500 })
   await until(async () => (await failureOf(kv.get("k"))) && calls > 1)
   const { message } = await failureOf(kv.get("k"))
   expect(message).toContain("The store has answered before")
@@ -93,6 +96,19 @@ test("a lock that is reported with the TTL 0 is removed only after its stored TT
   mayLockPrimary.resolve()
   await stalled
   expect(await kv.snapshot().getString("b2")).toBe("stalled")
+})
+
+test("a repeated key in a batch is locked and resolved once", async () => {
+  const [kv, reader] = [await t.connect(), await t.connect()]
+  // The commit of the second key is lost, so its lock stays.
+  const KvCommit = (request, next, { method }) =>
+    toText(request.keys[0]) === "b3" ? method.response.create() : next(request)
+  intercept({ calls: { KvCommit } })
+  await kv.transaction((tx) => {
+    for (const key of ["a3", "b3"]) tx.put(key, "v")
+  })
+  expect((await reader.snapshot().getMany(["b3", "b3"])).map(toText)).toEqual(["v", "v"])
+  await reader.transaction((tx) => tx.lock(["b3", "c3", "c3"]))
 })
 
 /** The scheduler names a further store first. `like` is the store that exists. */

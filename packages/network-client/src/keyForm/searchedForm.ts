@@ -20,7 +20,7 @@ export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,
   keepsProcess: boolean,
   isV1: boolean,
-  { answers, learn, onKind }: AskedServers
+  { answers, learn, onKind, waitsFor: kindWaitsFor }: AskedServers
 ): Effect.fn.Return<KeyForm> {
   // Calls may run in fibers that lack this client's certificates and token.
   const security = yield* Security
@@ -63,5 +63,5 @@ export const searchedForm = Effect.fnUntraced(function* (
       )
       return Effect.provideService(searching.withPermit(noted), Security, security)
     })
-  return { ...form, search: { found: () => found, finish, waitsFor: () => waitsFor } }
+  return { ...form, search: { found: () => found, finish, waitsFor: () => waitsFor ?? kindWaitsFor() } }
 })

@@ -16,6 +16,8 @@ export interface AskedServers extends Servers {
   /** For the first connection to a store. After it a stale read does not need the scheduler to learn the kind. */
   readonly allStores: AskedScheduler["allStores"]
   readonly answers: Answers
+  /** What keeps `learn` from an answer, if it has asked a store. */
+  readonly waitsFor: () => string | undefined
 }
 
 export const askServers = Effect.fnUntraced(function* (
@@ -28,7 +30,7 @@ export const askServers = Effect.fnUntraced(function* (
   const asking = yield* Semaphore.make(1)
   const answers: Answers = new Map()
   let kind: ServerKind | undefined
-  let waitsFor = "the scheduler has not named the stores"
+  let waitsFor: string | undefined
   const onKind = (found: ServerKind): void => {
     kind ??= found
   }
@@ -55,7 +57,11 @@ export const askServers = Effect.fnUntraced(function* (
       const over = clock.sleep(Duration.millis(Math.max(1, deadlineMs - monotonicMs(clock))))
       return Effect.raceFirst(
         Effect.provideService(asking.withPermit(ask(deadlineMs)), Security, security),
-        Effect.flatMap(over, () => Effect.fail(new KvError({ reason: "unavailable", message: waitsFor })))
+        Effect.flatMap(over, () =>
+          Effect.fail(
+            new KvError({ reason: "unavailable", message: waitsFor ?? "the scheduler has not named the stores" })
+          )
+        )
       )
     })
   const allStores: AskedScheduler["allStores"] = (deadlineMs) =>
@@ -63,5 +69,12 @@ export const askServers = Effect.fnUntraced(function* (
       if (areOwnStores(stores)) onKind(reefKv)
       return stores
     })
-  return { known: () => kind, learn, onKind, allStores, answers }
+  return {
+    known: () => kind,
+    learn,
+    onKind,
+    allStores,
+    answers,
+    waitsFor: () => (kind === undefined ? waitsFor : undefined)
+  }
 })

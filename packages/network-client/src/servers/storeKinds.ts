@@ -1,5 +1,6 @@
 /** What the registration of a store at the scheduler says about its program. */
 import { metapb } from "@reefkv/wire"
+import { storeKindOf } from "@reefkv/wire/internal"
 
 /**
  * `unmarked`: the store must be asked. Our first releases register without a mark, and their scheduler drops it.
@@ -7,15 +8,9 @@ import { metapb } from "@reefkv/wire"
  */
 export type StoreKind = "ReefKV" | "TiKV" | "TiFlash" | "unmarked"
 
-/** Source: pd `pkg/core/store.go`, `EngineKey`. A compute node has the value `tiflash_compute`. */
-export const hasTiflashLabel = (labels: ReadonlyArray<metapb.StoreLabel>): boolean =>
-  labels.some(({ key, value }) => key === "engine" && value.startsWith("tiflash"))
-
-export const kindOfStore = ({ apiVersion, deployPath, labels, run }: metapb.Store): StoreKind => {
-  // TiKV registers the folder of its program (tikv `src/server/raft_server.rs`, `init_store`). No release of ReefKV does.
-  if (deployPath === "" && (apiVersion !== "" || run !== undefined)) return "ReefKV"
-  if (hasTiflashLabel(labels)) return "TiFlash"
-  return deployPath === "" ? "unmarked" : "TiKV"
+const kindOfStore = (store: metapb.Store): StoreKind => {
+  const kind = storeKindOf(store)
+  return kind === "ReefKV" && store.apiVersion === "" && store.run === undefined ? "unmarked" : kind
 }
 
 export const servesKeys = (store: metapb.Store): boolean =>

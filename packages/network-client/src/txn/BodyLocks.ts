@@ -9,6 +9,7 @@ import { isKnownToHave } from "../servers/abilities.ts"
 import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import type { Writing } from "./commands.ts"
+import { withoutRepeats } from "./commands.ts"
 import { type GrantedLock, LockWait } from "./LockWait.ts"
 import { unlockLater } from "./lockLife.ts"
 import { QueueWait } from "./QueueWait.ts"
@@ -82,7 +83,7 @@ export class BodyLocks {
   private ask(items: ReadonlyArray<KeyItem>, startTs: bigint, wait: LockWait): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { open } = this
-      for (let left = items; left.length > 0; ) {
+      for (let left = withoutRepeats(items); left.length > 0; ) {
         if (!open.isOpen) return yield* open.endedError()
         const txn = {
           ...open.writing(startTs, (left[0] as KeyItem).key),

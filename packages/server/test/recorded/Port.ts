@@ -45,7 +45,7 @@ export interface OpenCall {
 }
 
 export class Port {
-  private readonly bindings: ReadonlyMap<string, Binding>
+  readonly bindings: ReadonlyMap<string, Binding>
 
   constructor(bindings: ReadonlyArray<Binding>) {
     this.bindings = new Map(bindings.map((binding) => [binding.path, binding]))
