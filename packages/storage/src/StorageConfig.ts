@@ -45,6 +45,8 @@ export interface StorageConfig {
    * conflicts at once, and not only after two minutes. Default false.
    */
   readonly trustsTimestamps?: boolean
+  /** No commit from before the store's start has a later time. Only a store without replicas can know that. */
+  readonly startLimitMs?: number
   /** The longest wait for a lock, for tests on the real clock in which no wait may expire. Default `lockWaitMsMax`. */
   readonly lockWaitMs?: number
   /** For the simulator, whose few keys need small blocks, and which compares each answer from them with a plain scan. */

@@ -159,6 +159,7 @@ const start = Effect.fnUntraced(function* (
     time: makeEmbeddedTime(engine, scheduler.time.nowMs, !(yield* Effect.orDie(scheduler.client.isBootstrapped))),
     storage: {
       cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs,
+      startLimitMs: scheduler.time.startLimitMs,
       trustsTimestamps: true
     },
     timestampNow: scheduler.timestampUnsafe,

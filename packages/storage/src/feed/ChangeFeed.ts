@@ -273,7 +273,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         start: compareBytes(range.start, region.startKey) < 0 ? region.startKey : range.start,
         end: compareEnds(range.end, region.endKey) > 0 ? region.endKey : range.end
       }
-      const scan = new ChangeScan(clipped, sinceTs, form)
+      const hasNoCommits = stream.isOnDemand && this.recentCommits?.hasNoneSince(sinceTs, config.startLimitMs)
+      const scan = new ChangeScan(clipped, sinceTs, form, hasNoCommits)
       while (!scan.over) {
         yield* Effect.yieldNow
         const hasRoom = yield* Effect.timeoutOption(

@@ -14,9 +14,10 @@ import { CommitTally } from "./RecentCommits.ts"
 const sliceBytesMax = 1_048_576
 
 export class ChangeScan {
-  over = false
+  over: boolean
   /** The commits that the scan has found. */
   readonly found = new CommitTally()
+  private readonly isSkipped: boolean
   private readonly sinceTs: bigint
   private readonly form: RowForm
   private readonly range: KeyRange
@@ -25,8 +26,10 @@ export class ChangeScan {
   /** It covers the keys whose long values were read. */
   private longValues: KeyRange | undefined
 
-  /** `range` in stored form. */
-  constructor(range: KeyRange, sinceTs: bigint, form: RowForm) {
+  /** `range` in stored form. `hasNoCommits`: the store knows that no commit is after `sinceTs`. */
+  constructor(range: KeyRange, sinceTs: bigint, form: RowForm, hasNoCommits = false) {
+    this.isSkipped = hasNoCommits && form.commitsOnly
+    this.over = this.isSkipped
     this.range = range
     this.start = range.start
     this.sinceTs = sinceTs
@@ -37,6 +40,7 @@ export class ChangeScan {
   /** For a scan of commits only. It includes the locks, because resolved timestamps depend on them. */
   rowsRead(): ReadonlyArray<RowsRead> {
     const { longValues, range } = this
+    if (this.isSkipped) return [{ cf: "lock", range }]
     const ofValues = longValues === undefined ? [] : [{ cf: "default", range: longValues } as const]
     return [{ cf: "lock", range }, { cf: "write", range }, ...ofValues]
   }

@@ -14,6 +14,7 @@ import {
   keyInRange,
   mapKey,
   metapb,
+  physicalMsOf,
   type RegionId,
   type StoreId,
   TIMESTAMP_BYTES,
@@ -83,6 +84,11 @@ export class RecentCommits implements RegionObserver, WriteObserver {
     this.storeId = storeId
     this.floorTs = load(engine)
     this.newestTs = this.floorTs ?? 0n
+  }
+
+  /** True if no commit is after `sinceTs`. The record alone cannot prove that, because a restore does not write it. */
+  hasNoneSince(sinceTs: bigint, startLimitMs = Number.POSITIVE_INFINITY): boolean {
+    return physicalMsOf(sinceTs) > startLimitMs && sinceTs >= this.newestTs
   }
 
   /** What the store knows at this moment. Later commits do not change the result. */
