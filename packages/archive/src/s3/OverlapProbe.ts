@@ -6,7 +6,7 @@
  * saved in the archive, unencrypted, so that it outlasts restarts and changes of the key.
  */
 import { randomUUID } from "node:crypto"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { ArchiveError, type OverlapCheck } from "../Archive.ts"
 import { joinChunks } from "../chunks.ts"
 import type { Bucket } from "./Bucket.ts"
@@ -18,6 +18,9 @@ const verdictName = ".probe-overlap"
 const uploads = 4
 /** Large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
 const uploadBytes = 500_000
+/** A fast server can finish one upload before the next begins, so the probe is repeated within these bounds. */
+const roundsMax = 3
+const repeatWithinMs = 1_000
 /** An interrupted probe waits only this long for the deletion of its object. */
 const cleanUpMsMax = 1_000
 
@@ -73,10 +76,19 @@ export class OverlapProbe implements OverlapCheck {
     Effect.scoped
   )
 
-  /** Leaves the verdict open if an upload has failed without a finding, or if all were throttled. */
   private readonly probe = Effect.fnUntraced({ self: this }, function* () {
-    const { bucket } = this
     this.hasProbed = true
+    const endMs = (yield* Clock.currentTimeMillis) + repeatWithinMs
+    for (let round = 0; round < roundsMax; round++) {
+      const { created, refused } = yield* this.sendRound()
+      const hasOneWinner = created === 1 && refused === uploads - 1
+      if (!hasOneWinner || (yield* Clock.currentTimeMillis) >= endMs) return
+    }
+  })
+
+  /** Leaves the verdict open if an upload has failed without a finding, or if all were throttled. */
+  private readonly sendRound = Effect.fnUntraced({ self: this }, function* () {
+    const { bucket } = this
     // With a shared name, the clean-up of another process could free it between two uploads.
     const name = `${verdictName}-${randomUUID()}`
     const counts = { created: 0, refused: 0, throttled: 0 }
@@ -102,5 +114,6 @@ export class OverlapProbe implements OverlapCheck {
       if (created + refused + throttled === uploads && throttled < uploads) this.verdict ??= "passed"
       yield* cleanUp
     }).pipe(Effect.onInterrupt(() => Effect.asVoid(Effect.timeoutOption(Effect.interruptible(cleanUp), cleanUpMsMax))))
+    return counts
   })
 }

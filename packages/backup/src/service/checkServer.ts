@@ -1,10 +1,8 @@
 /** Runs `OverlapCheck.checkExisting` beside a backup, so that a slow or failing check holds up no write. */
 import type { Archive } from "@reefkv/archive/internal"
-import { Effect, Latch } from "effect"
+import { Clock, Effect, Latch } from "effect"
 
 const pollMs = 100
-/** The first status and the close wait this long for the check, so that a short-lived program completes it too. */
-const waitMsMax = 1_000
 
 /** `isAccepted`: the database writes or follows the archive. The check must not write to another database's archive. */
 export const checkServer = Effect.fnUntraced(function* (
@@ -12,22 +10,27 @@ export const checkServer = Effect.fnUntraced(function* (
   isAccepted: () => boolean,
   onWarning: (message: string) => void
 ) {
-  if (overlapCheck === undefined) return { warning: () => undefined, awaitBriefly: Effect.void }
+  if (overlapCheck === undefined) return { warning: () => undefined, awaitEnd: (_ageMsMax: number) => Effect.void }
   const wanted = Latch.makeUnsafe(false)
   const settled = Latch.makeUnsafe(false)
-  let hasBegun = false
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  let beganMs: number | undefined
   const check = Effect.gen(function* () {
     while (!isAccepted()) yield* Effect.timeoutOption(wanted.await, pollMs)
-    hasBegun = true
-    yield* Effect.forkChild(Effect.delay(settled.open, waitMsMax))
+    beganMs = nowMs()
     yield* overlapCheck.checkExisting
     const warning = overlapCheck.warning()
     if (warning !== undefined) onWarning(warning)
   })
   yield* Effect.forkScoped(Effect.ensuring(check, settled.open))
-  const wait = Effect.asVoid(Effect.andThen(wanted.release, Effect.timeoutOption(settled.await, waitMsMax)))
-  return {
-    warning: () => (hasBegun ? overlapCheck.warning() : undefined),
-    awaitBriefly: Effect.suspend(() => (hasBegun || isAccepted() ? wait : Effect.void))
-  }
+  /** Waits until the check has ended, or has run for `ageMsMax`. */
+  const awaitEnd = (ageMsMax: number): Effect.Effect<void> =>
+    Effect.gen(function* () {
+      if (beganMs === undefined && !isAccepted()) return
+      yield* wanted.release
+      const restMs = ageMsMax - (beganMs === undefined ? 0 : nowMs() - beganMs)
+      if (restMs > 0) yield* Effect.timeoutOption(settled.await, restMs)
+    })
+  return { warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()), awaitEnd }
 })

@@ -6,7 +6,7 @@
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { type BackupReport, backupIntervalMs, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
-import { Cause, Clock, Effect, Latch, type Scope } from "effect"
+import { Cause, Clock, Duration, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { isDamageProblem } from "../endpoint/storeDamage.ts"
 import type { Handover } from "../handover/Handover.ts"
@@ -16,6 +16,9 @@ import { checkServer } from "./checkServer.ts"
 
 /** How long a process that stops waits for the archive. Docker kills a container after 10 s, and the message must come first. */
 export const flushMsMax = 8_000
+/** A close waits for the check of the server, because a short-lived program would otherwise begin it at each start. */
+const checkAtCloseMsMax = 4_000
+const checkForStatusMsMax = 1_000
 const pauseMsMin = 500
 const pauseMsMax = 30_000
 const flushCheckMs = 25
@@ -193,9 +196,11 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   const finish = Effect.tap(lastFlush, (why) => (why === undefined && options.handover?.release) || Effect.void)
   return {
     report,
-    awaitServerCheck: server.awaitBriefly,
+    awaitServerCheck: server.awaitEnd(checkForStatusMsMax),
     flush: inTime(flush()),
     flushAll: inTime(flush("flushAll")),
-    finish: Effect.tap(inTime(finish), () => server.awaitBriefly)
+    finish: Effect.flatMap(Effect.timed(inTime(finish)), ([time, why]) =>
+      Effect.as(server.awaitEnd(Math.min(checkAtCloseMsMax, flushMsMax - Duration.toMillis(time))), why)
+    )
   }
 })

@@ -5,13 +5,15 @@ import { createOrRecognize, openArchive } from "@reefkv/archive/internal"
 import { checkDurableArchive, keepBackup } from "@reefkv/backup/internal"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
+import { TestClock } from "effect/testing"
 import { partBytes } from "../../../archive/src/s3/upload.ts"
 import { BackupAlarm, statusOf } from "../../src/backup/BackupAlarm.ts"
 import { dayMs, inWorld, keysAt, problemOf, startWriter } from "../writerWorld.ts"
 
 afterEach(() => mock.restore())
 
-const run = Effect.runPromise
+/** Time stands still, so no timeout or repetition depends on the load. */
+const run = (effect) => Effect.runPromise(Effect.provide(effect, TestClock.layer()))
 const refusal = (status: number, code: string) => new Response(`<Error><Code>${code}</Code></Error>`, { status })
 const stored = (body = "") => new Response(body, { headers: { etag: '"1"' } })
 
@@ -34,7 +36,7 @@ const fakeS3 = (answers: ReadonlyArray<number> = [], bytesMax = Infinity) => {
     if (method === "GET") return objects.has(name) ? stored(objects.get(name)) : refusal(404, "NoSuchKey")
     if (method === "DELETE") return new Response(null, { status: objects.delete(name) ? 204 : 200 })
     const isTaken = headers.has("if-none-match") && objects.has(name)
-    const status = name.startsWith(".probe-overlap-") ? answers[uploads++] : isTaken ? 412 : 200
+    const status = name.startsWith(".probe-overlap-") ? answers[uploads++ % answers.length] : isTaken ? 412 : 200
     if (status !== 200) return refusal(status, status === 503 ? "SlowDown" : "Refused")
     objects.set(name, body)
     return stored()
@@ -56,7 +58,7 @@ test.each([
   ["throttles all uploads", [429, 429, 503, 503], false],
   ["fails some uploads", [200, 403, 400, 501], false]
 ])("a server that %s is accepted", async (_, answers, isSaved) => {
-  const { objects, start } = fakeS3([...answers, ...answers])
+  const { objects, start } = fakeS3(answers)
   const archive = await start()
   await run(Effect.andThen(checkDurableArchive(archive), archive.overlapCheck.checkExisting))
   expect(archive.overlapCheck.warning()).toBeUndefined()
@@ -64,7 +66,7 @@ test.each([
 })
 
 test("a new archive stays refused after two successes, until a restart finds a better server", async () => {
-  const { start } = fakeS3([...racy, ...atomic])
+  const { start } = fakeS3([...atomic, ...atomic, ...racy, ...atomic])
   const archive = await start()
   expect((await run(Effect.flip(checkDurableArchive(archive)))).reason).toBe("unsupported")
   await inWorld(function* (world) {
@@ -75,12 +77,12 @@ test("a new archive stays refused after two successes, until a restart finds a b
 })
 
 test.each([
-  [racy, true],
-  [atomic, false]
-])("an existing archive is probed once, and a restart only reads the verdict: %j", async (answers, warns) => {
+  [racy, true, 1],
+  [atomic, false, 3]
+])("an existing archive is probed once, and a restart only reads the verdict: %j", async (answers, warns, rounds) => {
   const { objects, requests, start } = fakeS3(answers)
   objects.set("log/1", new Uint8Array(1))
-  for (const expected of ["GET PUT PUT PUT PUT DELETE PUT", "GET"]) {
+  for (const expected of [`GET ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`, "GET"]) {
     const archive = await start()
     await run(checkDurableArchive(archive))
     requests.length = 0
