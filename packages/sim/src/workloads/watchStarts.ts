@@ -15,8 +15,9 @@ import { TxnProcess } from "./TxnProcess.ts"
 const prefix = "start/"
 const counterKey = new TextEncoder().encode(`${prefix}counter`)
 const ownKey = `${prefix}own`
+const roundMark = "round "
 const pauseMsMax = 100
-/** During a fault, a round can take longer. It then ends without a verdict. */
+/** During a fault, the calls of a round can take longer. The round then ends without a verdict. */
 const roundMsMax = 2_000
 
 const textOf = (value: Uint8Array | undefined): string => new TextDecoder().decode(value)
@@ -113,30 +114,43 @@ export class WatchStarts {
     })
   }
 
-  private round(client: TxnClientService, where: "cluster" | "embedded"): Effect.Effect<void, unknown> {
-    const { rng, run } = this
+  /** Returns what the round's watch must report. */
+  private readAndWrite(client: TxnClientService, round: number): Effect.Effect<ReadonlyArray<string>, KvError> {
+    // After a read, a store can take the timestamp of the commit too.
+    const write = (value: string) =>
+      client.transaction((txn) => Effect.tap(txn.get(counterKey), () => Effect.sync(() => txn.put(ownKey, value))))
     return Effect.gen({ self: this }, function* () {
-      const [own, last] = [`write ${++this.rounds}`, `end ${this.rounds}`]
-      // After a read, a store can take the timestamp of the commit too.
-      const write = (value: string) =>
-        client.transaction((txn) => Effect.tap(txn.get(counterKey), () => Effect.sync(() => txn.put(ownKey, value))))
-      const values = client.watch({ prefix }).pipe(
-        Stream.map(({ value }) => textOf(value)),
-        Stream.takeUntil((value) => value === last)
-      )
-      // A stream begins only when its fiber runs it, so that fiber must not be preempted before the read.
-      const collect = Effect.provideService(Stream.runCollect(values), Scheduler.PreventSchedulerYield, true)
-      const watching = yield* Effect.forkChild(collect, { startImmediately: true })
       const read = yield* readCounter(client)
-      const wanted = rng.chance(0.5) ? yield* Effect.as(write(own), [own]) : []
-      yield* this.pause()
-      const counter = Number(textOf(yield* write(last)))
-      for (let value = read + 1; value <= counter; value++) wanted.push(String(value))
-      const reported = yield* Fiber.join(watching)
-      const missed = wanted.find((value) => !reported.includes(value))
-      if (missed !== undefined)
-        run.world.fail(`${where}: a read after the start of a watch got ${read}, and the watch missed "${missed}"`)
-      run.count(`${where}WatchStarts`)
-    }).pipe(Effect.timeout(roundMsMax))
+      if (this.rng.chance(0.5)) yield* this.pause()
+      const own = `${roundMark}${round}`
+      const counter = Number(textOf(yield* write(own)))
+      return [...Array.from({ length: counter - read }, (_, i) => String(read + 1 + i)), own]
+    })
+  }
+
+  /** The next round does not wait for the verdict. A watch that has missed its round's write ends at that of a later one. */
+  private round(client: TxnClientService, where: "cluster" | "embedded"): Effect.Effect<void, unknown> {
+    const { run } = this
+    return Effect.gen({ self: this }, function* () {
+      const round = ++this.rounds
+      const collect = client.watch({ prefix }).pipe(
+        Stream.map(({ value }) => textOf(value)),
+        Stream.takeUntil((value) => value.startsWith(roundMark) && Number(value.slice(roundMark.length)) >= round),
+        Stream.runCollect,
+        // A stream begins only when its fiber runs it, so that fiber must not be preempted before the read.
+        Effect.provideService(Scheduler.PreventSchedulerYield, true)
+      )
+      const watching = yield* Effect.forkChild(collect, { startImmediately: true })
+      const wanted = yield* this.readAndWrite(client, round).pipe(
+        Effect.timeout(roundMsMax),
+        Effect.onError(() => Fiber.interrupt(watching))
+      )
+      const check = (reported: ReadonlyArray<string>): void => {
+        const missed = wanted.find((value) => !reported.includes(value))
+        if (missed !== undefined) run.world.fail(`${where}: a watch and a later read have both missed "${missed}"`)
+        run.count(`${where}WatchStarts`)
+      }
+      yield* Effect.forkChild(Effect.map(Fiber.join(watching), check))
+    })
   }
 }
