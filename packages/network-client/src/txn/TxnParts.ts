@@ -49,6 +49,11 @@ export class TxnParts {
     this.finish = finish
   }
 
+  /** The store and the scheduler are in this process, and usually answer within the call. */
+  get isInProcess(): boolean {
+    return this.routing.stores.readNow !== undefined
+  }
+
   /** Waits before another attempt. Fails with `error` if there is no time for one. */
   pause(backoff: Backoff, deadlineMs: number, error: () => KvError): Effect.Effect<void, KvError> {
     return Effect.suspend(() => {
