@@ -59,7 +59,7 @@ export const memoryLocks: Behaviour<{
         const reply = await next(request).finally(() => writing.delete(locks))
         // TiKV goes on after a locked key, and reports the timestamp of the others. Source: tikv `commands/prewrite.rs`.
         const isPartlyLocked = reply.errors[0]?.locked !== undefined && reply.errors.length < mutations.length
-        return isPartlyLocked ? { ...reply, minCommitTs } : reply
+        return useAsyncCommit && isPartlyLocked ? { ...reply, minCommitTs } : reply
       },
       KvGet: (request, next) => {
         const error = errorFor(request, (key) => equalBytes(key, request.key))

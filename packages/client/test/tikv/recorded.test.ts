@@ -1,13 +1,16 @@
 /** The front gives the replies that our client and `ctl` got from TiKV and PD 8.5.7. Each line in `replies` is one call. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
-import { type Codec, composeTimestamp, decode, kvrpcpb, pdpb, physicalMsOf } from "@reefkv/wire"
-import { fullName, propertyName } from "../../../wire/scripts/schema.ts"
+import { composeTimestamp, physicalMsOf, versionQuestion } from "@reefkv/wire"
+import { Clock, Effect } from "effect"
+import { run } from "../../../scheduler/test/support.ts"
+import { startCluster } from "../../../server/test/recorded/cluster.ts"
+import { typesOf, until } from "../../../server/test/recorded/Port.ts"
+import { propertyName } from "../../../wire/scripts/schema.ts"
 import { methods } from "./Behaviour.ts"
-import { protoFiles } from "./findExtensions.ts"
+import { frontPort } from "./frontPort.ts"
 import { startTikv } from "./startTikv.ts"
 
-const types = new Map(protoFiles.flatMap(({ messages }) => messages.map((type) => [fullName(type), type])))
 const textOf = (name: string) => readFileSync(new URL(`replies/${name}.jsonl`, import.meta.url), "utf8")
 const callsIn = (text: string) =>
   text
@@ -28,56 +31,69 @@ const inProtoForm = (type, recorded: object): object =>
     })
   )
 
-const messageOf = (codec: Codec<object>, recorded: object) => {
-  const type = types.get(codec.name)
-  return decode(codec, new Uint8Array(type.encode(type.fromObject(inProtoForm(type, recorded))).finish()))
-}
-
-/** Moves all timestamps by the same time, so that the last one is just before `now`. */
-const endingAt = (text: string, now: bigint): string => {
+/** Moves all timestamps by the same time, so that the first one is at `startMs`. */
+const startingAt = (text: string, startMs: number): string => {
   const timestamps = /\d{18}/g
-  const lastMs = Math.max(...text.match(timestamps).map((ts) => physicalMsOf(BigInt(ts))))
-  const shift = composeTimestamp(physicalMsOf(now) - 1, 0) - composeTimestamp(lastMs, 0)
+  const firstMs = Math.min(...text.match(timestamps).map((ts) => physicalMsOf(BigInt(ts))))
+  const shift = composeTimestamp(startMs, 0) - composeTimestamp(firstMs, 0)
   return text.replace(timestamps, (ts) => `${BigInt(ts) + shift}`)
 }
 
-/** The client does not read the text beside a conflict. The timestamp of a commit in one phase depends on the store's clock. */
+/** The calls are this far in the future, so that only they raise the store's max_ts. TiKV allows that to TiDB. */
+const leadMs = 10_000
+
+/** The client does not read the text beside a conflict. */
 const compared = (reply) => ({
   ...reply,
-  execDetailsV2: undefined,
-  errors: reply.errors?.map((error) => (error.conflict ? { ...error, retryable: "" } : error)),
-  onePcCommitTs: reply.onePcCommitTs > 0n
+  exec_details_v2: undefined,
+  errors: reply.errors?.map((error) => (error.conflict ? { ...error, retryable: "" } : error))
 })
 
+test.each(["lostLock", "youngLock"])("a store gives the replies of %s", (name) =>
+  run(
+    Effect.gen(function* () {
+      const cluster = yield* startCluster
+      const port = yield* frontPort(cluster.port)
+      const found = Effect.map(
+        port.call(methods.GetRegion.path, { header: cluster.header }),
+        (one) => one.leader && one
+      )
+      const { leader: peer, region } = yield* until("the region's leader", found)
+      const context = {
+        region_id: region.id,
+        region_epoch: region.region_epoch,
+        peer,
+        request_origin: "RequestOriginTiDB"
+      }
+      const calls = callsIn(startingAt(textOf(name), (yield* Clock.currentTimeMillis) + leadMs))
+      for (const [i, call] of calls.entries()) {
+        const { path } = methods[call.method]
+        const { request, response } = typesOf(path)
+        const got = yield* port.call(path, { context, ...inProtoForm(request, call.request) })
+        const recorded = response.fromObject(inProtoForm(response, call.reply))
+        expect(compared(got), `line ${i + 1}`).toEqual(
+          compared(response.toObject(recorded, { longs: String, enums: String, bytes: String }))
+        )
+      }
+    })
+  )
+)
+
 let tikv: Awaited<ReturnType<typeof startTikv>>
-let context: kvrpcpb.Context
-const askPd = (name: keyof typeof methods, fields = {}) => {
-  const header = pdpb.RequestHeader.create({ clusterId: context?.clusterId })
-  return tikv.call(methods[name].request.create({ header, ...fields }), { method: methods[name], storeId: undefined })
-}
 const configure = (settings: object) =>
   fetch(`http://${tikv.address}/pd/api/v1/config`, { method: "POST", body: JSON.stringify(settings) })
 
 beforeAll(async () => {
   tikv = await startTikv()
-  context = kvrpcpb.Context.create({ clusterId: (await askPd("GetMembers")).header.clusterId })
-  const { leader, region } = await askPd("GetRegion")
-  Object.assign(context, { regionId: region.id, regionEpoch: region.regionEpoch, peer: leader })
-  await askPd("GetAllStores")
 }, 120_000)
 afterAll(() => tikv.close())
 
-test.each(["versionQuestion", "lostLock", "youngLock"])("a store gives the replies of %s", async (name) => {
-  const text = name === "versionQuestion" ? textOf(name) : endingAt(textOf(name), await tikv.tikv.timestamp())
-  for (const [line, { reply, status, ...call }] of callsIn(text).entries()) {
-    const method = methods[call.method]
-    const request = messageOf(method.request, call.request)
-    request.context ??= context
-    const got = await tikv
-      .call(request, { method, storeId: context.peer.storeId })
-      .then(compared, ({ code, message }) => ({ code, message }))
-    expect(got, `line ${line + 1}`).toEqual(status ?? compared(messageOf(method.response, reply)))
-  }
+test("a store cannot decode the question for the API version", async () => {
+  const [{ method, request, status }] = callsIn(textOf("versionQuestion"))
+  const question = versionQuestion(0n)
+  expect(question).toMatchObject(request)
+  const call = { method: methods[method], storeId: tikv.cluster.stores[0].storeId }
+  expect(await tikv.call(question, call).catch(({ code, message }) => ({ code, message }))).toEqual(status)
 })
 
 test("PD takes a duration only as a text", async () => {
