@@ -28,8 +28,8 @@ export interface BackupEndpoint {
   readonly data: ClusterData
   /** Only the target of a restore into a new directory has it: see loaderEndpoint.ts. */
   readonly loader?: Loader
-  /** True if only this endpoint has written transactions. Absent if other writes cannot be counted. */
-  readonly isOnlyWriter?: () => boolean
+  /** True if only restores have written transactions. Absent if other writes cannot be counted. */
+  readonly isOnlyWriter?: (() => boolean) | undefined
   readonly clusterId: bigint
   readonly records: BackupRecords
   /** Only a cluster of TiKV has it. ReefKV's scheduler takes the reports over HTTP. */

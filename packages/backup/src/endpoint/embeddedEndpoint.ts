@@ -8,19 +8,27 @@ import { type BackupEndpoint, cannotGoOn } from "./BackupEndpoint.ts"
 import { recordsOf } from "./BackupRecords.ts"
 import { dataOf } from "./clusterData.ts"
 import { regionsOf } from "./clusterEndpoint.ts"
+import { trackOwnWrites } from "./ownWrites.ts"
 import { raiseTimestamps } from "./raiseTimestamps.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
-export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, { holdHistory, parts }: EmbeddedStore) {
+export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, embedded: EmbeddedStore) {
+  const { holdHistory, parts } = embedded
+  const { isOnlyWriter, txn } = trackOwnWrites(clients.txn, embedded)
   // With two parts the ranges of raw keys follow no regions, which only makes their files larger.
   const { pd } = parts.at(-1)!
   const keyspace = { id: KEYSPACE_ID_DEFAULT, name: "DEFAULT" }
   // A directory of the first release keeps its raw keys in a store of API version V1TTL.
-  const data = yield* dataOf({ apiVersion: "V2", keyspace }, clients, { hasFamilies: parts.length > 1 })
+  const data = yield* dataOf(
+    { apiVersion: "V2", keyspace },
+    { raw: clients.raw, txn },
+    { hasFamilies: parts.length > 1 }
+  )
   const time = { timestamp: data.timestamp, schedulers: parts.map((part) => part.pd), isShared: Effect.succeed(false) }
   const endpoint: BackupEndpoint = {
     noun: "database",
     data,
+    isOnlyWriter,
     leftOut: Effect.succeed([]),
     raiseTimestamps: (above) => raiseTimestamps(time, above),
     clusterId: pd.clusterId,

@@ -44,7 +44,9 @@ export const restoreDirectory = Effect.fnUntraced(
     const directory = resolve(path)
     if (yield* hasDatabase(directory)) {
       const clients = yield* makeToolClient(directory)
-      return yield* restoreAt(archive, yield* embeddedEndpoint(clients, clients.embedded), options)
+      // The directory belongs to other programs, so their writes are assumed.
+      const target = { ...(yield* embeddedEndpoint(clients, clients.embedded)), isOnlyWriter: undefined }
+      return yield* restoreAt(archive, target, options)
     }
     // A wrong archive or time must leave nothing behind.
     if (!hasStage(directory)) yield* newSource(archive, yield* requireLog(archive), options.at)

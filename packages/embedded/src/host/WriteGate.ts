@@ -53,7 +53,7 @@ export class WriteGate {
   hasWritten = false
   /** The highest timestamp of a second phase, which can follow a first phase from before the end of a restore. */
   newestCommitTs = 0n
-  /** The start timestamps of the running transactions of `db.restore`. */
+  /** The start timestamps of the running transactions of a restore. */
   readonly restoring = new Set<bigint>()
   /**
    * Since the store's start, a transaction other than those may have written. It is also set once the directory is

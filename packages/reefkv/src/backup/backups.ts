@@ -12,7 +12,6 @@ import {
   parseLocation,
   restore,
   restoreAt,
-  restoreTarget,
   type ShownProgress,
   tellingSilence
 } from "@reefkv/backup/internal"
@@ -80,7 +79,7 @@ const kvErrorOf = (where: string, error: Error): KvError => {
 }
 
 /** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
-const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal, target = endpoint): Backups => {
+const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
   const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
     const work = tellingSilence(given, (note) => tell(onProgress, { step: "wait", done: 0, total: 1, note }))
     const closed = () => errorIn(where, "the database is closed", "closed")
@@ -114,7 +113,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal, target 
           return { keys, ...ifAny(left_out) }
         }
         if (progressDir !== undefined) warnOfArgument("restore", "progressDir is not used for a continuous backup")
-        const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* target, {
+        const { damaged, dates, keys, leftOut } = yield* restoreAt(archive, yield* endpoint, {
           at,
           jobs,
           onProgress: (progress) => tell(options.onProgress, progress)
@@ -136,7 +135,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal, target 
 export const embeddedBackups = (
   { client: raw, embedded, txnClient: txn }: Kv & { readonly embedded: EmbeddedStore },
   closing: AbortSignal
-): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing, restoreTarget({ raw, txn }, embedded))
+): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing)
 
 /** `options` are those of the database's client, which warns of its certificates already. */
 export const clusterBackups = (options: NetworkClientOptions, closing: AbortSignal): Backups => {

@@ -1,7 +1,8 @@
 /** A write during a restore must reach the archive that the restored database continues. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { restoreAt, restoreTarget } from "@reefkv/backup/internal"
+import { restoreAt } from "@reefkv/backup/internal"
+import { openStore as openByteStore } from "@reefkv/client/internal"
 import { Effect } from "effect"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { scratch } from "../salvage/support.ts"
@@ -49,18 +50,38 @@ test.each([
   expect(events.includes("backup-gap")).toBe(what === "a row")
 })
 
+test("a copy whose other writes have left no difference follows the holder as a standby", async () => {
+  using files = scratch()
+  const [to, directory] = [join(files.root, "archive"), join(files.root, "db")]
+  const options = { ...quiet, backup: { to, restoreIfEmpty: true } }
+  await using old = await open(options)
+  await old.in(rows).put("before", 1)
+  await old.flushBackup()
+  {
+    await using db = await open(directory, quiet)
+    await using store = await openByteStore({ directory })
+    await store.transaction((tx) => tx.delete("absent"))
+    await db.restore(to)
+  }
+  await old.in(rows).put("after", 1)
+  await old.flushBackup()
+  await using db = await open(directory, options)
+  await db.in(rows).put("own", 1)
+  expect(await db.in(rows).count()).toBe(3)
+})
+
 const uncounted = {
   *"a restore through an endpoint that cannot count"(archive, copy) {
-    yield* restoreAt(archive, copy.endpoint)
+    yield* restoreAt(archive, { ...copy.endpoint, isOnlyWriter: undefined })
   },
   *"a resumed restore"(archive, copy) {
-    const target = yield* restoreTarget(copy, copy.embedded)
+    const target = copy.endpoint
     const records = { ...target.records, set: () => Effect.fail("crash") }
     expect(yield* Effect.flip(restoreAt(archive, { ...target, records }))).toBe("crash")
     yield* restoreAt(archive, target)
   },
   *"a restore by 0.10"(archive, copy) {
-    const target = yield* restoreTarget(copy, copy.embedded)
+    const target = copy.endpoint
     const set = (name, text) => target.records.set(name, text.replace('"mayHaveOtherWrites":false,', ""))
     yield* restoreAt(archive, { ...target, records: { ...target.records, set } })
   }
