@@ -1,4 +1,6 @@
 /** Opens the files of a store or a scheduler for a server, in which a stalled sync must not hold up the event loop. */
+import { accessSync, constants } from "node:fs"
+import { dirname } from "node:path"
 import type { Engine, EngineError, EngineFactory, RaftLog, StoreFiles } from "@reefkv/engine"
 import { BlockingSyncs } from "@reefkv/engine/internal"
 import { Layer } from "effect"
@@ -8,3 +10,14 @@ export const layerServerFiles = (
   files: StoreFiles
 ): Layer.Layer<Engine | RaftLog, EngineError> =>
   Layer.provide(factory.layer(files), Layer.succeed(BlockingSyncs, false))
+
+/** True if the process may write in the directory, or create it. */
+export const isWritable = (directory: string): boolean => {
+  try {
+    accessSync(directory, constants.W_OK)
+    return true
+  } catch (error) {
+    const parent = dirname(directory)
+    return (error as NodeJS.ErrnoException).code === "ENOENT" && parent !== directory && isWritable(parent)
+  }
+}

@@ -58,7 +58,7 @@ import { makeGate } from "./port/gate.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, isWildcard, listen, type OnePort, parseAddress, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
-import { layerServerFiles } from "./serverFiles.ts"
+import { isWritable, layerServerFiles } from "./serverFiles.ts"
 import { checkNewStoreKind, withKindCheck } from "./store/checkStoreKind.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
@@ -155,14 +155,19 @@ export const layerInDirectory = (
   Layer.effectContext(
     makeStoreServer(options, factory, (admit) =>
       Effect.andThen(
-        Effect.scoped(Effect.flatMap(factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek), admit)),
+        Effect.scoped(
+          Effect.flatMap(factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek), (peek) =>
+            // An engine without `peek` checks its directory only when it opens it.
+            admit(peek, factory.peek !== undefined && isWritable(files.directory))
+          )
+        ),
         Layer.build(layerServerFiles(factory, files))
       )
     )
   )
 
 type OpenEngines = (
-  admit: (peek: Peek) => Effect.Effect<void, StoreStartError>
+  admit: (peek: Peek, isDirectoryUsable: boolean) => Effect.Effect<void, StoreStartError>
 ) => Effect.Effect<Context.Context<Engine | RaftLog>, StoreStartError, Scope.Scope>
 
 const withPort = (address: string, port: number): string => `${address.slice(0, address.lastIndexOf(":"))}:${port}`
@@ -237,14 +242,15 @@ const makeStoreServer = Effect.fnUntraced(function* (
   })
   let aloneAfterMs = ALONE_AFTER_MS
   const engines = yield* openEngines(
-    Effect.fnUntraced(function* (peek) {
+    Effect.fnUntraced(function* (peek, isDirectoryUsable) {
       const stored = (yield* peekIdent(peek))?.apiVersion
       const wanted = options.apiVersion ?? stored
       const admit = admitStore(peek, scheduler, meta, wanted ?? "DUAL")
       if (stored === undefined) {
         yield* admit
-        // An absent scheduler must not hide an error of the directory. The check is repeated below.
-        return yield* Effect.asVoid(Effect.timeoutOption(checkNewStoreKind(scheduler, meta), ALONE_AFTER_MS))
+        // An absent scheduler must not hide an error in opening the files. The check is repeated below.
+        if (isDirectoryUsable) yield* Effect.timeoutOption(checkNewStoreKind(scheduler, meta), ALONE_AFTER_MS)
+        return
       }
       if (stored !== wanted) return yield* admit
       const isAdmitted =

@@ -30,7 +30,7 @@ test("a new store refuses TiKV's cluster before it creates a file or asks for an
   const directory = mkdtempSync(join(tmpdir(), "reefkv-kind-"))
   try {
     const inMemory = Layer.provide(layer(options), [MemoryEngine.layer(), MemoryRaftLog.layer()])
-    for (const store of [layerInDirectory(options, engineFactory, { directory }), inMemory]) {
+    for (const store of [layerInDirectory(options, engineFactory, { directory: join(directory, "new") }), inMemory]) {
       const error = await run(Layer.build(store).pipe(Effect.provideService(SchedulerClient, pdOf()), Effect.flip))
       expect(error.message).toContain(refusal)
     }
