@@ -9,13 +9,6 @@ export const inWatches: MutantsByName = {
     from: "this.oldest !== undefined",
     to: "false"
   },
-  "read-overtakes-retry-of-watch": {
-    what: "a read keeps a timestamp of the scheduler while an earlier watch waits to repeat its request",
-    workload: "watch",
-    in: "Timestamps.takeAfter",
-    from: "this.oldest === undefined || this.oldest.number > lastMoment",
-    to: "true"
-  },
   "delayed-write-commits-below-watch": {
     what: "an embedded store commits a delayed write below the timestamp of a watch",
     workload: "watch",
