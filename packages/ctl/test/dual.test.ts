@@ -4,10 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, toText } from "@reefkv/client"
+import { awaitCondition } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
 import { txnFirstLabel } from "../src/index.ts"
 import { startClusterIn } from "./support/cluster.ts"
-import { runAt } from "./support/runCtl.ts"
+import { jsonAt, runAt } from "./support/runCtl.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "reefkv-dual-"))
 const scope = Scope.makeUnsafe()
@@ -56,11 +57,16 @@ test("splits of both kinds are shown as they were written, and backups across th
     for (const name of names) tx.put(name, "txn".repeat(100))
   })
   expect(await ctl(pd, "split", "session:a1", "session:a5")).toMatch(/session:a1 +session:a5/)
-  await ctl(pd, "split", "--txn", "session:a9")
+  const made = await jsonAt(pd, "split", "--txn", "session:a9")
   await ctl(pd, "backup", join(directory, "whole"))
   await kv.delete("a")
   await kv.transaction((tx) => tx.delete("z"))
   await ctl(pd, "backup", join(directory, "changes"), "--since", join(directory, "whole"))
+  // The store answers a split before its heartbeats report the new regions to the scheduler.
+  await awaitCondition("the scheduler has the last region of the split", async () => {
+    const { regions } = await (await fetch(`http://${pd}/pd/api/v1/regions`)).json()
+    return regions.find(({ start_key }) => start_key === made.at(-1).start_key)
+  })
   expect(await ctl(pd, "region-for-key", "--txn", "session:a9")).toMatch(/session:a9 +\+∞/)
 
   const target = await start()
