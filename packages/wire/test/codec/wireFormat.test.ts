@@ -323,7 +323,8 @@ describe("writer and reader by hand", () => {
 
 describe("limits of a whole message", () => {
   test("a message that would be above 1 GiB is a WireError, before memory is taken for it", () => {
-    const value = new Uint8Array(2 ** 30)
+    // The system gives an array no memory until it is used. A value of exactly 1 GiB would fit, and be copied.
+    const value = new Uint8Array(2 ** 30 + 1)
     expect(refusal(() => encode(KvPair, KvPair.create({ value })).length)).toBe("too-large")
   })
 })
