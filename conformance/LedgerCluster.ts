@@ -50,10 +50,8 @@ export const startLedgerCluster = async (directory: string): Promise<LedgerClust
       "schedule.merge-schedule-limit": "0"
     })
     const name = `node ${hosts[i]}`
-    // As the `main`, another checkout's module would be replaced by TEST_EXECUTABLE.
-    return checkout === undefined
-      ? spawnProcess({ name, main: join(import.meta.dir, "..", mainPath), args: ["node", ...flags] })
-      : spawnProcess({ name, main: process.execPath, args: [resolve(checkout, mainPath), "node", ...flags] })
+    const main = resolve(checkout ?? join(import.meta.dir, ".."), mainPath)
+    return spawnProcess({ name, main, args: ["node", ...flags] })
   }
   const nodes = hosts.map((_, i) => start(i))
   const storeOf = async (i: number): Promise<number> =>

@@ -6,7 +6,7 @@
  *    down ─▶ running ─▶ (paused ─▶ running)* ─▶ down, by our signal; any other end is reported to `onDeath`
  */
 import { closeSync, openSync, readFileSync } from "node:fs"
-import { freeAddresses } from "@reefkv/process/testing"
+import { commandOf, freeAddresses } from "@reefkv/process/testing"
 import type { Subprocess } from "bun"
 
 /** SIGKILL follows SIGTERM after this time; on a slow machine a busy store needs seconds to stop. */
@@ -85,7 +85,7 @@ export class Member {
     this.paused = false
     this.startOfLife = textOf(logPath).length
     const log = openSync(logPath, "a")
-    const child = Bun.spawn([process.execPath, main, ...args(...this.ports)], {
+    const child = Bun.spawn([...commandOf(main), ...args(...this.ports)], {
       stdin: "ignore",
       stdout: log,
       stderr: log,

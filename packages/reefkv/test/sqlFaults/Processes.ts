@@ -30,7 +30,6 @@ export class Processes {
     const start = (at: number) => {
       const flags = { data: join(folder, `${at}`), host: hosts[at]!, peers: hosts.join() }
       const main = join(checkout, "packages/reefkv/src/cli/reefkv.ts")
-      // By its usual path, a release's command would be replaced with today's executable (commandOf.ts).
       const node = checkout === ownCheckout ? [main] : [process.execPath, main]
       const owner = [join(import.meta.dir, "owner.ts"), join(checkout, "packages/reefkv/src/index.ts"), folder]
       return this.start(
