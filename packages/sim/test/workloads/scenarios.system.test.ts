@@ -5,11 +5,14 @@ import { inPart } from "../../../../scripts/hunt/part.ts"
 import { newSeed } from "../../../../scripts/testSeed.ts"
 import { runSeed } from "../../src/index.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
+import { quickScenarios } from "./quickScenarios.ts"
 
 // Not the new seed itself, with which determinism.hunt.test.ts runs every scenario.
 const seeds = newSeed === undefined ? [1] : [newSeed + 1, newSeed + 2]
 
 for (const scenario of inPart(scenarios)) {
+  // quickScenarios.test.ts runs these with the same seed.
+  if (newSeed === undefined && quickScenarios.includes(scenario.name)) continue
   test(scenario.name, () => {
     for (const seed of seeds) {
       const { failure, counts } = runSeed(scenario, seed)
