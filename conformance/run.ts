@@ -4,7 +4,7 @@
  * skipped, and the run says so. The last line is `N passed, N failed`, and counts groups of checks; see counts.ts.
  *
  * `--short`, also after a suite: only the ledger, those examples and the clients of `shortBuilds`, as in CI.
- * `bun run conformance build`: only builds the programs.
+ * `bun run conformance build`: only builds the programs. A later run with `--built` uses them as they are.
  * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
  * `bun run conformance deaths`: only reads the commits of dead clients; see deaths.ts.
  * `bun run conformance ledger`: only checks that acknowledged commits are visible; see ledger.ts.
@@ -51,7 +51,7 @@ const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cach
 const shortBuilds: ReadonlyArray<BuildName> = ["client-go", "client-java", "client-py"]
 const ledgerBuilds: ReadonlyArray<BuildName> = ledgerPrograms.map(({ build }) => build)
 const isShort = process.argv.includes("--short")
-const [suite, path, name] = process.argv.slice(2).filter((argument) => argument !== "--short")
+const [suite, path, name] = process.argv.slice(2).filter((argument) => !["--built", "--short"].includes(argument))
 
 const isChosen = (name: BuildName, installed: ReadonlyArray<Language>): boolean =>
   installed.includes(builds[name].language) && (!isShort || shortBuilds.includes(name))
@@ -166,7 +166,7 @@ for (const language of wanted) {
   else console.log(`skipped: ${language} is not installed, so its clients were not run`)
 }
 if (installed.length === 0) process.exit(0)
-const failedBuilds = await buildAll(installed)
+const failedBuilds = process.argv.includes("--built") ? new Set<BuildName>() : await buildAll(installed)
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
 // Tests that run beside the clients may be using the executable.
 Object.assign(process.env, await inheritOrBuildTestExecutable())

@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test"
-import { type Batch, runLanes } from "./lanes.ts"
+import { type Batch, type Lanes, runLanes } from "./lanes.ts"
 import { filesOf, isOffline, isPatient } from "./tiers.ts"
 
 const files = filesOf("system")
 const report = (passed: number) => ({ passed, failed: 0, failures: [] })
 
 /** A file takes as many turns of the microtask queue as `turnsOf` says. */
-const play = async (hasOwnNetworks: boolean, turnsOf: (batch: Batch) => number) => {
+const play = async (hasOwnNetworks: boolean, turnsOf: (batch: Batch) => number, more: Partial<Lanes> = {}) => {
   const running = new Set<Batch>()
   const moments: Array<ReadonlyArray<Batch>> = []
   const run = async (batch: Batch) => {
@@ -15,7 +15,7 @@ const play = async (hasOwnNetworks: boolean, turnsOf: (batch: Batch) => number) 
     running.delete(batch)
     return report(batch.files.length)
   }
-  const reports = await runLanes({ files, hasOwnNetworks, run, afterOnline: async () => [report(1_000)] })
+  const reports = await runLanes({ files, hasOwnNetworks, run, afterOnline: async () => [report(1_000)], ...more })
   const batches = [...new Set(moments.flat())]
   expect(batches.flatMap((batch) => batch.files).sort()).toEqual([...files])
   expect(reports.reduce((sum, { passed }) => sum + passed, 0)).toBe(files.length + 1_000)
@@ -44,4 +44,31 @@ test("without network namespaces, one batch with clusters runs at a time", async
   const { atOnce } = await play(false, () => 10)
   expect(atOnce(({ kind }) => kind !== "patient")).toBe(1)
   expect(atOnce(({ kind }) => kind === "offline")).toBe(0)
+})
+
+test("the last batches have one file each, so that the lanes end together", async () => {
+  const { batches } = await play(true, () => 10)
+  const last = batches.filter(({ kind }) => kind === "offline").slice(-2)
+  expect(last.map(({ files }) => files.length)).toEqual([1, 1])
+})
+
+test.each([
+  [true, true, 3],
+  [true, false, 2],
+  [false, true, 1]
+])("namespaces: %p, an idle core: %p, batches with clusters at a time: %d", async (hasOwnNetworks, isIdle, count) => {
+  const { atOnce } = await play(hasOwnNetworks, ({ kind }) => (kind === "patient" ? 1 : 10), {
+    hasIdleCore: async () => isIdle
+  })
+  expect(atOnce(({ kind }) => kind !== "patient")).toBe(count)
+})
+
+test("the first lane takes other files while the clients are being built", async () => {
+  const { promise: prepared, resolve } = Promise.withResolvers<void>()
+  const turnsOf = ({ files: some, kind }: Batch) => {
+    if (some.includes(files.findLast(isOffline))) resolve()
+    return kind === "online" ? 1 : 10
+  }
+  const { atOnce } = await play(true, turnsOf, { prepared, afterOnline: () => prepared.then(() => [report(1_000)]) })
+  expect(atOnce(({ kind }) => kind === "offline")).toBe(2)
 })

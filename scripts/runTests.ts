@@ -5,6 +5,7 @@ import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { scaled } from "../packages/process/src/testing/deadlines.ts"
+import { quietOutput } from "./quietOutput.ts"
 import { hasNoStrayError, parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
 import { root } from "./tiers.ts"
 
@@ -23,7 +24,7 @@ export const lowerPriority = (pid: number, to = lowPriority): void => setPriorit
 /**
  * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
  * parallel collector, the simulator's tests need about a fifth less CPU. The allocator keeps freed memory for the next
- * test, which saves time in the kernel. Clusters of processes run with the defaults.
+ * test, which saves time in the kernel.
  */
 export const withoutThreads = {
   BUN_JSC_useFTLJIT: "0",
@@ -33,10 +34,18 @@ export const withoutThreads = {
 }
 
 /**
- * The quick tests and the checks run much code, each part for a short time. Inlining then costs the compiler more than
- * it saves, and huge pages make the large heap cheaper to access.
+ * Tests run much code, each part for a short time. Inlining and the last tier then cost the compiler more than they save,
+ * and so does handing each module to another thread. The collector and the allocator keep their defaults, so a cluster
+ * has its usual pauses and size.
  */
-export const quickRuntime = { ...withoutThreads, BUN_JSC_maximumInliningDepth: "1", MIMALLOC_ALLOW_THP: "1" }
+export const lessCompilation = {
+  BUN_JSC_useFTLJIT: "0",
+  BUN_JSC_maximumInliningDepth: "1",
+  BUN_FEATURE_FLAG_DISABLE_ASYNC_TRANSPILER: "1"
+}
+
+/** For the checks, and the tests without a cluster of processes. Huge pages make their large heap cheaper to access. */
+export const quickRuntime = { ...withoutThreads, ...lessCompilation, MIMALLOC_ALLOW_THP: "1" }
 
 /** For tsc and esbuild, which are written in Go and keep most of what they allocate. The limit holds for each process. */
 export const fewerGoCollections = { GOGC: "400", GOMEMLIMIT: "3GiB" }
@@ -60,6 +69,8 @@ export interface RunOptions {
   readonly onCase?: (test: TestCase) => void
   /** Reports an error outside of a test even if a test has failed too. The output then has no colors. */
   readonly findsStrayErrors?: boolean
+  /** All files of the run. With them it shows its progress, and only the output of the files that fail. */
+  readonly quietFiles?: ReadonlyArray<string>
 }
 
 const outputKeptMax = 16_384
@@ -81,7 +92,7 @@ const forward = async (output: ReadableStream<Uint8Array>, exited: Promise<numbe
 
 export const runTests = async (
   args: ReadonlyArray<string>,
-  { env, findsStrayErrors, hasOwnNetwork, isLowPriority, onCase }: RunOptions = {}
+  { env, findsStrayErrors, hasOwnNetwork, isLowPriority, onCase, quietFiles }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
@@ -95,6 +106,7 @@ export const runTests = async (
     "--reporter=junit",
     `--reporter-outfile=${file.name}`
   ]
+  const quiet = quietFiles && quietOutput(join(folder, "output"), new Set(quietFiles))
   const child = Bun.spawn(
     [...(hasOwnNetwork === true ? inOwnNetwork : []), process.execPath, "test", ...flags, ...args],
     {
@@ -104,15 +116,20 @@ export const runTests = async (
         ...(slowdown > 1 && { TEST_TIME_SCALE: `${slowdown}` }),
         ...process.env,
         ...env,
+        // Where Bun detects a coding agent, it does not name the files that pass.
+        ...(quiet && { AGENT: "0" }),
         AWS_EC2_METADATA_DISABLED: "true"
       },
-      stdout: "inherit",
-      stderr: findsStrayErrors === true ? "pipe" : "inherit"
+      stdout: quiet?.descriptor ?? "inherit",
+      stderr: quiet?.descriptor ?? (findsStrayErrors === true ? "pipe" : "inherit")
     }
   )
   if (isLowPriority === true) lowerPriority(child.pid)
-  const output = child.stderr ? await forward(child.stderr, child.exited) : undefined
+  const forwarded = child.stderr instanceof ReadableStream ? await forward(child.stderr, child.exited) : undefined
   const code = await child.exited
+  const output = quiet?.text() ?? forwarded
+  if (code !== 0) quiet?.printFailures()
+  quiet?.close()
   const xml = (await file.exists()) ? await file.text() : ""
   const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)
   await rm(folder, { recursive: true })

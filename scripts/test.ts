@@ -1,6 +1,7 @@
 /**
- * `bun run test`: the checks, and the tests of the tier `quick` on all cores (tiers.ts). `bun run test:system`: the tier
- * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
+ * `bun run test`: the tests of the tier `quick` (tiers.ts) that are not listed as slow. `--slow` runs the listed ones and
+ * the checks, and `--all` both parts. `bun run test:system`: the tier `system`. Other arguments are passed on to
+ * `bun test` (a folder, a name), which then runs what they select, of any tier.
  * `--changed` runs only the quick tests that the changes since their last recorded run can affect.
  * `--conformance` adds the short run of the real clients. The last line counts tests.
  */
@@ -10,7 +11,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { RunFiles } from "./changed/runChanged.ts"
 import { runChecks } from "./checks.ts"
+import { installReleases } from "./installReleases.ts"
 import { runLanes } from "./lanes.ts"
+import { hasIdleCore, type MemoryNeed, workerCount } from "./machine.ts"
 import type { Report } from "./report.ts"
 import {
   canHaveOwnNetwork,
@@ -18,11 +21,12 @@ import {
   exactly,
   fewerGoCollections,
   finish,
+  lessCompilation,
   lowerPriority,
   quickRuntime,
-  runTests,
-  withoutThreads
+  runTests
 } from "./runTests.ts"
+import { filesOfPart, type Part } from "./shortRun.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
 import { filesOf, root } from "./tiers.ts"
 
@@ -38,13 +42,11 @@ const clientsEnv = {
   GOGC: "400",
   MAVEN_OPTS: `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1`
 }
-/** Below that of all tests, because a build has no timeout. */
-const buildPriority = 10
 
 /** Where their languages are absent, the real clients say so and count nothing. */
-const runConformance = async (env: Env = {}): Promise<Report> => {
+const runConformance = async (env: Env = {}, flags: ReadonlyArray<string> = []): Promise<Report> => {
   const startedMs = performance.now()
-  const child = Bun.spawn([process.execPath, "conformance/run.ts", "--short"], {
+  const child = Bun.spawn([process.execPath, "conformance/run.ts", "--short", ...flags], {
     cwd: root,
     env: { ...clientsEnv, ...env },
     stdout: "pipe",
@@ -58,74 +60,102 @@ const runConformance = async (env: Env = {}): Promise<Report> => {
 }
 
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
-const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
+const inParallel = (workers: number) => [`--parallel=${workers}`, "--no-isolate", "--timings=scripts/timings.json"]
 
-const ofTier = ["--only-failures"]
+const shortNeed: MemoryNeed = { workerBytes: 0.9e9, otherBytes: 0.2e9 }
+/** The checks run beside the slow files. */
+const fullNeed: MemoryNeed = { workerBytes: 2.2e9, otherBytes: 2.5e9 }
+/**
+ * The allocator returns freed memory, or each worker would stay as large as its largest test. The collector lets the heap
+ * grow by the size of the machine's memory, so it gets a worker's share instead.
+ */
+const shortRuntime = { ...quickRuntime, MIMALLOC_PURGE_DELAY: "100", BUN_JSC_forceRAMSize: `${shortNeed.workerBytes}` }
 
 /** Loaded on demand, because it brings a parser that the plain command does not need. */
 const changed = () => import("./changed/runChanged.ts")
 
-const runQuickFiles: RunFiles = async (files, moreFlags, options) => {
-  // Without files, `bun test` would run all.
-  if (files.length === 0) return []
-  const env = { ...quickRuntime, ...options.env }
-  return [await runTests([...inParallel, ...moreFlags, ...ofTier, ...exactly(files)], { ...options, env })]
-}
-
-const runQuick = async (isChangedOnly: boolean): Promise<ReadonlyArray<Report>> => {
-  const files = filesOf("quick")
-  const checked = runChecks()
+const runQuick = async (part: Part, isChangedOnly: boolean): Promise<ReadonlyArray<Report>> => {
+  const isShort = part === "short"
+  const workers = workerCount(isShort ? shortNeed : fullNeed)
+  const runQuickFiles: RunFiles = async (some, moreFlags, options) => {
+    // Without files, `bun test` would run all.
+    if (some.length === 0) return []
+    console.log(`Test files: ${some.length}, workers: ${workers}`)
+    const env = { ...(isShort ? shortRuntime : quickRuntime), ...options.env }
+    const flags = [...inParallel(workers), ...moreFlags]
+    return [await runTests([...flags, ...exactly(some)], { ...options, env, quietFiles: some })]
+  }
+  const quick = filesOf("quick")
+  const files = filesOfPart(part, quick)
+  const checked = isShort ? undefined : runChecks()
   const reports = isChangedOnly
     ? await (await changed()).runChanged(root, files, runQuickFiles)
     : await runQuickFiles(files, [], {})
   if (!isChangedOnly && reports.some(({ failed }) => failed > 0)) (await changed()).recordFailures(root, reports)
-  return [await checked, ...reports]
+  if (checked !== undefined) return [await checked, ...reports]
+  console.log(
+    `\nLeft out ${quick.length - files.length} slow files and the checks: \`bun run test --all\` includes them.`
+  )
+  console.log(`Left out ${filesOf("system").length} files of system tests: \`bun run test:system\` runs them.`)
+  return reports
 }
 
-/** Fills the compilers' caches. The run of the clients builds again, and reports a build that fails. */
+/** Returns the exit code. After a failure the run of the clients builds again, and reports it. */
 const buildClients = (): Promise<number> => {
   const child = Bun.spawn([process.execPath, "conformance/run.ts", "build", "--short"], {
     cwd: root,
     env: clientsEnv,
     stdout: "inherit"
   })
-  lowerPriority(child.pid, buildPriority)
+  lowerPriority(child.pid)
   return child.exited
 }
 
+/** The package, the README and the guides are in the lane `online`, which runs Bun as users do. */
+const runtimes = { online: {}, offline: lessCompilation, patient: quickRuntime }
+
 const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
-  const built = hasClients ? buildClients() : Promise.resolve()
+  const built = hasClients ? buildClients() : Promise.resolve(0)
   return runLanes({
     files: filesOf("system"),
     hasOwnNetworks: canHaveOwnNetwork(),
     run: ({ files, isLowPriority, kind }) =>
-      runTests([`--max-concurrency=${concurrentTestsMax}`, ...ofTier, ...exactly(files)], {
-        env: { ...env, ...(kind === "patient" && withoutThreads) },
+      runTests([`--max-concurrency=${concurrentTestsMax}`, "--only-failures", ...exactly(files)], {
+        env: { ...env, ...runtimes[kind] },
         hasOwnNetwork: kind === "offline",
         isLowPriority
       }),
-    afterOnline: async () => (hasClients ? [await built.then(() => runConformance(env))] : [])
+    prepared: built,
+    afterOnline: async () => (hasClients ? [await runConformance(env, (await built) === 0 ? ["--built"] : [])] : []),
+    hasIdleCore
   })
 }
 
 const runSystem = async (selection: ReadonlyArray<string>, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const scratch = mkdtempSync(join(tmpdir(), "reefkv-system-"))
   process.once("exit", () => rmSync(scratch, { recursive: true }))
+  const installed = selection.length === 0 ? installReleases() : []
   const env = { ...fewerGoCollections, ...(await buildTestExecutable()), TEST_TARBALL: join(scratch, "reefkv.tgz") }
   if (selection.length > 0)
     return [await runTests(selection, { env }), ...(hasClients ? [await runConformance(env)] : [])]
-  return runAllSystem(env, hasClients)
+  return [...(await installed), ...(await runAllSystem(env, hasClients))]
 }
 
 const args = process.argv.slice(2)
-const selection = args.filter((argument) => !["--changed", "--conformance", "--system"].includes(argument))
+const ownFlags = ["--all", "--changed", "--conformance", "--slow", "--system"]
+const selection = args.filter((argument) => !ownFlags.includes(argument))
 const hasClients = args.includes("--conformance")
 if (args.includes("--changed") && (selection.length > 0 || args.includes("--system"))) {
   console.error("--changed chooses among all quick tests. It cannot be combined with --system, files or filters.")
   process.exit(2)
 }
+if (args.includes("--slow") && args.some((argument) => !["--slow", "--conformance"].includes(argument))) {
+  console.error("--slow runs what the plain command leaves out. It can be combined only with --conformance.")
+  process.exit(2)
+}
+const part = args.includes("--all") || args.includes("--changed") ? "all" : args.includes("--slow") ? "slow" : "short"
 // CI always runs everything.
 const isChangedOnly = args.includes("--changed") && !process.env["CI"]
 if (args.includes("--system")) finish(await runSystem(selection, hasClients))
-const reports = selection.length > 0 ? [await runTests(selection)] : await runQuick(isChangedOnly)
+const reports = selection.length > 0 ? [await runTests(selection)] : await runQuick(part, isChangedOnly)
 finish(hasClients ? [...reports, await runConformance()] : reports)

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { parseCases, type TestCase } from "../report.ts"
-import { exactly, testTimeoutMs, withoutThreads } from "../runTests.ts"
+import { exactly, quickRuntime, testTimeoutMs } from "../runTests.ts"
 import { inheritOrBuildTestExecutable } from "../testExecutable.ts"
 import { root } from "../tiers.ts"
 import { type Difference, parseDifferences, problemsOf } from "./differences.ts"
@@ -61,7 +61,7 @@ const run = async (
     cwd: folder,
     env: {
       ...process.env,
-      ...(system ? await inheritOrBuildTestExecutable() : withoutThreads),
+      ...(system ? await inheritOrBuildTestExecutable() : quickRuntime),
       AWS_EC2_METADATA_DISABLED: "true"
     },
     stdout: verbose ? "inherit" : "ignore",

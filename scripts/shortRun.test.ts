@@ -1,0 +1,45 @@
+import { expect, test } from "bun:test"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { filesOfPart, slowFiles } from "./shortRun.ts"
+import { filesOf, root, testFiles } from "./tiers.ts"
+
+const quick = filesOf("quick")
+const short = filesOfPart("short", quick)
+
+test("each file runs in exactly one command of CI, or in the hunt", () => {
+  const filesOfCommand = {
+    test: short,
+    "test --slow": filesOfPart("slow", quick),
+    "test:system --conformance": filesOf("system")
+  }
+  const [, words] = /^for tier in (.*); do$/m.exec(readFileSync(join(root, ".ci/run"), "utf8"))
+  const inCi = words.match(/"[^"]+"|\S+/g).flatMap((command) => filesOfCommand[command.replaceAll('"', "")])
+  expect([...inCi, ...filesOf("hunt")].sort()).toEqual(testFiles())
+  expect(filesOfPart("all", quick)).toEqual(quick)
+})
+
+test("slowTests.txt is sorted, and names only quick tests that exist", () => {
+  expect(slowFiles).toEqual(filesOfPart("slow", quick))
+})
+
+test("a new file is in the short run", () => {
+  const files = ["packages/core/test/new.test.ts"]
+  expect([filesOfPart("short", files), filesOfPart("slow", files)]).toEqual([files, []])
+})
+
+test("the short run covers every package, and the core", () => {
+  const packagesOf = (files) => new Set(files.flatMap((file) => file.match(/^packages\/[^/]+/) ?? []))
+  expect(packagesOf(short)).toEqual(packagesOf(testFiles()))
+  const required = [
+    "core/test/raft/safety",
+    "core/test/raftstore/workers/splitCheck",
+    "scheduler/test/regions/splits",
+    ...["memory", "rocksdb", "sqlite"].map((engine) => `engine-${engine}/test/conformance`),
+    "reefkv/test/hermitage/embedded",
+    "sim/test/group/faults",
+    "sim/test/workloads/quickScenarios",
+    "reefkv/test/guide/readmeExample"
+  ]
+  expect(required.filter((name) => !short.includes(`packages/${name}.test.ts`))).toEqual([])
+})

@@ -1,0 +1,11 @@
+/** Divides the tier `quick` into the files of `bun run test`, and the slow ones that slowTests.txt lists. */
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+
+export const slowFiles: ReadonlyArray<string> =
+  readFileSync(join(import.meta.dir, "slowTests.txt"), "utf8").match(/^[^#\s]\S*/gm) ?? []
+
+export type Part = "short" | "slow" | "all"
+
+export const filesOfPart = (part: Part, quick: ReadonlyArray<string>): ReadonlyArray<string> =>
+  part === "all" ? quick : quick.filter((file) => slowFiles.includes(file) === (part === "slow"))
