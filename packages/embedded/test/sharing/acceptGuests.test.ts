@@ -25,7 +25,7 @@ test("the time before the first guest is no outage", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-accept-"))
   mkdirSync(join(directory, "scheduler"))
   let nowMs = 0
-  const ownership = new Ownership({ directory }, false, () => nowMs)
+  const ownership = new Ownership({ directory, gate: {} }, false, () => nowMs)
   const steps = Effect.gen(function* () {
     nowMs = 3_600_000
     writeFileSync(join(directory, ".knock"), "")
