@@ -7,19 +7,17 @@ import { keyInRange } from "@reefkv/wire"
 
 /**
  * - `cheapest` leaves the first source for a cheaper one.
- * - `first` keeps a small first source, unless the cheaper one is a part of it.
- * - `unnarrowed` is `cheapest` with indexes that the key does not narrow. It leaves an index whose narrowed range is
- *   busy, but too small to be left for its cost.
+ * - `first` keeps a small first source, unless the cheaper one is a part of it, or the write was in it too.
  * - `patient` keeps even a large first source. It is slow, and so comes last.
  */
-export type PlanPolicy = "cheapest" | "first" | "unnarrowed" | "patient"
+export type PlanPolicy = "cheapest" | "first" | "patient"
 
 export const transactionPolicies: ReadonlyArray<PlanPolicy> = [
   "cheapest",
   "first",
   "cheapest",
   "first",
-  "unnarrowed",
+  "cheapest",
   "first",
   "cheapest",
   "patient"
@@ -34,6 +32,10 @@ export interface PlanChoice {
 }
 
 export class PlanRotation {
+  /** The stored key whose change has led to this policy, if it is known. */
+  changedKey: Uint8Array | undefined
+  /** Whether the policy `first` avoids that change for any `find` of this run. Undefined until one has checked. */
+  avoidsChange: boolean | undefined
   private readonly policies: ReadonlyArray<PlanPolicy>
   private position = 0
   /** By the name of each collection in which a `find` has had more than one source. */
@@ -47,7 +49,14 @@ export class PlanRotation {
     return this.policies[this.position] as PlanPolicy
   }
 
-  advance(): void {
+  /** A policy that was of no use is tried again after the next wasted run. */
+  onRunEnd(): void {
+    if (this.avoidsChange === false && this.policy === "first") this.position -= 1
+    this.avoidsChange = undefined
+  }
+
+  advance(changedKey: Uint8Array | undefined): void {
+    this.changedKey = changedKey
     this.position = (this.position + 1) % this.policies.length
   }
 

@@ -3,7 +3,7 @@ import { KvError } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
 import { conflictingRead } from "@reefkv/client/internal"
 import { terminalLine } from "@reefkv/wire"
-import { type PlanChoice, PlanRotation, transactionPolicies } from "../common/PlanRotation.ts"
+import { PlanRotation, transactionPolicies } from "../common/PlanRotation.ts"
 
 export class TransactionPlans extends PlanRotation {
   /** The latest run, if the transaction is serializable. No other conflicts with what a `find` has read. */
@@ -15,21 +15,23 @@ export class TransactionPlans extends PlanRotation {
 
   /** A conflict at a written row changes nothing: a slower plan would only hold that row's lock for longer. */
   onRun(txn: KvTransaction): void {
-    if (this.conflictingChoice() !== undefined) this.advance()
+    this.onRunEnd()
+    const key = this.conflictingKey()
+    if (this.choiceAt(key) !== undefined) this.advance(key)
     if (txn.isolation === "serializable") this.txn = txn
   }
 
   /** Adds the missing index to the error of a transaction that such conflicts have ended. */
   explained(error: unknown): unknown {
     if (!(error instanceof KvError) || error.code !== "contention") return error
-    const advice = this.conflictingChoice()?.advice
+    const advice = this.choiceAt(this.conflictingKey())?.advice
     if (advice === undefined) return error
     const { code, keyHex, reason } = error
     const message = `${error.message}. A find also conflicts with rows that meet only some of its conditions: ${terminalLine(advice)}`
     return new KvError({ reason, code, message, keyHex, cause: error })
   }
 
-  private conflictingChoice(): PlanChoice | undefined {
-    return this.txn && this.choiceAt(conflictingRead(this.txn))
+  private conflictingKey(): Uint8Array | undefined {
+    return this.txn && conflictingRead(this.txn)
   }
 }

@@ -17,8 +17,8 @@ import { type Interval, RangeIndex, type RangeNode } from "./RangeIndex.ts"
 export const recentChangesMax = 4_096
 
 export interface Subscriber {
-  /** The result may be out of date. */
-  onChange(): void
+  /** The result may be out of date. `key` is the `mapKey` of a changed key, if one is known. */
+  onChange(key?: string): void
   /** The feed cannot continue. */
   onFailure(error: unknown): void
 }
@@ -59,7 +59,9 @@ export class Feed {
   subscribe(subscriber: Subscriber, ts: bigint, ranges: ReadonlyArray<Interval>): Subscription {
     const subscription: Subscription = { subscriber, ts, nodes: [] }
     this.subscriptions.add(subscription)
-    if (this.mayHaveChanged(ts, ranges)) subscriber.onChange()
+    const isTooOld = ts < this.recentSinceTs
+    const changed = isTooOld ? undefined : this.keyChangedSince(ts, ranges)
+    if (isTooOld || changed !== undefined) subscriber.onChange(changed)
     else subscription.nodes = ranges.map((range) => this.index.add(range, subscription))
     return subscription
   }
@@ -73,14 +75,13 @@ export class Feed {
     this.closing.abort()
   }
 
-  private mayHaveChanged(ts: bigint, ranges: ReadonlyArray<Interval>): boolean {
-    if (ts < this.recentSinceTs) return true
+  private keyChangedSince(ts: bigint, ranges: ReadonlyArray<Interval>): string | undefined {
     const { recent } = this
     const first = firstNotBelow(recent.length, (at) => recent[at]!.ts <= ts)
-    if (first === recent.length) return false
+    if (first === recent.length) return undefined
     const own = new RangeIndex<true>()
     for (const range of ranges) own.add(range, true)
-    return recent.slice(first).some(({ key }) => own.ownersOf(key).length > 0)
+    return recent.slice(first).find(({ key }) => own.ownersOf(key).length > 0)?.key
   }
 
   private async follow(since: bigint): Promise<void> {
@@ -98,7 +99,7 @@ export class Feed {
       for (const subscription of this.index.ownersOf(key)) {
         if (ts <= subscription.ts) continue
         this.removeRanges(subscription)
-        subscription.subscriber.onChange()
+        subscription.subscriber.onChange(key)
       }
     }
     // A run that starts later takes a snapshot that has all these changes.

@@ -39,8 +39,8 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private readonly inOrder = makeSequence()
   private readonly plans = new PlanRotation(livePolicies)
   private isStale = true
-  /** The policy of the last run, if a collection has changed in which that policy has decided the reads. */
-  private stalePolicy: PlanPolicy | undefined
+  /** A change since the last run, in a collection in which the policy of that run has decided the reads. */
+  private cause: { readonly policy: PlanPolicy; readonly key: Uint8Array | undefined } | undefined
   /** The last result that the reader got. It is kept encoded, because the reader may change the result itself. */
   private last: Uint8Array | undefined
   /** The error that the reader has not got yet. */
@@ -100,10 +100,11 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     try {
       return await this.host.runs.run(this.query, this.plans, signal, (value, dependencies) => {
         const encoded = encodedResult(value)
-        const isCausedByPolicy = this.stalePolicy === this.plans.policy
+        const { cause, plans } = this
+        plans.onRunEnd()
         this.follow(dependencies)
         if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) {
-          if (isCausedByPolicy) this.plans.advance()
+          if (cause?.policy === plans.policy) plans.advance(cause.key)
           return undefined
         }
         // The encoder returns a part of a large buffer.
@@ -122,7 +123,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private follow(dependencies: Dependencies): void {
     const { expiresMs, ts } = dependencies
     this.isStale = false
-    this.stalePolicy = undefined
+    this.cause = undefined
     const { feeds } = this.host.runs
     const unsubscribes = dependencies
       .byFeed()
@@ -138,8 +139,8 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     if (this.plans.choiceAt(watched.start) === undefined) return this
     const { policy } = this.plans
     return {
-      onChange: () => {
-        this.stalePolicy = policy
+      onChange: (key) => {
+        this.cause = { policy, key: key === undefined ? undefined : Buffer.from(key, "latin1") }
         this.onChange()
       },
       onFailure: (error) => this.onFailure(error)

@@ -105,7 +105,8 @@ export class QuerySnapshot {
         addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs),
         // A new snapshot records nothing, and an estimate need not be from the run's timestamp.
         estimate: (range, limit) =>
-          this.read(async () => (await directReadsOf(store.snapshot())?.count(range, limit, false))?.count ?? 0)
+          this.read(async () => (await directReadsOf(store.snapshot())?.count(range, limit, false))?.count ?? 0),
+        peek: (key) => this.read(() => store.snapshot().get(key))
       },
       get: (key) => this.read(() => snapshot.get(key)),
       getNow: (key) => (this.hasEnded ? undefined : snapshot.getNow(key)),

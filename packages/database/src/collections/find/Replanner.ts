@@ -1,6 +1,7 @@
 /** Decides whether a transaction or a live query leaves its first plan, by the estimates and the policy of its run. */
 import type { PlanChoice, PlanPolicy } from "../../common/PlanRotation.ts"
 import type { Term } from "../reports/terms.ts"
+import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
 import { afterReading, fewRows, type Plan, type PlanInput, type Planning } from "./plan.ts"
 import type { Source } from "./Source.ts"
@@ -32,6 +33,10 @@ export class Replanner {
     this.policy = plans?.policy
     this.choice = plans?.addChoice(definition.name)
     this.rejectedMax = this.policy === "patient" ? patientRowsMax : fewRows
+    // A narrowed first source could be busy, and yet reject too few rows to be left for a quiet one.
+    const served = this.fieldsServedBy(first.source)
+    const hasRival = input.sources.some(({ used }) => used.some((field) => !served.includes(field)))
+    if (hasRival && this.policy === "cheapest") reader.unnarrowed ??= first.source.path
   }
 
   /**
@@ -56,12 +61,31 @@ export class Replanner {
     const { choice, first, input, reader } = this
     if (this.isPartOfFirst(plan)) return true
     if (choice !== undefined) choice.advice ??= adviceFor(reader.definition, input.sources, this.terms).advice
-    return this.policy !== "first" || (await reader.count({ source: first.source, limit: keptRowsMax })) >= keptRowsMax
+    const { plans } = reader
+    if (plans === undefined || this.policy !== "first") return true
+    const avoidsChange = this.readsBeyondPage(plan) || !(await this.isInFirst(plans.changedKey))
+    plans.avoidsChange ||= avoidsChange
+    return !avoidsChange || (await reader.count({ source: first.source, limit: keptRowsMax })) >= keptRowsMax
   }
 
-  private isPartOfFirst({ method, source }: Plan): boolean {
-    // A walk stops when its page is full, whereas a sort also depends on the rows after the page.
-    if (source.path.ignoreCase || (this.first.method === "walk" && method === "sort")) return false
+  /** Whether the first source is known to have the row of this stored key. */
+  private async isInFirst(key: Uint8Array | undefined): Promise<boolean> {
+    const { first, reader } = this
+    const row = key && (await reader.peekRow(key))
+    if (row === undefined) return false
+    const served = this.fieldsServedBy(first.source)
+    const conditions = [...first.source.conditions.values()].filter(({ field }) => served.includes(field))
+    return rowTestOf(reader.shapes, reader.definition, conditions, undefined)?.(row) ?? true
+  }
+
+  /** A walk stops when its page is full, whereas a sort also depends on the rows after the page. */
+  private readsBeyondPage({ method }: Plan): boolean {
+    return this.first.method === "walk" && method === "sort"
+  }
+
+  private isPartOfFirst(plan: Plan): boolean {
+    const { source } = plan
+    if (source.path.ignoreCase || this.readsBeyondPage(plan)) return false
     const served = this.fieldsServedBy(source)
     return this.fieldsServedBy(this.first.source).every((field) => served.includes(field))
   }

@@ -1,9 +1,11 @@
 /** Reads and counts the sources of a `find` in one view, with the queries of `list`, `listBy` and `byAny`. */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { unrecordedView } from "@reefkv/client/internal"
 import {
+  decodeRow,
   entryStart,
   hasElements,
+  indexOf,
   join,
   type KeyPart,
   keyBytesMax,
@@ -21,6 +23,7 @@ import { rowIn } from "../../common/storedRows.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { within } from "../keys/cursors.ts"
+import { isIn } from "../keys/LowestSortKeys.ts"
 import { textsWith } from "../keys/rowKeys.ts"
 import { unlimited } from "../lists/selectRows.ts"
 import type { CountReader } from "../queries/countKeys.ts"
@@ -61,6 +64,8 @@ export class SourceReader {
   readonly plans: PlanRotation | undefined
   /** The stored index of each usable path. Its name and its uniqueness can differ from the declared ones. */
   readonly stored = new Map<AccessPath, ReadyIndex>()
+  /** An index that `keyPrefixOf` leaves whole. */
+  unnarrowed: AccessPath | undefined
 
   constructor(shapes: Shapes, definition: AnyCollection, view: CountReader, plans?: PlanRotation) {
     this.shapes = shapes
@@ -109,7 +114,7 @@ export class SourceReader {
   keyPrefixOf({ conditions, next, path, prefix, residual }: Source): ReadonlyArray<KeyPart> {
     const fixedFields = prefix.length + (next?.values === undefined ? 0 : 1)
     if (residual.length === 0 || fixedFields < path.fields.length) return []
-    if (this.stored.get(path)?.isUnique !== false || this.plans?.policy === "unnarrowed") return []
+    if (this.stored.get(path)?.isUnique !== false || path === this.unnarrowed) return []
     const parts: Array<KeyPart> = []
     for (const field of this.definition.keyFields?.slice(0, -1) ?? []) {
       const value = onlyValueOf(conditions.get(field))
@@ -209,14 +214,34 @@ export class SourceReader {
     )
   }
 
+  /** The row of this row key or index entry, if it still exists. Like an estimate, it may decide only the plan. */
+  async peekRow(stored: Uint8Array): Promise<Listed | undefined> {
+    const { name } = this.definition
+    const rows = sharedRowsOf(name)
+    const isEntry = [...this.stored.values()].some(({ field }) => isIn(tuplesWith(indexOf(name, field)), stored))
+    const packed = isEntry ? await this.peek(stored) : undefined
+    const key = packed === undefined ? stored : join(rows, packed)
+    const bytes = isIn(tuplesWith(rows), key) ? await this.peek(key) : undefined
+    return bytes && [key, decodeRow(bytes)]
+  }
+
+  private peek(key: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.view.live?.peek(key) ?? this.unrecorded((view) => view.get(key))
+  }
+
   /** No transaction or live query records this count, so it may decide only the plan. */
   private async estimate(range: Range, limit: number): Promise<number> {
     const { view } = this
     if (view.live !== undefined) return view.live.estimate(range, limit)
+    return this.unrecorded(async (from) => (await keyReadsOf(from)?.count(range, limit, false))?.count ?? 0)
+  }
+
+  private async unrecorded<Result>(call: (view: KvSnapshot) => Promise<Result>): Promise<Result> {
+    const { view } = this
     const { inner: txn } = view as { readonly inner?: KvTransaction }
     const unrecorded = txn && unrecordedView(txn)
     try {
-      return (await keyReadsOf(unrecorded ?? view)?.count(range, limit, false))?.count ?? 0
+      return await call(unrecorded ?? view)
     } finally {
       unrecorded?.release()
     }

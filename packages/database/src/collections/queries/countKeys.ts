@@ -37,6 +37,8 @@ export interface LiveReads {
   addExpiry(expiresMs: number): void
   /** Counts up to `limit` keys, without depending on them. */
   estimate(range: Range, limit: number): Promise<number>
+  /** Reads a key, without depending on it. */
+  peek(key: Uint8Array): Promise<Uint8Array | undefined>
 }
 
 export interface CountReader extends ShapeReader, Reader {

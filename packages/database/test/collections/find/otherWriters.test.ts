@@ -127,7 +127,7 @@ const dueCount = (view, definition = tickets) =>
     .find({ tenant: "a" }, { from: { due: 0 } })
     .count()
 
-test("each policy conflicts with a new match", async () => {
+test("a narrowed index conflicts with each new match", async () => {
   const write = (run) => run <= 8 && db.in(tickets).create(ticket("a", 2_000 + run, true))
   const read = (tx) => tx.in(tickets).find({ tenant: "a", status: "open" }).count()
   const result = await beside(write, read, { attempts: 9 })
@@ -186,11 +186,22 @@ test("narrowing does not make a busy index replace a quiet one", async () => {
 })
 
 test("a transaction leaves a narrowed first source that is small but busy", async () => {
-  const rows = [...range(400).map((id) => ticket("a", id, true)), { ...ticket("b", 0, true), customer: 1 }]
+  const own = range(20).map((id) => ({ ...ticket("b", id, true), customer: id }))
+  const rows = [...range(600).map((id) => ticket("a", id, true)), ...own]
   const calls = await filled("calls", rows, [["kind", "level"], "customer"])
   const write = () => db.in(calls).create(ticket("b", ++nextId, true))
   const read = (tx) => tx.in(calls).find({ tenant: "b", kind: 1, level: 2, customer: 1 }).count()
-  expect(await beside(write, read)).toEqual({ answer: 1, runs: 5 })
+  expect(await beside(write, read)).toEqual({ answer: 1, runs: 1 })
+  const foreign = () => db.in(calls).create(ticket("A", ++nextId, true))
+  expect(await beside(foreign, read)).toEqual({ answer: 1, runs: 2 })
+})
+
+test("a conflict that both sources have keeps the cheap plan, until another tenant causes one", async () => {
+  const own = (run) => db.in(tickets).create(ticket("a", 4_000 + run, true))
+  expect(await beside((run) => run === 1 && own(0), dueCount)).toEqual({ answer: 6, runs: 2 })
+  expect(rowsRead).toBeLessThan(1_100)
+  expect(await beside((run) => (run === 1 ? own(1) : foreignWrite(tickets)), dueCount)).toEqual({ answer: 7, runs: 3 })
+  await db.in(tickets).deleteMany([0, 1].map((run) => ["a", 4_000 + run]))
 })
 
 test("a live query moves to the quiet source, and stays current on both", async () => {
@@ -215,6 +226,9 @@ test("a live query moves to the quiet source, and stays current on both", async 
   // Another collection says nothing about the plan.
   expect(await rerunsBeside(() => db.in(notes).put(1, runs), 2)).toBe(2)
   expect(await rerunsBeside(create("a", false))).toBe(0)
+  // Nor does a row that both sources have.
+  expect(await rerunsBeside(() => db.in(tickets).patch(["a", 999], { note: runs }), 2)).toBe(2)
+  expect(await rerunsBeside(create("a", false))).toBe(0)
   expect(await rerunsBeside(create("b", true))).toBe(2)
   await db.in(tickets).create(ticket("a", 3_000, true))
   expect((await second).value).toBe(6)
@@ -223,4 +237,12 @@ test("a live query moves to the quiet source, and stays current on both", async 
   await db.in(tickets).delete(["a", 3_000])
   expect((await third).value).toBe(5)
   await results.return()
+})
+
+test("of a key with three parts only the first ones narrow an index, and never a unique one", async () => {
+  const key = { key: [String, String, Number], keyFields: ["tenant", "team", "id"] }
+  const table = db.in(collection("tasks", { ...key, value: unchecked(), index: [["kind", "level"]], unique: ["code"] }))
+  await table.createMany(range(8).map((id) => ({ ...ticket("ab"[id % 2], id, true), team: "xy"[id >> 2] })))
+  expect(await table.find({ team: "x", kind: 1, level: 2 }).count()).toBe(4)
+  expect(await table.find({ tenant: "a", code: "c2" }).keys()).toEqual([["a", "x", 2]])
 })
