@@ -118,8 +118,8 @@ export class PlannedFinder implements RowFinder {
         continue
       }
       await buffer.add(page)
-      if (!buffer.isOverfull) continue
-      const source = await this.sourceOfLongTotal()
+      if (!buffer.isUnsortable) continue
+      const source = buffer.hasUnorderedValue ? undefined : await this.sourceOfLongTotal()
       if (source !== undefined) return yield* this.walkAgain(source, buffer.rows)
       yield* buffer.pages()
       buffer = undefined

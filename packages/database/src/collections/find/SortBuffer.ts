@@ -1,5 +1,6 @@
 /** Sorts the rows of a total. Unlike `FirstRows` it drops no row, so a total that exceeds its limits can continue unsorted. */
 import type { Row } from "@reefkv/format"
+import { CollectionError } from "../../common/errors.ts"
 import { pageBytesMax } from "../../common/PageSize.ts"
 import { read, smallReadMax } from "../../common/read.ts"
 import { rowIn } from "../../common/storedRows.ts"
@@ -23,6 +24,8 @@ interface Buffered extends Position {
 export class SortBuffer {
   /** In the order of their arrival. */
   readonly rows: Array<Buffered> = []
+  /** A sort value has no order, as an object. The total must still answer, so it continues unsorted. */
+  hasUnorderedValue = false
   private readonly reader: SourceReader
   private readonly sortValues: ColumnReader
   private readonly heap: Heap<Buffered>
@@ -35,33 +38,42 @@ export class SortBuffer {
     this.heap = new Heap((a, b) => comparePositions(terms, a, b))
   }
 
-  /** True beyond the limits of a sort. The caller must then add no more. */
-  get isOverfull(): boolean {
-    return this.rows.length > keptMax || this.positionBytes > keptBytesMax
+  /** True also beyond the limits of a sort. The caller must then add no more. */
+  get isUnsortable(): boolean {
+    return this.hasUnorderedValue || this.rows.length > keptMax || this.positionBytes > keptBytesMax
   }
 
   /** It keeps copies, because a view would keep the whole page in memory. */
   async add(page: ReadonlyArray<Listed>): Promise<void> {
     for (const listed of page) {
       const { 0: key, 1: row } = listed
-      const reading = this.sortValues.read(listed)
-      if (reading !== undefined) await reading
+      let parts: Position["parts"] = []
+      try {
+        const reading = this.sortValues.read(listed)
+        if (reading !== undefined) await reading
+        parts = this.sortValues.parts(key).map(detached)
+      } catch (error) {
+        // An exception of the program's sort function is the error's cause.
+        if (!(error instanceof CollectionError) || error.reason !== "invalid-value" || error.cause !== undefined)
+          throw error
+        this.hasUnorderedValue = true
+      }
       this.valueBytes += row.encoded.length
       const buffered: Buffered = {
         key: new Uint8Array(key),
-        parts: this.sortValues.parts(key).map(detached),
+        parts,
         row: this.valueBytes > copiedBytesMax ? undefined : { ...row, encoded: new Uint8Array(row.encoded) },
         rowBytes: row.encoded.length
       }
       this.positionBytes += bytesOf(buffered)
       this.rows.push(buffered)
-      this.heap.push(buffered)
+      if (!this.hasUnorderedValue) this.heap.push(buffered)
     }
   }
 
-  /** Yields all rows, sorted unless the buffer is overfull. Call it once. */
+  /** Yields all rows, sorted if that is possible. Call it once. */
   async *pages(): Pages<Listed> {
-    const rows = this.isOverfull ? this.rows : await this.heap.drain()
+    const rows = this.isUnsortable ? this.rows : await this.heap.drain()
     const slices = new TimeSlices()
     for (let start = 0, end = 0; start < rows.length; start = end) {
       const endMax = Math.min(rows.length, start + smallReadMax)

@@ -50,3 +50,13 @@ test("beyond the limits of a sort, a total gets each row once, and in order if a
   expect(await idsBy([({ id }) => (id < 70 ? long : null)])).toEqual(range(300))
   expect(await idsBy(["points", "id", ({ id }) => (id < 70 ? long : null)])).toEqual(range(300).reverse())
 })
+
+test("a total answers if its sort values have no order, and rejects if its sort function throws", async () => {
+  await using world = await virtualStore()
+  const table = world.process().in(scores)
+  await table.createMany(range(5).map((id) => ({ ...score(id), prize: id === 2 ? [{ rank: 1 }] : null })))
+  for (const sort of [["prize"], ["prize.rank"], ["team", "prize"], [({ prize }) => prize]])
+    expect((await summedIds(table.find({}, { sort }))).sort()).toEqual(range(5))
+  const failing = summedIds(table.find({}, { sort: [({ prize }) => prize.length] }))
+  expect(await failing.catch((error) => error)).toMatchObject({ reason: "invalid-value", key: [0] })
+})
