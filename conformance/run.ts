@@ -12,6 +12,7 @@
  * `bun run conformance h2spec`: tests HTTP/2 on the ports of a scheduler and a store; see h2spec.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
  * `bun run conformance suites FOLDER [NAME]`: runs client-go's own integration tests; see suites.ts.
+ * `bun run conformance tikv [PART...]`: runs our client, tools and scheduler with a real TiKV; see tikv/runTikv.ts.
  */
 
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
@@ -40,6 +41,7 @@ import {
   programs
 } from "./programs.ts"
 import { runSuites } from "./suites.ts"
+import { runTikv, whyNotRunnable } from "./tikv/runTikv.ts"
 
 const programTimeoutMs = 300_000
 /** Of what a failed program wrote to its standard error. */
@@ -51,7 +53,8 @@ const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cach
 const shortBuilds: ReadonlyArray<BuildName> = ["client-go", "client-java", "client-py"]
 const ledgerBuilds: ReadonlyArray<BuildName> = ledgerPrograms.map(({ build }) => build)
 const isShort = process.argv.includes("--short")
-const [suite, path, name] = process.argv.slice(2).filter((argument) => !["--built", "--short"].includes(argument))
+const [suite, ...rest] = process.argv.slice(2).filter((argument) => !["--built", "--short"].includes(argument))
+const [path, name] = rest
 
 const isChosen = (name: BuildName, installed: ReadonlyArray<Language>): boolean =>
   installed.includes(builds[name].language) && (!isShort || shortBuilds.includes(name))
@@ -125,6 +128,15 @@ if (suite === "suites") {
   const { failed, passed } = await runSuites(path, name)
   finish(passed, failed)
 }
+if (suite === "tikv") {
+  const refusal = whyNotRunnable(rest)
+  if (refusal !== undefined) {
+    console.error(refusal)
+    process.exit(2)
+  }
+  const { failed, passed } = await runTikv(rest)
+  finish(passed, failed)
+}
 if (suite === "containers") {
   const counts = await runContainers()
   if (counts === undefined) {
@@ -156,7 +168,7 @@ const wanted = known.filter((language) =>
 )
 if (wanted.length === 0) {
   console.error(
-    `unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, deaths, failover, h2spec, ledger, pd, suites`
+    `unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, deaths, failover, h2spec, ledger, pd, suites, tikv`
   )
   process.exit(2)
 }

@@ -13,7 +13,7 @@ export interface Job {
   readonly isOnline: boolean
   /** A guess for a job that has no result yet. */
   readonly estimatedSeconds: number
-  /** What a script prints if this machine lacks what it needs. */
+  /** What a script prints if this machine lacks what it needs. It must then exit with 0 or 2. */
   readonly skipMessage?: RegExp
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { scenarioNames } from "../../chaos/src/power/scenarios/all.ts"
 import { languages } from "../../conformance/programs.ts"
+import { tikvParts } from "../../conformance/tikv/runTikv.ts"
 import { mutants } from "../../packages/sim/src/mutants/mutants.ts"
 import { runners } from "../../packages/sim/src/runners.ts"
 import { withoutThreads } from "../runTests.ts"
@@ -174,6 +175,14 @@ const clientJobs = (): ReadonlyArray<Job> =>
     skipMessage: /^skipped: \w+ is not installed/m
   }))
 
+const tikvJobs = (): ReadonlyArray<Job> =>
+  Object.keys(tikvParts).map((part) => ({
+    ...search(`conformance/tikv/${part}`, 180, () => ["conformance/run.ts", "tikv", part]),
+    env: (seed) => ({ REEFKV_SEED: String(seed) }),
+    isSeeded: part === "faults",
+    skipMessage: /^The PATH has no /m
+  }))
+
 /** The tests of earlier releases cannot run against today's source. */
 const firstTestedRelease = "0.4.0"
 const partsOfRelease = 10
@@ -200,6 +209,7 @@ export const allJobs = (): ReadonlyArray<Job> =>
     lifeJobs,
     chaosJobs,
     clientJobs,
+    tikvJobs,
     releaseJobs,
     programJobs
   ].flatMap((jobs) => jobs())

@@ -51,7 +51,8 @@ const verdictOfCutOff = (log: string): Verdict => {
 
 const verdictOfScript = ({ skipMessage }: Job, log: string, code: number): Verdict => {
   const outcome: Outcome = skipMessage?.test(readFileSync(log, "utf8")) ? "skipped" : "passed"
-  return code === 0 ? { outcome } : failed(`it ended with exit code ${code}`)
+  const hasRefusedToStart = outcome === "skipped" && code === 2
+  return code === 0 || hasRefusedToStart ? { outcome } : failed(`it ended with exit code ${code}`)
 }
 
 /**

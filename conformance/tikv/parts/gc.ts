@@ -1,0 +1,54 @@
+/** The collection of old versions. Backups hold the safe point back, so these checks have clusters of their own. */
+import { equal, ok } from "node:assert/strict"
+import { collection, type Database, unchecked } from "reefkv"
+import { check, reasonOf, runPart, take } from "../checks.ts"
+import { connectTo, startCluster } from "../clients.ts"
+import { until } from "../PdApi.ts"
+
+const notes = collection("notes", { key: [Number], value: unchecked<string>() })
+/** The least that the option accepts. */
+const tikvHistoryMs = 60_000
+
+/** Returns a timestamp between two versions. */
+const writeTwice = async (db: Database): Promise<bigint> => {
+  await db.in(notes).put(1, "old")
+  const timestamp = await db.snapshot().timestamp()
+  await db.in(notes).put(1, "new")
+  return timestamp
+}
+
+const awaitRefusal = async (db: Database, timestamp: bigint): Promise<void> => {
+  let outcome: unknown
+  await until("the old version is not served", async () => {
+    outcome = await db
+      .snapshot({ timestamp })
+      .in(notes)
+      .get(1)
+      .catch(({ reason }) => reason)
+    return outcome !== "old"
+  })
+  equal(outcome, "too-old")
+  equal(await reasonOf(take(1, db.in(notes).watch({ since: timestamp }))), "too-old")
+  equal(await db.in(notes).get(1), "new")
+}
+
+const checkOn = async (apiVersion: "V1" | "V2"): Promise<void> => {
+  await using cluster = await startCluster({ apiVersion })
+  await check(`collectGarbage on ${apiVersion}`, async () => {
+    await using db = await connectTo(cluster)
+    const timestamp = await writeTwice(db)
+    await until("the safe point passes", async () => (await db.raw.collectGarbage({ historyMs: 1_000 })) > timestamp)
+    await awaitRefusal(db, timestamp)
+  })
+  await check(`tikvHistoryMs on ${apiVersion}`, async () => {
+    const startedMs = Date.now()
+    await using db = await connectTo(cluster, { tikvHistoryMs })
+    const timestamp = await writeTwice(db)
+    const safePoint = async () => (await cluster.api.call<{ gc_safe_point: number }>("v1/gc/safepoint")).gc_safe_point
+    await until("the safe point passes", async () => (await safePoint()) > timestamp)
+    ok(Date.now() - startedMs >= tikvHistoryMs, "the history was too short")
+    await awaitRefusal(db, timestamp)
+  })
+}
+
+await runPart(() => Promise.all([checkOn("V1"), checkOn("V2")]))
