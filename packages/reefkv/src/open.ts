@@ -124,7 +124,7 @@ export const inMemory = ":memory:"
 const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
   backups: async (closing: AbortSignal) => (await import("./backup/backups.ts")).clusterBackups(client, closing),
   backupStatus: clusterReader(client, pd),
-  flushBackup: async () => runCall((await import("@reefkv/process/internal/backup")).flushClusterBackup(client))
+  flushBackup: async () => (await import("./backup/flushCluster.ts")).flushCluster(client, pd)
 })
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]

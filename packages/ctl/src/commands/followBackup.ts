@@ -25,6 +25,7 @@ import { addressesIn } from "../PdApi.ts"
 import { print, root } from "../root.ts"
 
 const reportEveryMs = 1_000
+const flushCheckMs = 250
 const startCheckMs = 50
 const keepMsDefault = 30 * 86_400_000
 
@@ -49,6 +50,15 @@ export const followFlags = {
 
 const failedWith = (message: string) => (error: unknown) =>
   new CtlError({ message: `${message}: ${error instanceof Error ? error.message : String(error)}` })
+
+const makeWarnOnce = () => {
+  let lastWarning = ""
+  return ({ message }: CtlError) => {
+    const isNew = message !== lastWarning
+    lastWarning = message
+    return isNew ? Console.error(`warning: ${terminalLine(message)}`) : Effect.void
+  }
+}
 
 const knownReports = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
   if (reports !== undefined) return yield* reports.all
@@ -117,12 +127,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
   while (kept.report().state === "starting") yield* Effect.sleep(startCheckMs)
   const first = kept.report()
   if (first.state === "failing") return yield* new CtlError({ message: first.problem ?? "the backup cannot begin" })
-  let lastWarning = ""
-  const warnOnce = ({ message }: CtlError) => {
-    const isNew = message !== lastWarning
-    lastWarning = message
-    return isNew ? Console.error(`warning: ${terminalLine(message)}`) : Effect.void
-  }
+  const warnOnce = makeWarnOnce()
   yield* Effect.addFinalizer(
     Effect.fnUntraced(function* () {
       const why = yield* kept.flush
@@ -140,6 +145,18 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
       yield* (yield* Shell).hasFinished ?? Effect.void
     })
   )
+  if (endpoint.reports !== undefined) {
+    const keyspace = Option.getOrUndefined((yield* root).keyspace)
+    yield* (yield* backups)
+      .answerFlushes(endpoint.reports.records, kept.flush, keyspace)
+      .pipe(
+        Effect.mapError(failedWith("calls of flushBackup cannot be answered")),
+        Effect.catch(makeWarnOnce()),
+        Effect.delay(flushCheckMs),
+        Effect.forever,
+        Effect.forkScoped
+      )
+  }
   for (let told = ""; ; yield* Effect.sleep(reportEveryMs)) {
     const report = kept.report()
     yield* Effect.catch(save(report), warnOnce)

@@ -1,0 +1,50 @@
+/**
+ * `db.flushBackup()` under TiKV's PD, which runs no backup. The caller stores a record with a unique name, and waits
+ * until `ctl backup --follow` has removed it. That writer removes only the records that it listed before a successful
+ * flush began, so its archive then has every commit that preceded the call.
+ */
+import { KvError } from "@reefkv/client"
+import type { PdClient } from "@reefkv/client/internal"
+import { Effect } from "effect"
+import type { BackupRecords } from "./BackupRecords.ts"
+import type { PdReports } from "./pdReports.ts"
+import { answerDeadline } from "./schedulerCalls.ts"
+
+const answerCheckMs = 100
+/** The time that `db.flushBackup` documents. */
+const waitMsMax = 8_000
+/** etcd refuses a transaction with more operations. */
+const removalsMax = 128
+
+/** An archive has only one keyspace, so the writers of others must not answer. */
+const prefixOf = (keyspace = "DEFAULT"): string => `flush/${keyspace}/`
+
+const refused = (cause: string) => new KvError({ reason: "refused", message: `flushBackup: ${cause}` })
+
+export const requestFlush = Effect.fnUntraced(function* (pd: PdClient, { all, records }: PdReports, keyspace?: string) {
+  const reports = yield* all
+  if (reports.length === 0) return yield* refused("the cluster has no continuous backup: run `ctl backup --follow`")
+  const name = prefixOf(keyspace) + (yield* Effect.flatMap(answerDeadline, pd.timestamp))
+  yield* records.set(name, "requested")
+  const answered = Effect.gen(function* () {
+    while ((yield* records.get(name)) !== undefined) yield* Effect.sleep(answerCheckMs)
+  })
+  const giveUp = Effect.fnUntraced(function* () {
+    yield* records.set(name, undefined)
+    const problem = (yield* all).find((report) => report.problem !== undefined)?.problem
+    const cause = problem ?? "`ctl backup --follow` is behind, follows another keyspace, or is older than 0.11"
+    return yield* refused(`the changes were not sent within ${waitMsMax / 1_000} s: ${cause}`)
+  })
+  return yield* Effect.timeoutOrElse(answered, { duration: waitMsMax, orElse: giveUp })
+})
+
+/** Answers the waiting requests. `flush` returns the reason if it fails, which the writer's report shows too. */
+export const answerFlushes = Effect.fnUntraced(function* (
+  records: BackupRecords,
+  flush: Effect.Effect<string | undefined>,
+  keyspace?: string
+) {
+  const names = (yield* records.list(prefixOf(keyspace))).map(({ name }) => name)
+  if (names.length === 0 || (yield* flush) !== undefined) return
+  while (names.length > 0) yield* records.update({ remove: names.splice(0, removalsMax) })
+})
