@@ -64,7 +64,7 @@ const tomlOf = (settings: Settings): string =>
     .join("\n")
 
 /** TiKV logs a panic as FATAL. The other forms are those of Rust and Go on the standard error. */
-export const isPanic = (line: string): boolean => /^\[[^\]]+\] \[(FATAL|PANIC)\]|panicked at|^panic: /.test(line)
+const isPanic = (line: string): boolean => /^\[[^\]]+\] \[(FATAL|PANIC)\]|panicked at|^panic: /.test(line)
 
 const shownLinesMax = 5
 

@@ -62,7 +62,7 @@ export const transactions: Scenarios = {
   "unique values, serial ids, counters and locks": async ({ name, race }) => {
     const unique = collection(name, { key: [Number], value: counted.value, unique: ["n"] })
     const outcomes = await race(6, (db, i) => reasonOf(db.in(unique).put(i, { n: 1 })))
-    deepEqual(outcomes.sort(), [...Array(5).fill("duplicate"), "no error"].sort())
+    deepEqual(outcomes.sort(), [...Array(5).fill("taken"), "no error"].sort())
     const value = unchecked<{ id: number }>()
     const serial = collection(`${name}serial`, { key: [Number], value, keyFields: ["id"], generate: "serial" })
     const created = await race(10, (db) => db.in(serial).create({}))

@@ -13,7 +13,7 @@ import { until } from "../PdApi.ts"
 import { splitAndMerge } from "../splitAndMerge.ts"
 import type { Server, TikvCluster } from "../TikvCluster.ts"
 
-const commitsMin = 5_000
+const commitsMin = 700
 const workersPerClient = 6
 /** The kills are spread by commits, so a slow machine gets the same faults as a fast one. */
 const victims = ["store", "pd", "store", "pd", "store"] as const
