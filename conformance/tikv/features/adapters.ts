@@ -18,7 +18,10 @@ export const adapters: Scenarios = {
     for (const program of programs) {
       const onTikv = program
         .replace("await open()", `await ${connecting}`)
-        .replace("reefkv()", `reefkv(${JSON.stringify({ endpoints: cluster.address, connect: connectOptionsOf(cluster) })})`)
+        .replace(
+          "reefkv()",
+          `reefkv(${JSON.stringify({ endpoints: cluster.address, connect: connectOptionsOf(cluster) })})`
+        )
       ok(onTikv !== program, `this program opens no database:\n${program}`)
       equal((await reader.runProgram(onTikv)).trim(), program.match(/(?<=\/\/ → ).*/g)?.join("\n"))
     }

@@ -31,16 +31,16 @@ await runPart(async () => {
     "rows users": /Oslo/,
     "row users 1": /Oslo/,
     "sql select(city)from(users)": /Oslo/,
-    "queue pause mails": /paused/,
+    "queue pause mails": /Paused/,
     queues: /mails/,
     "queue delayed mails": /welcome/,
     "check-indexes": /users/,
     "export --collection users users.csv": /1 row/,
-    "import --collection users --overwrite users.csv": /1 row/,
+    "import --collection users --overwrite --type city=string users.csv": /1 row/,
     "backup full": /keys/,
     "backup next --since full": /key/,
-    "backup verify next": /key/,
-    "split k2 k5": /region/
+    "backup verify next": /is intact/,
+    "split k2 k5": /k2 +k5/
   })
   await until("PD has the new regions", async () =>
     (await api.regions()).some((one) => one.start_key.startsWith("6B35"))
@@ -50,7 +50,7 @@ await runPart(async () => {
     .map(({ id }) => id)
   const { address, id } = (await api.stores())[0]!
   await run({
-    status: /1 store/,
+    status: /1 of 1 send heartbeats/,
     stores: new RegExp(address),
     [`label ${id} zone=north`]: /north/,
     [`store ${id}`]: /north/,
@@ -58,7 +58,7 @@ await runPart(async () => {
     regions: /k5/,
     [`region ${source}`]: /k2/,
     "region-for-key k3": /k2/,
-    [`merge ${source} ${target}`]: /merged/
+    [`merge ${source} ${target}`]: new RegExp(`${target} +k2 `)
   })
   await run({ schedulers: /ReefKV/, [`raft region ${target}`]: /ReefKV/, "consistency-check": /ReefKV/ }, 1)
   await check("config sets a duration and a number", async () => {
@@ -70,11 +70,7 @@ await runPart(async () => {
     match(await ctl(cluster, "config", "max-store-down"), /10m/)
   })
   await check("status reports missing replicas", async () => {
-    await api.call("v1/config", { "max-replicas": 3 })
-    await until(
-      "PD misses replicas",
-      async () => (await api.call<{ count: number }>("v1/regions/check/miss-peer")).count > 0
-    )
-    match((await startCtl(cluster, "status").awaitEnd()).lines.join("\n"), /(few|missing|lack).* replica/)
+    await using small = await startCluster({ pdSettings: { "replication.max-replicas": 3 } })
+    match((await startCtl(small, "status").awaitEnd()).lines.join("\n"), /fewer replicas than wanted/)
   })
 })

@@ -13,7 +13,7 @@ import { until } from "../PdApi.ts"
 import { splitAndMerge } from "../splitAndMerge.ts"
 import type { Server, TikvCluster } from "../TikvCluster.ts"
 
-const commitsMin = 700
+const commitsMin = 5_000
 const workersPerClient = 6
 /** The kills are spread by commits, so a slow machine gets the same faults as a fast one. */
 const victims = ["store", "pd", "store", "pd", "store"] as const
@@ -49,7 +49,7 @@ await runPart(async () => {
   })()
   await using sql = openSql(db, [lists])
   const compareSql = async () => {
-    const { results, timestamp } = await sql.batch([{ sql: "select _key0, words from lists order by 1" }])
+    const { results, timestamp } = await sql.batch([{ sql: "select _key, words from lists order by 1" }])
     const entries = results[0]?.rows.map(([id, words]) => [[id], { words }])
     deepEqual(entries, await db.snapshot({ timestamp }).in(lists).list().toArray())
     return entries
