@@ -15,6 +15,9 @@ export const startCluster = (options: TikvOptions = {}): Promise<TikvCluster> =>
     ...options,
     pdSettings: { lease: 10, "schedule.patrol-region-interval": "200ms", ...options.pdSettings },
     storeSettings: {
+      // Both cost CPU time, and change no reply.
+      "memory.enable-heap-profiling": false,
+      "server.stats-concurrency": 0,
       "raftstore.pd-heartbeat-tick-interval": "3s",
       "raftstore.pd-store-heartbeat-tick-interval": "3s",
       ...options.storeSettings

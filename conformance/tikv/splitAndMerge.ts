@@ -11,7 +11,7 @@ const boundariesMax = 4
 const changesMin = 3
 
 /** `names` has the beginnings of the names of the collections and queues that are in use. */
-export const splitAndMerge = async (cluster: TikvCluster, names: ReadonlySet<string>, pauseMs = 500) => {
+export const splitAndMerge = async (cluster: TikvCluster, names: ReadonlySet<string>, pauseMs = 1_000) => {
   const db = await connectTo(cluster)
   const codec = makeKeyCodec(cluster.options.apiVersion ?? "V1", "txn")
   const rng = new Rng("splits and merges")

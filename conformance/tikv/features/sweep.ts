@@ -6,7 +6,7 @@ import { paired } from "../../../packages/reefkv/test/pairs/cases.ts"
 import { features } from "../../../packages/reefkv/test/pairs/features/all.ts"
 import { laneNames } from "../../../packages/reefkv/test/pairs/Model.ts"
 import { runCase } from "../../../packages/reefkv/test/pairs/runCase.ts"
-import { connectTo } from "../clients.ts"
+import { connectTo, startCtl } from "../clients.ts"
 import type { TikvCluster } from "../TikvCluster.ts"
 import { isProblem } from "./Scenario.ts"
 
@@ -21,8 +21,6 @@ export const groupsOf = (apiVersion: "V1" | "V2"): Array<Array<string>> => {
   return [...Map.groupBy(names, (_, at) => Math.floor((names.length - 1 - at) / laneNames.length)).values()]
 }
 
-export const archiveOf = ({ workplace }: TikvCluster): string => join(workplace.directory, "archive")
-
 /** Runs the features at the same time. `id` begins the names of their collections. */
 export const runFeatures = async (
   cluster: TikvCluster,
@@ -33,6 +31,13 @@ export const runFeatures = async (
   const events: Array<DatabaseEvent> = []
   await using db = await connectTo(cluster, { ...options, onEvent: (event) => void events.push(event) })
   const confirm = async () => deepEqual(events.filter(isProblem), [])
-  const place = { id, folder: join(cluster.workplace.directory, id), archive: archiveOf(cluster) }
+  const place = {
+    id,
+    folder: join(cluster.workplace.directory, id),
+    archive: join(cluster.workplace.directory, "archive")
+  }
+  await using stack = new AsyncDisposableStack()
+  if (names.some((name) => features[name]?.needsArchive))
+    stack.adopt(startCtl(cluster, "backup", place.archive, "--follow"), async (backup) => void (await backup.stop()))
   await runCase({ way: "one-node", names }, { db, isEmbedded: false, confirm }, place)
 }
