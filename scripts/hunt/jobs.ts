@@ -178,7 +178,7 @@ const clientJobs = (): ReadonlyArray<Job> =>
 const tikvJobs = (): ReadonlyArray<Job> =>
   Object.keys(tikvParts).map((part) => ({
     ...search(`conformance/tikv/${part}`, 180, () => ["conformance/run.ts", "tikv", part]),
-    env: (seed) => ({ REEFKV_SEED: String(seed) }),
+    ...(part === "faults" && { env: (seed: number) => ({ REEFKV_SEED: String(seed) }) }),
     isSeeded: part === "faults",
     skipMessage: /^The PATH has no /m
   }))

@@ -24,10 +24,10 @@ const awaitRefusal = async (db: Database, timestamp: bigint): Promise<void> => {
       .snapshot({ timestamp })
       .in(notes)
       .get(1)
-      .catch(({ reason }) => reason)
+      .catch(({ code }) => code)
     return outcome !== "old"
   })
-  equal(outcome, "too-old")
+  equal(outcome, "history-collected")
   equal(await reasonOf(take(1, db.in(notes).watch({ since: timestamp }))), "too-old")
   equal(await db.in(notes).get(1), "new")
 }
