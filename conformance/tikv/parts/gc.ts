@@ -1,45 +1,40 @@
 /** The collection of old versions. Backups hold the safe point back, so these checks have clusters of their own. */
 import { equal, ok } from "node:assert/strict"
-import { collection, type Database, unchecked } from "reefkv"
+import type { Database } from "reefkv"
 import { check, reasonOf, runPart, take } from "../checks.ts"
 import { connectTo, startCluster } from "../clients.ts"
+import { textOf } from "../features/Scenario.ts"
 import { until } from "../PdApi.ts"
 
-const notes = collection("notes", { key: [Number], value: unchecked<string>() })
+const key = "note"
 /** The least that the option accepts. */
 const tikvHistoryMs = 60_000
 
 /** Returns a timestamp between two versions. */
 const writeTwice = async (db: Database): Promise<bigint> => {
-  await db.in(notes).put(1, "old")
-  const timestamp = await db.snapshot().timestamp()
-  await db.in(notes).put(1, "new")
+  await db.raw.transaction((tx) => tx.put(key, "old"))
+  const timestamp = await db.raw.snapshot().timestamp()
+  await db.raw.transaction((tx) => tx.put(key, "new"))
   return timestamp
 }
 
 const awaitRefusal = async (db: Database, timestamp: bigint): Promise<void> => {
   let outcome: unknown
   await until("the old version is not served", async () => {
-    outcome = await db
+    outcome = await db.raw
       .snapshot({ timestamp })
-      .in(notes)
-      .get(1)
-      .catch(({ code }) => code)
+      .get(key)
+      .then(textOf, ({ code }) => code)
     return outcome !== "old"
   })
   equal(outcome, "history-collected")
-  equal(await reasonOf(take(1, db.in(notes).watch({ since: timestamp }))), "too-old")
-  equal(await db.in(notes).get(1), "new")
+  equal(await reasonOf(take(1, db.raw.watch({ prefix: key, since: timestamp }))), "too-old")
+  equal(textOf(await db.raw.snapshot().get(key)), "new")
 }
 
 const checkOn = async (apiVersion: "V1" | "V2"): Promise<void> => {
   await using cluster = await startCluster({ apiVersion })
-  await check(`collectGarbage on ${apiVersion}`, async () => {
-    await using db = await connectTo(cluster)
-    const timestamp = await writeTwice(db)
-    await until("the safe point passes", async () => (await db.raw.collectGarbage({ historyMs: 1_000 })) > timestamp)
-    await awaitRefusal(db, timestamp)
-  })
+  // A read holds the safe point for 11 minutes, so no read may precede this check.
   await check(`tikvHistoryMs on ${apiVersion}`, async () => {
     const startedMs = Date.now()
     await using db = await connectTo(cluster, { tikvHistoryMs })
@@ -47,6 +42,12 @@ const checkOn = async (apiVersion: "V1" | "V2"): Promise<void> => {
     const safePoint = async () => (await cluster.api.call<{ gc_safe_point: number }>("v1/gc/safepoint")).gc_safe_point
     await until("the safe point passes", async () => (await safePoint()) > timestamp)
     ok(Date.now() - startedMs >= tikvHistoryMs, "the history was too short")
+    await awaitRefusal(db, timestamp)
+  })
+  await check(`collectGarbage on ${apiVersion}`, async () => {
+    await using db = await connectTo(cluster)
+    const timestamp = await writeTwice(db)
+    await until("the safe point passes", async () => (await db.raw.collectGarbage({ historyMs: 1_000 })) > timestamp)
     await awaitRefusal(db, timestamp)
   })
 }
