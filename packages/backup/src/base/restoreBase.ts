@@ -107,6 +107,11 @@ export const checkTarget = Effect.fnUntraced(function* (
       ': start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
     )
   }
+  if (data.isTikv && data.families.some(({ kind }) => kinds.has(kind))) {
+    return yield* new BackupError({
+      message: "the backup has raw keys in the column family lock or write, which can crash a TiKV store"
+    })
+  }
 })
 
 const noPlaceText = (kind: DataKind): string =>

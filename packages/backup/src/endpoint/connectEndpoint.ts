@@ -56,8 +56,11 @@ const connectCluster = Effect.fnUntraced(function* ({ endpoints, form }: Cluster
   const isV1Ttl = told.apiVersion === "V1" && (yield* answersTtl(raw))
   const data = yield* dataOf({ apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }, { raw, txn })
   const servers = serversOf(schedulers.get(txn.watch)!)
-  const { name } = yield* servers.learn(yield* answerDeadline)
-  return { servers, data: { ...data, isTikv: name === "TiKV" } }
+  const stores = yield* servers.learn(yield* answerDeadline)
+  const isTikv = stores.name === "TiKV"
+  // With API version V1, TiKV's feed takes a raw write for a transaction's, and panics.
+  const isFeedFatal = isTikv && stores.isV2 === false && data.kinds.every(({ kind }) => kind === "raw")
+  return { servers, data: { ...data, isTikv, openCommitFeed: isFeedFatal ? undefined : data.openCommitFeed } }
 })
 
 export const connectData = (address: ClusterAddress) =>

@@ -103,6 +103,12 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
   const place = Option.isSome((yield* root).data) ? "directory" : "cluster"
   // A client adds each connection to its scope on first use. In the command's scope they would close before the last flush.
   const endpoint = yield* Scope.provide(openEndpoint(), yield* Scope.fork(yield* Effect.scope))
+  if (endpoint.data.isTikv && endpoint.data.openCommitFeed === undefined) {
+    return yield* new CtlError({
+      message:
+        "this TiKV has raw keys and storage.api-version = 1, so following its changes would crash its stores. Take backups without --follow"
+    })
+  }
   // Two writers would fence each other in turn. A leader of an earlier release has no reports, and the fence still holds.
   const reports = yield* Effect.orElseSucceed(knownReports(endpoint), () => [])
   const other = reports.find(
