@@ -10,11 +10,12 @@ import { Context, Effect, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { serversOf } from "../contract/Servers.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
-import { bothKinds, noTransactions, onlyV2 } from "../keyForm/refusals.ts"
+import { bothKinds, noTransactions, noWritesBesideWatch, onlyV2 } from "../keyForm/refusals.ts"
 import { hasRestoreMark, restoreChecks, schedulers } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
+import { storeHas } from "../servers/abilities.ts"
 import { TxnClient, type TxnClientService } from "../txn/TxnClient.ts"
 import { makeTxnClient } from "./makeTxnClient.ts"
 
@@ -41,6 +42,7 @@ export const makeClients = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Clients, KvError, Scope.Scope> {
   let usedRaw = false
   let usedTxn = false
+  let usedWatch = false
   /** A transaction began after a raw call, when the version was not known yet. */
   let mixedEarly = false
   const { search } = parts
@@ -76,7 +78,11 @@ export const makeClients = Effect.fnUntraced(function* (
       },
       search && ((asked) => (lacksV2() && !asked.every(isOfTidb) ? onlyV2() : txnRefusal(mixedEarly)))
     ),
-    parts.tikvHistoryMs
+    parts.tikvHistoryMs,
+    () => {
+      // With API version V1, a watch after a raw call is refused.
+      usedWatch ||= !usedRaw
+    }
   )
   const run = Effect.runPromiseWith(yield* Effect.context<never>())
   const { keyspace } = parts.context
@@ -90,7 +96,9 @@ export const makeClients = Effect.fnUntraced(function* (
   const onCommitted = (): void => {
     usedTxn = sharesRegions() && !usedRaw
   }
-  const raw = rawClientOver(routing)
+  const raw = rawClientOver(routing, (storeId) =>
+    usedWatch && sharesRegions() && !storeHas(routing, storeId, "rawWritesBesideFeed") ? noWritesBesideWatch : undefined
+  )
   if (!parts.sharesRegions) return { raw, txn }
   return {
     raw,

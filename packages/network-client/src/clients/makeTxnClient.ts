@@ -13,6 +13,7 @@ import { checkedKey, toKey } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { TransactionOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
+import { learnAbility } from "../servers/abilities.ts"
 import type { Call } from "../txn/Call.ts"
 import { Contention } from "../txn/Contention.ts"
 import { givenTimestampOf, makeCheckGiven } from "../txn/checkGiven.ts"
@@ -62,7 +63,8 @@ const isOwnFailure = (exit: Exit.Exit<unknown, unknown>): boolean => {
 /** The routing must be for transactional keys. */
 export const makeTxnClient = Effect.fnUntraced(function* (
   routing: Routing,
-  tikvHistoryMs?: number
+  tikvHistoryMs?: number,
+  onWatch?: () => void
 ): Effect.fn.Return<TxnClientService, never, Scope.Scope> {
   const { runner, settings } = routing
   const finish = yield* makeSecondPhases()
@@ -75,7 +77,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const commit = makeCommit(parts, clearLocks)
   const history = new HistoryStart(routing)
   const checkGiven = makeCheckGiven(routing, history)
-  const watch = yield* makeWatch(parts, clearLocks, history)
+  const watch = yield* makeWatch(parts, clearLocks, history, onWatch)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
   const partsForGarbage = (hasOwnSafePoints: boolean): TxnParts => {
@@ -267,7 +269,10 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       runner.started(() => {
         const deadlineMs = () => runner.nowMs() + settings.timeoutMs
         const ts = new ReadTimestamp(parts, deadlineMs, timestamp)
-        return new SnapshotReads(parts, clearLocks, ts, deadlineMs).commitTsOf(key)
+        const checked = Effect.flatMap(learnAbility(routing, "futureReadCheck", deadlineMs()), (storesCheck) =>
+          storesCheck ? Effect.void : checkGiven(timestamp, deadlineMs())
+        )
+        return Effect.flatMap(checked, () => new SnapshotReads(parts, clearLocks, ts, deadlineMs).commitTsOf(key))
       }),
     watch,
     collectGarbage: (options) =>

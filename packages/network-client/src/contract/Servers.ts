@@ -1,4 +1,5 @@
 /** Whether the stores are ReefKV's or TiKV's. servers/abilities.ts says what follows from that. */
+import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "./KvError.ts"
 
@@ -13,6 +14,8 @@ export type ServerKind =
       readonly isV2?: boolean
       /** Other stores are ours, and so is the scheduler, which may have records of their backups. */
       readonly hasOwnScheduler?: boolean
+      /** Our stores in a mixed cluster. */
+      readonly ownStoreIds?: ReadonlyArray<StoreId>
     }
 
 export interface Servers {

@@ -26,6 +26,11 @@ export const noTtls = (): KvError =>
     `this TiKV has no TTLs for raw keys, so the call was not sent. They need a new cluster with storage.enable-ttl = true. ${tikvAdvice}`
   )
 
+export const noFamilyWrites = (cf: string): string =>
+  `a raw write in the column family "${cf}" can crash a TiKV store, so the call was not sent. Leave out the option columnFamily`
+
+export const noWritesBesideWatch = `this client has used a watch, and with API version V1 a raw write then crashes a TiKV store, so the call was not sent. A watch reports only the writes of transactions. ${tikvAdvice}`
+
 export const bothKinds = (used: string, other: string, kind: ServerKind | undefined): KvError =>
   refused(
     `this client has used ${used}, so it refuses ${other}: with API version V1 they would damage each other's data. ${adviceFor(kind)}`

@@ -6,7 +6,14 @@ import type { GrpcError } from "@reefkv/grpc"
 import { compareBytes, EMPTY, type KeyCodec, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { encodeKeys, type KeyItem, type PairItem, type Range, requestBounds } from "../contract/keys.ts"
-import { type BatchCommand, type BatchTransport, batchCommand, type Command, unary } from "../routing/Command.ts"
+import {
+  type BatchCommand,
+  type BatchTransport,
+  batchCommand,
+  type Command,
+  type CommandKind,
+  unary
+} from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { PageLimitNow, PageOptions } from "../scan/pages.ts"
 import type { BatchedReply, BatchedRequest, ReplyOf, RequestOf } from "../store/BatchLane.ts"
@@ -18,6 +25,7 @@ export interface WriteHow {
   readonly resend: boolean
   /** Atomic with respect to compare-and-swaps of its keys. */
   readonly forCas: boolean
+  readonly whyRefused?: CommandKind["whyRefused"]
 }
 
 /** The two most frequent commands are classes, so that a call allocates one object and no closures. */
@@ -60,6 +68,7 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
   readonly cf: string
   readonly ttl: number
   readonly forCas: boolean
+  readonly whyRefused: CommandKind["whyRefused"]
   readonly transport: this
 
   constructor(codec: KeyCodec, key: Uint8Array, value: Uint8Array, ttl: number, how: WriteHow) {
@@ -70,6 +79,7 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
     this.ttl = ttl
     this.forCas = how.forCas
     this.resend = how.resend
+    this.whyRefused = how.whyRefused
     this.transport = this
   }
 
@@ -89,7 +99,7 @@ type BatchedName = BatchedReply["case"] & `raw${string}`
 const batched = <Name extends BatchedName>(
   name: Name,
   key: Uint8Array,
-  kind: { readonly write: boolean; readonly resend: boolean; readonly before?: boolean },
+  kind: CommandKind & { readonly before?: boolean },
   request: (region: CachedRegion) => RequestOf<Name>
 ): Command<ReplyOf<Name>> => ({
   name,
@@ -107,8 +117,8 @@ const batched = <Name extends BatchedName>(
 const READ = { write: false, resend: true }
 
 export const deleteCommand = (codec: KeyCodec, key: Uint8Array, how: WriteHow): Command<kvrpcpb.RawDeleteResponse> => {
-  const { cf, forCas, resend } = how
-  return batched("rawDelete", key, { write: true, resend }, ({ context }) => ({
+  const { cf, forCas, resend, whyRefused } = how
+  return batched("rawDelete", key, { write: true, resend, whyRefused }, ({ context }) => ({
     context,
     key: codec.encodeKey(key),
     cf,
@@ -119,7 +129,7 @@ export const deleteCommand = (codec: KeyCodec, key: Uint8Array, how: WriteHow): 
 const forItems = <Name extends BatchedName, Item extends KeyItem>(
   name: Name,
   items: ReadonlyArray<Item>,
-  kind: { readonly write: boolean; readonly resend: boolean },
+  kind: CommandKind,
   request: (region: CachedRegion, items: ReadonlyArray<Item>) => RequestOf<Name>
 ): BatchCommand<ReplyOf<Name>, Item> =>
   batchCommand(items, (key, take) => batched(name, key, kind, (region) => request(region, take(region))))
@@ -141,9 +151,9 @@ export const batchPutCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<PairItem>,
   ttl: number,
-  { cf, forCas, resend }: WriteHow
+  { cf, forCas, resend, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchPutResponse, PairItem> =>
-  forItems("rawBatchPut", items, { write: true, resend }, ({ context }, taken) =>
+  forItems("rawBatchPut", items, { write: true, resend, whyRefused }, ({ context }, taken) =>
     kvrpcpb.RawBatchPutRequest.create({
       context,
       pairs: taken.map(({ key, value }) => kvrpcpb.KvPair.create({ key: codec.encodeKey(key), value })),
@@ -156,9 +166,9 @@ export const batchPutCommand = (
 export const batchDeleteCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,
-  { cf, forCas, resend }: WriteHow
+  { cf, forCas, resend, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchDeleteResponse, KeyItem> =>
-  forItems("rawBatchDelete", items, { write: true, resend }, ({ context }, taken) => ({
+  forItems("rawBatchDelete", items, { write: true, resend, whyRefused }, ({ context }, taken) => ({
     context,
     keys: encodeKeys(codec, taken),
     cf,
@@ -169,9 +179,9 @@ export const batchDeleteCommand = (
 export const deleteRangeCommand = (
   codec: KeyCodec,
   range: Range,
-  { cf, resend }: WriteHow
+  { cf, resend, whyRefused }: WriteHow
 ): Command<kvrpcpb.RawDeleteRangeResponse> =>
-  batched("rawDeleteRange", range.start, { write: true, resend }, (region) => {
+  batched("rawDeleteRange", range.start, { write: true, resend, whyRefused }, (region) => {
     return { context: region.context, ...requestBounds(codec, region, range), cf }
   })
 
@@ -206,9 +216,10 @@ export const swapCommand = (
   expected: Uint8Array | undefined,
   value: Uint8Array,
   cf: string,
-  ttl: number
+  ttl: number,
+  whyRefused?: CommandKind["whyRefused"]
 ): Command<kvrpcpb.RawCASResponse> =>
-  unary("rawCompareAndSwap", key, { write: true, resend: false }, (call, { context }, timeoutMs) =>
+  unary("rawCompareAndSwap", key, { write: true, resend: false, whyRefused }, (call, { context }, timeoutMs) =>
     call(
       services.Tikv.methods.RawCompareAndSwap,
       {

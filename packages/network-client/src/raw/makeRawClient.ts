@@ -1,6 +1,6 @@
 /** The methods of the raw client: they check arguments, make commands and read replies. */
 
-import { mapKey } from "@reefkv/wire"
+import { mapKey, type StoreId } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
 import { Effect, Stream } from "effect"
 import { blockCommand, blockOf, ifServed } from "../backup/blocks.ts"
@@ -20,11 +20,12 @@ import { invalidArgument, KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { CallOptions, PutOptions, ScanOptions, WriteOptions } from "../contract/options.ts"
 import { partlyWritten } from "../contract/partlyWritten.ts"
+import { noFamilyWrites } from "../keyForm/refusals.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import { BATCH_CONCURRENCY, runBatch } from "../routing/runBatch.ts"
 import { pageLimitOf } from "../scan/pages.ts"
-import { isKnownToHave } from "../servers/abilities.ts"
+import { isKnownToHave, storeHas } from "../servers/abilities.ts"
 import {
   batchDeleteCommand,
   batchGetCommand,
@@ -42,14 +43,19 @@ import type { RawClientService } from "./RawClient.ts"
 import { listRegions, splitAt } from "./regionCalls.ts"
 import { entriesOf, valueOf } from "./replies.ts"
 import { scan } from "./scans.ts"
-import { withTtls } from "./withTtls.ts"
+import { whyNoTtlRead, withTtls } from "./withTtls.ts"
 import { writeBatch } from "./writeBatch.ts"
 
-export const rawClientOver = (routing: Routing): RawClientService => {
+export const rawClientOver = (routing: Routing, whyNoWrites?: WriteHow["whyRefused"]): RawClientService => {
   const { codec, pd, runner, settings, stats } = routing
   const timeout = (options: CallOptions | undefined): number => timeoutOf(options, settings.timeoutMs)
   const deadline = (options: CallOptions | undefined): number => runner.nowMs() + timeout(options)
+  const writeGuard = (cf: string): WriteHow["whyRefused"] =>
+    cf === "lock" || cf === "write"
+      ? (storeId) => (storeHas(routing, storeId, "rawFamilyWrites") ? undefined : noFamilyWrites(cf))
+      : whyNoWrites
   const how = (options: WriteOptions | undefined): WriteHow => ({
+    whyRefused: writeGuard(cfOf(options)),
     cf: cfOf(options),
     resend: options?.resendWrites ?? settings.resendWrites,
     forCas: options?.atomic ?? false
@@ -164,7 +170,8 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     compareAndSwap: (key, expected, value, options) =>
       runner.started(() => {
         const before = expected === undefined ? undefined : toValue(expected)
-        const command = swapCommand(codec, toKey(key), before, toValue(value), cfOf(options), ttlOf(options))
+        const cf = cfOf(options)
+        const command = swapCommand(codec, toKey(key), before, toValue(value), cf, ttlOf(options), writeGuard(cf))
         const swap = writing(options, (deadlineMs) => runner.runUntil(command, deadlineMs))
         return Effect.map(swap, ({ reply }) => ({
           swapped: reply.succeed,
@@ -173,7 +180,8 @@ export const rawClientOver = (routing: Routing): RawClientService => {
       }),
     getKeyTtl: (key, options) =>
       runner.started(() => {
-        const command = ttlCommand(codec, toKey(key), cfOf(options))
+        const whyRefused = (storeId: StoreId) => whyNoTtlRead(routing, storeId)
+        const command = { ...ttlCommand(codec, toKey(key), cfOf(options)), whyRefused }
         const deadlineMs = deadline(options)
         const asked = withTtls(routing, deadlineMs, () => runner.runUntil(command, deadlineMs))
         return Effect.map(asked, ({ reply }) =>

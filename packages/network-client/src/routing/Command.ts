@@ -3,7 +3,7 @@
  * can be sent twice.
  */
 import type { GrpcError } from "@reefkv/grpc"
-import type { errorpb } from "@reefkv/wire"
+import type { errorpb, StoreId } from "@reefkv/wire"
 import type { Effect } from "effect"
 import type { KeyItem } from "../contract/keys.ts"
 import type { BatchedReply, BatchedRequest } from "../store/BatchLane.ts"
@@ -31,6 +31,8 @@ export interface Command<Reply extends RegionReply> {
   readonly isReplicaRead?: boolean
   /** True if the command can be sent again when it is unknown whether it was applied. */
   readonly resend: boolean
+  /** Asked before each attempt, when the kind of the stores is known. With a text, nothing is sent and the call is refused. */
+  readonly whyRefused?: ((storeId: StoreId) => string | undefined) | undefined
   /** Called if an attempt of a write may have been applied, or may still be, whatever later attempts are answered. */
   readonly onUncertain?: (() => void) | undefined
   /**
@@ -40,6 +42,8 @@ export interface Command<Reply extends RegionReply> {
   readonly extension?: { readonly feature: number; readonly declined: Reply } | undefined
   readonly transport: BatchTransport<Reply> | UnaryTransport<Reply>
 }
+
+export type CommandKind = Pick<Command<RegionReply>, "resend" | "whyRefused" | "write">
 
 /** Sent on the store's BatchCommands stream. */
 export interface BatchTransport<Reply extends RegionReply> {
@@ -58,7 +62,7 @@ export interface UnaryTransport<Reply extends RegionReply> {
 export const unary = <Reply extends RegionReply>(
   name: string,
   key: Uint8Array,
-  kind: { readonly write: boolean; readonly resend: boolean },
+  kind: CommandKind,
   send: UnaryTransport<Reply>["send"]
 ): Command<Reply> => ({ name, key, before: false, ...kind, transport: { kind: "unary", send } })
 

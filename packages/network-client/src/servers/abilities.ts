@@ -7,6 +7,7 @@
  *
  * What differs between ReefKV's releases is not listed here: each store announces it as a `StoreFeature`, or shows it in its reply.
  */
+import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { type Cluster, type ServerKind, serversOf } from "../contract/Servers.ts"
@@ -20,6 +21,10 @@ const abilities = {
   resolveOnRequest: onlyReefKv,
   /** TiKV without `storage.enable-ttl` panics at RawGetKeyTTL. */
   rawTtls: (kind: ServerKind) => kind.name === "ReefKV" || kind.isV1Ttl || kind.isV2 === true,
+  /** Raw writes in the column families `lock` and `write`. TiKV takes them for records of transactions, and panics at some. */
+  rawFamilyWrites: onlyReefKv,
+  /** With API version V1, TiKV's feed takes a raw write for a transaction's, and panics. With TTLs it serves no watch. */
+  rawWritesBesideFeed: (kind: ServerKind) => kind.name === "ReefKV" || kind.isV1Ttl || kind.isV2 === true,
   /** The store refuses a read in the future. TiKV raises its `max_ts` to that timestamp, or panics. */
   futureReadCheck: onlyReefKv,
   /** The feed takes any range, on a stream for each watch. TiKV needs a header, one shared stream and ordered bounds. */
@@ -74,6 +79,12 @@ export const stateOfAbility = (cluster: Cluster, ability: Ability): "present" | 
 
 export const isKnownToHave = (cluster: Cluster, ability: Ability): boolean =>
   stateOfAbility(cluster, ability) === "present"
+
+/** For a request that concerns only one store. In a mixed cluster, our stores still serve it. */
+export const storeHas = (cluster: Cluster, storeId: StoreId, ability: Ability): boolean => {
+  const kind = serversOf(cluster).known()
+  return isKnownToHave(cluster, ability) || (kind?.name === "TiKV" && kind.ownStoreIds?.includes(storeId) === true)
+}
 
 /** Asks the servers if the ability is unknown. */
 export const learnAbility = (cluster: Cluster, ability: Ability, deadlineMs: number): Effect.Effect<boolean, KvError> =>

@@ -19,7 +19,7 @@ import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind } from "../contract/Servers.ts"
 import { storeProblem, unreachableStores } from "../contract/unreachable.ts"
-import { areOwnStores, hasStoreOf, servesKeys } from "./storeKinds.ts"
+import { areOwnStores, hasStoreOf, ownStoreIdsIn, servesKeys, straysIn } from "./storeKinds.ts"
 
 /** The longest wait for one store. */
 const answerMsMax = 3_000
@@ -129,9 +129,12 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     onWait(described())
   }
   const { token } = yield* Security
+  const strays = straysIn(stores)
   let denial: GrpcError | undefined
   const ask = Effect.fnUntraced(function* (store: metapb.Store, position: number) {
-    if (position > 0) yield* Effect.sleep(Math.min(position, staggeredStoresMax) * nextStoreMs)
+    // Its API version may differ from that of the data.
+    if (strays.includes(store)) yield* Effect.sleep(answerMsMax)
+    else if (position > 0) yield* Effect.sleep(Math.min(position, staggeredStoresMax) * nextStoreMs)
     note(store)
     const channel = yield* makeGrpcChannel(store.address, { keepsProcess })
     const request = versionQuestion(pd.clusterId)
@@ -154,7 +157,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     if (version !== undefined && !hasStoreOf(stores, "TiKV")) onKind(reefKv)
     else {
       const kind = version === undefined ? yield* tikvKind(channel, pd) : defaultTikv
-      onKind({ ...kind, hasOwnScheduler })
+      onKind({ ...kind, hasOwnScheduler, ownStoreIds: ownStoreIdsIn(stores) })
     }
     return version
   }, Effect.scoped)

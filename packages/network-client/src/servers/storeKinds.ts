@@ -1,5 +1,5 @@
 /** What the registration of a store at the scheduler says about its program. */
-import { metapb } from "@reefkv/wire"
+import { metapb, type StoreId } from "@reefkv/wire"
 import { storeKindOf } from "@reefkv/wire/internal"
 
 /**
@@ -22,6 +22,15 @@ export const hasStoreOf = (stores: ReadonlyArray<metapb.Store>, kind: StoreKind)
 /** True if the registrations alone show that all stores are ours. */
 export const areOwnStores = (stores: ReadonlyArray<metapb.Store>): boolean =>
   hasStoreOf(stores, "ReefKV") && !hasStoreOf(stores, "TiKV")
+
+export const ownStoreIdsIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<StoreId> =>
+  stores.filter((store) => kindOfStore(store) === "ReefKV").map(({ id }) => id)
+
+/** The stores of another kind than the oldest one. They cannot read its snapshots, so they have no data. */
+export const straysIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<metapb.Store> => {
+  const [oldest] = [...stores].sort((a, b) => a.id - b.id)
+  return oldest === undefined ? [] : stores.filter((store) => storeKindOf(store) !== storeKindOf(oldest))
+}
 
 /**
  * Why the client must not connect to this store, if so. A client that uses ReefKV's extensions avoids a TiKV store that joins later,

@@ -58,7 +58,8 @@ const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type
 export const makeWatch = Effect.fnUntraced(function* (
   parts: TxnParts,
   clearLocks: ClearLocks,
-  history: HistoryStart
+  history: HistoryStart,
+  onStart?: () => void
 ): Effect.fn.Return<TxnClientService["watch"], never, Scope.Scope> {
   const { routing } = parts
   const { codec, runner, settings } = routing
@@ -167,6 +168,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       )
       if (range === undefined)
         return yield* invalidArgument("watch: the range is empty, because its end is not after its start")
+      onStart?.()
       const now = yield* since === undefined
         ? parts.timestamps.takeForMoment(deadlineMs())
         : parts.timestamp(deadlineMs())
