@@ -21,6 +21,8 @@ const uploadBytes = 500_000
 /** A fast server can finish one upload before the next begins, so the probe is repeated within these bounds. */
 const roundsMax = 3
 const repeatWithinMs = 1_000
+/** On a slow line, a short-lived program never completes a probe, and must not pay for one at each start. */
+const attemptsMax = 3
 /** An interrupted probe waits only this long for the deletion of its object. */
 const cleanUpMsMax = 1_000
 
@@ -36,6 +38,8 @@ export class OverlapProbe implements OverlapCheck {
   private verdict: "passed" | "failed" | undefined
   private isSaved = false
   private hasProbed = false
+  /** How many probes of earlier starts have left no verdict. */
+  private attempts = 0
 
   constructor(bucket: Bucket) {
     this.bucket = bucket
@@ -52,10 +56,13 @@ export class OverlapProbe implements OverlapCheck {
 
   readonly checkExisting = Effect.gen({ self: this }, function* () {
     if (this.verdict === undefined) yield* this.load()
-    if (this.verdict === undefined) yield* this.probe()
+    if (this.verdict === undefined && this.attempts < attemptsMax) {
+      // This also stops credentials that could not save the verdict.
+      yield* this.save(`attempt ${this.attempts + 1}`)
+      yield* this.probe()
+    }
     if (this.verdict === undefined || this.isSaved) return
-    // It has no condition, so that it replaces the verdict of an archive that was emptied.
-    yield* this.bucket.send(putRequest(this.bucket, verdictName, Buffer.from(this.verdict)))
+    yield* this.save(this.verdict)
     this.isSaved = true
   }).pipe(Effect.catch(logFailure))
 
@@ -64,11 +71,17 @@ export class OverlapProbe implements OverlapCheck {
     return `${this.bucket.settings.name} ${finding}. The backup continues, but a takeover by another writer can damage it. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
   }
 
+  /** It has no condition, so that it replaces an attempt, or the verdict of an archive that was emptied. */
+  private save(text: string) {
+    return this.bucket.send(putRequest(this.bucket, verdictName, Buffer.from(text)))
+  }
+
   private readonly load = Effect.fnUntraced(
     { self: this },
     function* () {
       const pieces = yield* download(this.bucket, verdictName)
       const text = pieces && new TextDecoder().decode(yield* joinChunks(pieces))
+      this.attempts = Number(text?.match(/^attempt (\d+)$/)?.[1] ?? 0)
       if (text !== "passed" && text !== "failed") return
       this.verdict = text
       this.isSaved = true

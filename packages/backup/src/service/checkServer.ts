@@ -1,6 +1,6 @@
 /** Runs `OverlapCheck.checkExisting` beside a backup, so that a slow or failing check holds up no write. */
 import type { Archive } from "@reefkv/archive/internal"
-import { Clock, Effect, Latch } from "effect"
+import { Clock, Effect, Fiber, Latch } from "effect"
 
 const pollMs = 100
 
@@ -10,8 +10,14 @@ export const checkServer = Effect.fnUntraced(function* (
   isAccepted: () => boolean,
   onWarning: (message: string) => void
 ) {
-  if (overlapCheck === undefined) return { warning: () => undefined, awaitEnd: (_ageMsMax: number) => Effect.void }
+  if (overlapCheck === undefined)
+    return {
+      warning: () => undefined,
+      awaitEnd: (_ageMsMax: number) => Effect.void,
+      stopAfter: (_ms: number) => Effect.void
+    }
   const wanted = Latch.makeUnsafe(false)
+  const begun = Latch.makeUnsafe(false)
   const settled = Latch.makeUnsafe(false)
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -19,11 +25,12 @@ export const checkServer = Effect.fnUntraced(function* (
   const check = Effect.gen(function* () {
     while (!isAccepted()) yield* Effect.timeoutOption(wanted.await, pollMs)
     beganMs = nowMs()
+    yield* begun.open
     yield* overlapCheck.checkExisting
     const warning = overlapCheck.warning()
     if (warning !== undefined) onWarning(warning)
   })
-  yield* Effect.forkScoped(Effect.ensuring(check, settled.open))
+  const fiber = yield* Effect.forkScoped(Effect.ensuring(check, settled.open))
   /** Waits until the check has ended, or has run for `ageMsMax`. */
   const awaitEnd = (ageMsMax: number): Effect.Effect<void> =>
     Effect.gen(function* () {
@@ -32,5 +39,9 @@ export const checkServer = Effect.fnUntraced(function* (
       const restMs = ageMsMax - (beganMs === undefined ? 0 : nowMs() - beganMs)
       if (restMs > 0) yield* Effect.timeoutOption(settled.await, restMs)
     })
-  return { warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()), awaitEnd }
+  return {
+    warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()),
+    awaitEnd,
+    stopAfter: (ms: number) => Effect.andThen(begun.await, Effect.delay(Fiber.interrupt(fiber), ms))
+  }
 })

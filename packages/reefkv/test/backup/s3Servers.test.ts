@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto"
 import { createOrRecognize, openArchive } from "@reefkv/archive/internal"
 import { checkDurableArchive, keepBackup } from "@reefkv/backup/internal"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { TestClock } from "effect/testing"
 import { partBytes } from "../../../archive/src/s3/upload.ts"
 import { BackupAlarm, statusOf } from "../../src/backup/BackupAlarm.ts"
@@ -18,7 +18,7 @@ const refusal = (status: number, code: string) => new Response(`<Error><Code>${c
 const stored = (body = "") => new Response(body, { headers: { etag: '"1"' } })
 
 /** `answers` are for the overlapping uploads, in turn. */
-const fakeS3 = (answers: ReadonlyArray<number> = [], bytesMax = Infinity) => {
+const fakeS3 = (answers: ReadonlyArray<number> = [], bytesMax = Infinity, mayOverwrite = true) => {
   const objects = new Map<string, Uint8Array>()
   const requests: Array<string> = []
   let uploads = 0
@@ -35,6 +35,7 @@ const fakeS3 = (answers: ReadonlyArray<number> = [], bytesMax = Infinity) => {
     }
     if (method === "GET") return objects.has(name) ? stored(objects.get(name)) : refusal(404, "NoSuchKey")
     if (method === "DELETE") return new Response(null, { status: objects.delete(name) ? 204 : 200 })
+    if (!mayOverwrite && !headers.has("if-none-match")) return refusal(403, "AccessDenied")
     const isTaken = headers.has("if-none-match") && objects.has(name)
     const status = name.startsWith(".probe-overlap-") ? answers[uploads++ % answers.length] : isTaken ? 412 : 200
     if (status !== 200) return refusal(status, status === 503 ? "SlowDown" : "Refused")
@@ -62,8 +63,35 @@ test.each([
   const archive = await start()
   await run(Effect.andThen(checkDurableArchive(archive), archive.overlapCheck.checkExisting))
   expect(archive.overlapCheck.warning()).toBeUndefined()
-  expect([...objects.keys()]).toEqual([".probe-conditions", ...(isSaved ? [".probe-overlap"] : [])])
+  expect([...objects.keys()]).toEqual([".probe-conditions", ".probe-overlap"])
+  expect(String(objects.get(".probe-overlap"))).toBe(isSaved ? "passed" : "attempt 1")
 })
+
+test.each([
+  ["has no result", [429], true, [7, 7, 7, 1]],
+  ["cannot save its result", atomic, false, [2, 2]]
+])("a probe that %s is not repeated at every start", async (_, answers, mayOverwrite, requestCounts) => {
+  const { requests, start } = fakeS3(answers, Infinity, mayOverwrite)
+  for (const count of requestCounts) {
+    await run((await start()).overlapCheck.checkExisting)
+    expect(requests.splice(0)).toHaveLength(count)
+  }
+})
+
+test(
+  "a check that fills the line gives way to the last flush",
+  inWorld(function* ({ archive, store }) {
+    const line = Semaphore.makeUnsafe(1)
+    const overlapCheck = { checkNew: () => Effect.void, checkExisting: line.withPermit(Effect.never), warning() {} }
+    const create = (name, content) => line.withPermit(archive.create(name, content))
+    const backup = yield* keepBackup({
+      ...{ archive: { ...archive, create, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+      ...{ source: "option", writer: "test", onNotice() {} }
+    })
+    yield* Effect.delay(store.write({ a: "1" }), 1_000)
+    expect([yield* backup.finish, yield* keysAt(archive)]).toEqual([undefined, { a: "1" }])
+  })
+)
 
 test("a new archive stays refused after two successes, until a restart finds a better server", async () => {
   const { start } = fakeS3([...atomic, ...atomic, ...racy, ...atomic])
@@ -78,11 +106,12 @@ test("a new archive stays refused after two successes, until a restart finds a b
 
 test.each([
   [racy, true, 1],
+  [[200, 200, 412, 412], true, 1],
   [atomic, false, 3]
 ])("an existing archive is probed once, and a restart only reads the verdict: %j", async (answers, warns, rounds) => {
   const { objects, requests, start } = fakeS3(answers)
   objects.set("log/1", new Uint8Array(1))
-  for (const expected of [`GET ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`, "GET"]) {
+  for (const expected of [`GET PUT ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`, "GET"]) {
     const archive = await start()
     await run(checkDurableArchive(archive))
     requests.length = 0
