@@ -1,6 +1,8 @@
 /** The writer's feed scans the stored versions only if they can include a commit that it needs. */
 import { expect, spyOn, test } from "bun:test"
 import { join } from "node:path"
+import { openLoader } from "@reefkv/client/internal/embedded"
+import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { mayHaveCommits } from "../../../backup/src/handover/differences.ts"
 import { ChangeScan } from "../../../storage/src/feed/ChangeScan.ts"
@@ -30,4 +32,28 @@ test("a store without the record of its newest commit rules out commits only aft
   const commits = new RecentCommits({ latest: { get: () => undefined } }, 1)
   const ts = 1_000n << 18n
   expect([999, 1_000, undefined].map((limitMs) => commits.hasNoneSince(ts, limitMs))).toEqual([true, false, false])
+})
+
+test("a feed finds the commits of a loader, which the store has not recorded", async () => {
+  using files = scratch()
+  await inWorld(function* () {
+    const directory = join(files.root, "db")
+    yield* (yield* openStore({ directory })).close
+    const commitTs = yield* Effect.gen(function* () {
+      const loader = yield* openLoader(directory, undefined)
+      yield* loader.write("txn", [{ key: Buffer.from("a"), value: Buffer.from("1"), expiresAt: 0 }], false)
+      yield* loader.updateBackupState(pdpb.UpdateBackupStateRequest.create({}))
+      return loader.commitTs
+    }).pipe(Effect.scoped)
+    const { endpoint } = yield* openStore({ directory })
+    expect(yield* mayHaveCommits(endpoint, commitTs - 1n)).toBe(true)
+    expect(yield* mayHaveCommits(endpoint, commitTs)).toBe(false)
+  })()
+})
+
+test("without commits, the locks are still checked, and scanned for a reader of prewrites", () => {
+  const range = { start: EMPTY, end: EMPTY }
+  const scan = (commitsOnly: boolean) => new ChangeScan(range, 1n, { commitsOnly, oldValues: false }, true)
+  expect(scan(true).rowsRead()).toEqual([{ cf: "lock", range }])
+  expect(scan(false).over).toBe(false)
 })

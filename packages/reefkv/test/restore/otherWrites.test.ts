@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { restoreAt } from "@reefkv/backup/internal"
 import { openStore as openByteStore } from "@reefkv/client/internal"
 import { Effect } from "effect"
+import { decodeRestored } from "../../../backup/src/writer/takeover.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { scratch } from "../salvage/support.ts"
 import { useVirtualTime } from "../virtualTime.ts"
@@ -73,6 +74,9 @@ test("a copy whose other writes have left no difference follows the holder as a 
 const uncounted = {
   *"a restore through an endpoint that cannot count"(archive, copy) {
     yield* restoreAt(archive, { ...copy.endpoint, isOnlyWriter: undefined })
+    // Releases up to 0.10 would continue the log at any real timestamp.
+    const marks = (yield* copy.endpoint.records.list("log/")).flatMap(({ text }) => decodeRestored(text) ?? [])
+    expect(marks.map(({ endTs }) => endTs)).toEqual([0n])
   },
   *"a resumed restore"(archive, copy) {
     const target = copy.endpoint
