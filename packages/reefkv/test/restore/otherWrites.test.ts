@@ -2,8 +2,10 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { restoreAt } from "@reefkv/backup/internal"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { openStore as openByteStore } from "@reefkv/client/internal"
 import { Effect } from "effect"
+import { trackOwnWrites } from "../../../backup/src/endpoint/ownWrites.ts"
 import { decodeRestored } from "../../../backup/src/writer/takeover.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { scratch } from "../salvage/support.ts"
@@ -70,6 +72,19 @@ test("a copy whose other writes have left no difference follows the holder as a 
   await db.in(rows).put("own", 1)
   expect(await db.in(rows).count()).toBe(3)
 })
+
+test(
+  "a row written during a transaction of the restore still counts after that transaction",
+  inWorld(function* () {
+    const clients = yield* makeEmbeddedClient({})
+    const { isOnlyWriter, txn } = trackOwnWrites(clients.txn, clients.embedded)
+    const put = (key: string) => (tx) => Effect.sync(() => tx.put(Buffer.from(key), Buffer.from("1")))
+    yield* txn.transaction(put("first"))
+    expect(isOnlyWriter()).toBe(true)
+    yield* txn.transaction((tx) => Effect.andThen(clients.txn.transaction(put("other")), put("second")(tx)))
+    expect(isOnlyWriter()).toBe(false)
+  })
+)
 
 const uncounted = {
   *"a restore through an endpoint that cannot count"(archive, copy) {
