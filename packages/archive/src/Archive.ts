@@ -49,6 +49,8 @@ export interface OverlapCheck {
   checkNew(waitMsMax: number): Effect.Effect<void, ArchiveError>
   /** Reads the archive's saved verdict, or else tests the server and saves the verdict. */
   readonly checkExisting: Effect.Effect<void>
+  /** The total time of the checks' uploads, which can fill a slow line. A running check does not count yet. */
+  readonly uploadMs: number
   /** The text for the user, after a finding. */
   warning(): string | undefined
 }

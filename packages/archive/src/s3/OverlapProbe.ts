@@ -33,6 +33,7 @@ const logFailure = ({ message }: { readonly message: string }) =>
   Effect.logDebug(`the check of overlapping uploads is incomplete: ${message}`)
 
 export class OverlapProbe implements OverlapCheck {
+  uploadMs = 0
   private readonly bucket: Bucket
   /** A finding stays, because a writer that probed at each retry would eventually miss the race. */
   private verdict: "passed" | "failed" | undefined
@@ -89,15 +90,26 @@ export class OverlapProbe implements OverlapCheck {
     Effect.scoped
   )
 
-  private readonly probe = Effect.fnUntraced({ self: this }, function* () {
-    this.hasProbed = true
-    const endMs = (yield* Clock.currentTimeMillis) + repeatWithinMs
-    for (let round = 0; round < roundsMax; round++) {
-      const { created, refused } = yield* this.sendRound()
-      const hasOneWinner = created === 1 && refused === uploads - 1
-      if (!hasOneWinner || (yield* Clock.currentTimeMillis) >= endMs) return
-    }
-  })
+  private readonly probe = Effect.fnUntraced(
+    { self: this },
+    function* () {
+      this.hasProbed = true
+      const clock = yield* Clock.Clock
+      const startNs = clock.monotonicTimeNanosUnsafe()
+      const elapsedMs = (): number => Number(clock.monotonicTimeNanosUnsafe() - startNs) / 1e6
+      yield* Effect.addFinalizer(() =>
+        Effect.sync(() => {
+          this.uploadMs += elapsedMs()
+        })
+      )
+      for (let round = 0; round < roundsMax; round++) {
+        const { created, refused } = yield* this.sendRound()
+        const hasOneWinner = created === 1 && refused === uploads - 1
+        if (!hasOneWinner || elapsedMs() >= repeatWithinMs) return
+      }
+    },
+    Effect.scoped
+  )
 
   /** Leaves the verdict open if an upload has failed without a finding, or if all were throttled. */
   private readonly sendRound = Effect.fnUntraced({ self: this }, function* () {

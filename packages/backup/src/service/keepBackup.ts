@@ -189,7 +189,15 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const work = state === "base" ? "the base was not complete" : unsent
     return `${work} within ${flushMsMax / 1_000} s`
   })
-  const inTime = Effect.timeoutOrElse({ duration: flushMsMax, orElse: () => whyNot })
+  // The time that the check of the server takes from a flush is added to the flush's limit.
+  const timeout = Effect.gen(function* () {
+    const checkMs = (): number => archive.overlapCheck?.uploadMs ?? 0
+    const beforeMs = checkMs()
+    yield* Effect.sleep(flushMsMax)
+    if (checkMs() > beforeMs) yield* Effect.sleep(Math.min(checkMs() - beforeMs, flushMsMax))
+  })
+  const inTime = (work: Effect.Effect<string | undefined>): Effect.Effect<string | undefined> =>
+    Effect.flatten(Effect.raceFirst(Effect.map(work, Effect.succeed), Effect.as(timeout, whyNot)))
   const setClosing = (isClosing: boolean) =>
     Effect.sync(() => {
       if (options.handover !== undefined) options.handover.isClosing = isClosing

@@ -6,6 +6,7 @@ import { checkDurableArchive, keepBackup } from "@reefkv/backup/internal"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect, Semaphore } from "effect"
 import { TestClock } from "effect/testing"
+import { OverlapProbe } from "../../../archive/src/s3/OverlapProbe.ts"
 import { partBytes } from "../../../archive/src/s3/upload.ts"
 import { BackupAlarm, statusOf } from "../../src/backup/BackupAlarm.ts"
 import { dayMs, inWorld, keysAt, problemOf, startWriter } from "../writerWorld.ts"
@@ -90,6 +91,25 @@ test(
     })
     yield* Effect.delay(store.write({ a: "1" }), 1_000)
     expect([yield* backup.finish, yield* keysAt(archive)]).toEqual([undefined, { a: "1" }])
+  })
+)
+
+test(
+  "the check of a new archive on a slow line does not count against the time of the first flush",
+  inWorld(function* ({ archive, store }) {
+    const send = ({ body }) => (body?.length > 1_000 ? Effect.never : Effect.undefined)
+    const overlapCheck = new OverlapProbe({ settings: {}, send })
+    const slowStart = yield* Effect.cached(Effect.sleep(6_000))
+    const create = (name, content) =>
+      Effect.andThen(name.startsWith("log/") ? slowStart : Effect.void, archive.create(name, content))
+    overlapCheck.checkExisting = Effect.void
+    yield* store.write({ a: "1" })
+    const backup = yield* keepBackup({
+      ...{ archive: { ...archive, create, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+      ...{ source: "option", writer: "test", onNotice() {} }
+    })
+    expect(yield* backup.finish).toBeUndefined()
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
   })
 )
 
