@@ -133,3 +133,25 @@ test("an embedded write that was delayed commits above a timestamp at which noth
   await kv.transaction((tx) => tx.put(key, "last"))
   expect(textOf(await firstOf(kv.watch({ since })))).toBe("delayed")
 })
+
+test("a watch resumes between embedded transactions that were delayed together", async () => {
+  await using world = await virtualStore()
+  const store = await world.run(openStore())
+  const kv = makeKv(store, async () => {})
+  const names = ["a", "b", "c"]
+  let since = await kv.snapshot().timestamp()
+  const admitWrites = gateOf(store.embedded).gate.guard()
+  const delayed = Promise.all(names.map((name) => kv.transaction((tx) => tx.put(name, name))))
+  await world.clock.pause(1)
+  admitWrites()
+  await delayed
+  const seen = []
+  while (seen.length < names.length) {
+    for await (const { revision, value } of kv.watch({ since })) {
+      seen.push(textOf(value))
+      since = revision
+      break
+    }
+  }
+  expect(seen.toSorted()).toEqual(names)
+})

@@ -49,8 +49,11 @@ export interface SingleStoreScheduler {
   readonly client: LocalSchedulerClient
   /** Returns undefined if it would have to wait. The caller then uses `client.timestamp`. */
   readonly timestampUnsafe: () => bigint | undefined
-  /** The highest timestamp that was issued since the start, or 0n. It needs neither the clock nor the disk. */
-  readonly lastTimestamp: () => bigint
+  /**
+   * The highest timestamp that was issued since the start, for a prewrite to commit above. It never needs the disk.
+   * If the previous prewrite got that one, a new one is issued: a watch cannot resume between commits of one timestamp.
+   */
+  readonly prewriteTimestamp: () => bigint
   /** The clock of the timestamps. The owner calls `ready` first, `checkClock` at intervals, and `close` last. */
   readonly time: Pick<
     Tso,
@@ -183,6 +186,11 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       if (ts > lastTs) lastTs = ts
       return ts
     }
+    const savedTimestamp = (): bigint | undefined => {
+      const ts = tso.nextSaved()
+      return ts && issue(ts)
+    }
+    let prewriteTs = 0n
 
     return {
       clusterId,
@@ -193,7 +201,10 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         const ts = tso.nextUnsafe(1)
         return ts && issue(ts)
       },
-      lastTimestamp: () => lastTs,
+      prewriteTimestamp: () => {
+        prewriteTs = lastTs > prewriteTs ? lastTs : (savedTimestamp() ?? lastTs)
+        return prewriteTs
+      },
       advanceTxnSafePoint: (target) => changing.withPermit(advanceTxnSafePoint(target)),
       advanceGcSafePoint: (target) => changing.withPermit(advanceGcSafePoint(target)),
       client: {
@@ -202,10 +213,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         bootstrap,
         allocId: ids.alloc(1),
         timestamp: Effect.map(tso.next(1), issue),
-        savedTimestamp: () => {
-          const ts = tso.nextSaved()
-          return ts && issue(ts)
-        },
+        savedTimestamp,
         gcSafePoint: Effect.sync(() => points.gc),
         // This scheduler is copied with its store, so it cannot detect a restored copy, and needs no record of the run.
         putStore: (next) =>

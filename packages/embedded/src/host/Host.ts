@@ -163,7 +163,7 @@ const start = Effect.fnUntraced(function* (
       trustsTimestamps: true
     },
     timestampNow: scheduler.timestampUnsafe,
-    lastTimestamp: scheduler.lastTimestamp,
+    lastTimestamp: scheduler.prewriteTimestamp,
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
