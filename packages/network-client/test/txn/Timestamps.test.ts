@@ -41,3 +41,28 @@ test("with answers in any order, timestamps are new, distinct, and above those o
     }
   }
 })
+
+/** The test answers each request by calling its entry of `requests`. */
+const withManualAnswers = () => {
+  const requests = []
+  const timestamp = () => Effect.callback((resume) => void requests.push(resume))
+  return { requests, timestamps: new Timestamps({ timestamp }) }
+}
+
+test("a moment accepts a lower timestamp from a scheduler that has started from an older copy", () => {
+  const { requests, timestamps } = withManualAnswers()
+  for (const ts of [100n, 5n]) {
+    const moment = Effect.runFork(timestamps.takeForMoment(0))
+    requests.pop()(Effect.succeed(ts))
+    expect(moment.pollUnsafe()?.value).toBe(ts)
+  }
+})
+
+test("a moment keeps the timestamp from a later request if its own request fails", () => {
+  const { requests, timestamps } = withManualAnswers()
+  const moment = Effect.runFork(timestamps.takeForMoment(0))
+  Effect.runFork(timestamps.take(0))
+  requests[1](Effect.succeed(7n))
+  requests[0](Effect.fail("timed out"))
+  expect(moment.pollUnsafe()?.value).toBe(7n)
+})
