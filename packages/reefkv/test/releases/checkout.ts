@@ -16,7 +16,7 @@ export const checkoutOf = async (commit: string): Promise<string> => {
   mkdirSync(cache, { recursive: true })
   const partial = mkdtempSync(`${folder}-`)
   try {
-    await new Bun.Archive(await Bun.$`git archive ${commit}`.cwd(root).bytes()).extract(partial)
+    await new Bun.Archive(await Bun.$`git archive ${commit}`.cwd(root).arrayBuffer()).extract(partial)
     await Bun.$`${process.execPath} install --frozen-lockfile --production --ignore-scripts`.cwd(partial).quiet()
     // Another run may have been faster.
     if (!existsSync(folder)) renameSync(partial, folder)
