@@ -91,7 +91,7 @@ describe("split keys", () => {
           [["t", "t"], "Refused"],
           [["t", "p"], "Refused"],
           [[], "Refused"],
-          [Array.from({ length: 1_025 }, (_, i) => `z${String(i).padStart(5, "0")}`), "Refused"]
+          [Array.from({ length: 2_049 }, (_, i) => `z${String(i).padStart(5, "0")}`), "Refused"]
         ]
         for (const [keys, tag] of refusals) expect((yield* store.admin("z", split(...keys)))._tag).toBe(tag)
         expect((yield* store.admin("z", split("t"), { epoch: old }))._tag).toBe("EpochNotMatch")
