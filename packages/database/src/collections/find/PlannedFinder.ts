@@ -106,7 +106,7 @@ export class PlannedFinder implements RowFinder {
     const planned = planPage(this.input, unlimited).next()
     const source = planned.done === true ? planned.value.source : undefined
     const needsNoSort = source?.residual.length === 0 && !source.isSparse && this.walksAnyLength(source)
-    return needsNoSort ? this.orderedRows(unlimited).walk(source) : this.sortedIfPossible()
+    return needsNoSort ? this.walkAll(source, this.selection) : this.sortedIfPossible()
   }
 
   /** Sorts what an unsorted total would read. Beyond the limits of a sort, only a walk can give the order. */
@@ -130,15 +130,26 @@ export class PlannedFinder implements RowFinder {
   /** Whether a total can walk this source, however many rows it has. */
   private walksAnyLength(source: Source): boolean {
     const { input, terms } = this
-    const { conditions, order, path, prefix } = source
+    const { order, path, prefix } = source
     if (order === undefined) return false
     // A transaction or a live query must read what its unsorted total reads, or it could conflict with more writes.
     if (!input.mayCount && (planScan(input).next().value !== source || secondInputOf(input, source) !== undefined))
       return false
     // A walk sorts its ties, which can exceed the limits too, unless only their keys are left to order them.
-    const isServed = ({ on }: Term): boolean =>
-      order.columns.includes(on as string) || fixedValueOf(conditions, terms, on) !== undefined
-    return order.isExact || (terms.every(isServed) && prefix.length + order.columns.length === path.fields.length)
+    const servesAll = this.termsServedBy(source).length === terms.length
+    return order.isExact || (servesAll && prefix.length + order.columns.length === path.fields.length)
+  }
+
+  private termsServedBy({ conditions, order }: Source): ReadonlyArray<Term> {
+    const { terms } = this
+    return terms.filter(
+      ({ on }) => order?.columns.includes(on as string) || fixedValueOf(conditions, terms, on) !== undefined
+    )
+  }
+
+  /** Terms after an exact order decide nothing. A total does not read their values, which may have no order. */
+  private walkAll(source: Source, selection: Selection): Pages<Listed> {
+    return new OrderedRows(this.reader, this.termsServedBy(source), selection, undefined, unlimited).walk(source)
   }
 
   private async sourceOfLongTotal(): Promise<Source | undefined> {
@@ -151,11 +162,11 @@ export class PlannedFinder implements RowFinder {
 
   /** `where` is not called again for the rows that it has accepted. */
   private walkAgain(source: Source, accepted: ReadonlyArray<Position>): Pages<Listed> {
-    const { reader, selection, terms } = this
+    const { selection } = this
     const { where: given } = selection
     const keys = new Set(given && accepted.map(({ key }) => mapKey(key)))
     const where = given && ((listed: Listed) => keys.has(mapKey(listed[0])) || given(listed))
-    return new OrderedRows(reader, terms, { ...selection, where }, undefined, unlimited).walk(source)
+    return this.walkAll(source, { ...selection, where })
   }
 
   /** A better plan leaves out the rows that the first one has yielded, so the program's functions get no row twice. */

@@ -60,3 +60,12 @@ test("a total answers if its sort values have no order, and rejects if its sort 
   const failing = summedIds(table.find({}, { sort: [({ prize }) => prize.length] }))
   expect(await failing.catch((error) => error)).toMatchObject({ reason: "invalid-value", key: [0] })
 })
+
+test("a total that walks the keys or an index ignores the sort values after the key", async () => {
+  await using world = await virtualStore()
+  const table = world.process().in(scores)
+  await table.createMany(range(5).map((id) => ({ ...score(id), prize: {} })))
+  expect(await summedIds(table.find({}, { sort: ["id", "prize"] }))).toEqual(range(5))
+  const sort = ["team", { on: "id", reverse: true }, "prize"]
+  expect(await summedIds(table.find({ team: 0 }, { sort }))).toEqual([4, 2, 0])
+})
