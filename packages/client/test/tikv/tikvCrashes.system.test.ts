@@ -80,6 +80,21 @@ test.each(["V1TTL", "V2"])("our stores with %s serve TTLs after a default TiKV h
   expect(await kv.getTtl("k")).toBeWithin(1, 1_002)
 })
 
+test.each(["has no mark", "joins later"])("beside a TiKV, a store of ours that %s serves all writes", async (how) => {
+  const [{ address }] = await Effect.runPromise((await t.connect()).client.stores())
+  await using ours = await likeTikv(t.cluster.address, { behaviours: [] })
+  let lists = 0
+  const GetAllStores = async (request, next) => {
+    const reply = await next(request)
+    const change = how === "has no mark" ? { apiVersion: "", run: undefined } : lists++ === 0 && { id: 800 }
+    const tikv = metapb.Store.create({ id: 900, address, deployPath: "/bin" })
+    return { ...reply, stores: [...reply.stores.map((store) => ({ ...store, ...change })), tikv] }
+  }
+  ours.intercept({ calls: { GetAllStores } })
+  await using kv = await connect(ours.address)
+  expect(await failureOf(kv.delete("k", { columnFamily: "lock" }))).toBeUndefined()
+})
+
 test("ctl neither follows the raw keys of V1, nor restores the column family write", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-crashes-"))
   try {

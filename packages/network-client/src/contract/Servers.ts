@@ -19,7 +19,7 @@ export type ServerKind =
     }
 
 export interface Servers {
-  /** Undefined until it was found out. It never changes after that. */
+  /** Undefined until it was found out. After that, only `ownStoreIds` can grow. */
   readonly known: () => ServerKind | undefined
   readonly learn: (deadlineMs: number) => Effect.Effect<ServerKind, KvError>
 }

@@ -5,7 +5,7 @@ import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind, type Servers } from "../contract/Servers.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { type Answers, type AskedScheduler, askApiVersion } from "./askApiVersion.ts"
-import { areOwnStores } from "./storeKinds.ts"
+import { areOwnStores, ownStoreIdsIn } from "./storeKinds.ts"
 
 /** The pause while no store answers. */
 const againMs = 100
@@ -67,6 +67,8 @@ export const askServers = Effect.fnUntraced(function* (
   const allStores: AskedScheduler["allStores"] = (deadlineMs) =>
     Effect.map(pd.allStores(deadlineMs), (stores) => {
       if (areOwnStores(stores)) onKind(reefKv)
+      if (kind?.name === "TiKV" && kind.ownStoreIds?.length)
+        kind = { ...kind, ownStoreIds: [...new Set([...kind.ownStoreIds, ...ownStoreIdsIn(stores)])] }
       return stores
     })
   return {

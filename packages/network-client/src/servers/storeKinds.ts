@@ -23,8 +23,11 @@ export const hasStoreOf = (stores: ReadonlyArray<metapb.Store>, kind: StoreKind)
 export const areOwnStores = (stores: ReadonlyArray<metapb.Store>): boolean =>
   hasStoreOf(stores, "ReefKV") && !hasStoreOf(stores, "TiKV")
 
-export const ownStoreIdsIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<StoreId> =>
-  stores.filter((store) => kindOfStore(store) === "ReefKV").map(({ id }) => id)
+/** Beside a store with TiKV's mark, an unmarked store is ours. */
+export const ownStoreIdsIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<StoreId> => {
+  const kindOf = hasStoreOf(stores, "TiKV") ? storeKindOf : kindOfStore
+  return stores.filter((store) => kindOf(store) === "ReefKV").map(({ id }) => id)
+}
 
 /** The stores of another kind than the oldest one. They cannot read its snapshots, so they have no data. */
 export const straysIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<metapb.Store> => {
