@@ -232,6 +232,17 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   // Writes wait for fibers that start in immediates. Bun's `expect().rejects` blocks those that are due, so they must run first.
   if (kept !== undefined && handover !== undefined) yield* Effect.timeoutOption(handover.awaitRole, ownerStartMs)
 
+  /** The check of the server can extend the owner's limit. So a full wait goes on while the owner is known to run. */
+  const askForFlush = (msMax: number) => {
+    if (msMax < flushMsMax) return ask("flush", msMax)
+    const silence = Effect.gen(function* () {
+      yield* Effect.sleep(msMax - statusMsMax)
+      const [status] = yield* Effect.all([ask("status", statusMsMax), Effect.sleep(statusMsMax)], { concurrency: 2 })
+      return typeof status === "string" ? status : yield* Effect.never
+    })
+    return Effect.raceFirst(ask("flush", answerMs), silence)
+  }
+
   /** Returns early if this process becomes the owner. */
   const askOwner = Effect.fnUntraced(function* (shared: string) {
     let file: FlushFile | undefined
@@ -239,7 +250,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     const began = clock.monotonicTimeNanosUnsafe()
     const waitedMs = (): number => Number(clock.monotonicTimeNanosUnsafe() - began) / 1e6
     while (kept === undefined) {
-      const answer = yield* ask("flush", flushMsMax + checkEveryMs - waitedMs())
+      const answer = yield* askForFlush(flushMsMax + checkEveryMs - waitedMs())
       const flushed = typeof answer === "string" ? undefined : answer
       droppedByOwner ??= flushed?.droppedBecause
       const { problem, state } = guestReport(shared, flushed?.report)
