@@ -18,7 +18,7 @@ import { checkServer } from "./checkServer.ts"
 export const flushMsMax = 8_000
 /** A close waits for the check of the server, because a short-lived program would otherwise begin it at each start. */
 const checkAtCloseMsMax = 4_000
-/** The uploads of that check take most of a slow line, so it may run beside the last flush only for this long. */
+/** The uploads of that check take most of a slow line, so it may run beside a flush only for this long. */
 const checkBesideFlushMsMax = 2_000
 const checkForStatusMsMax = 1_000
 const pauseMsMin = 500
@@ -196,21 +196,23 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     yield* Effect.sleep(flushMsMax)
     if (checkMs() > beforeMs) yield* Effect.sleep(Math.min(checkMs() - beforeMs, flushMsMax))
   })
+  const freeLine = Effect.andThen(server.stopAfter(checkBesideFlushMsMax), Effect.never)
   const inTime = (work: Effect.Effect<string | undefined>): Effect.Effect<string | undefined> =>
-    Effect.flatten(Effect.raceFirst(Effect.map(work, Effect.succeed), Effect.as(timeout, whyNot)))
+    Effect.flatten(
+      Effect.raceFirst(Effect.map(Effect.raceFirst(work, freeLine), Effect.succeed), Effect.as(timeout, whyNot))
+    )
   const setClosing = (isClosing: boolean) =>
     Effect.sync(() => {
       if (options.handover !== undefined) options.handover.isClosing = isClosing
     })
   const lastFlush = Effect.ensuring(Effect.andThen(setClosing(true), flush()), setClosing(false))
   const finish = Effect.tap(lastFlush, (why) => (why === undefined && options.handover?.release) || Effect.void)
-  const freeLine = Effect.andThen(server.stopAfter(checkBesideFlushMsMax), Effect.never)
   return {
     report,
     awaitServerCheck: server.awaitEnd(checkForStatusMsMax),
     flush: inTime(flush()),
     flushAll: inTime(flush("flushAll")),
-    finish: Effect.flatMap(Effect.timed(inTime(Effect.raceFirst(finish, freeLine))), ([time, why]) =>
+    finish: Effect.flatMap(Effect.timed(inTime(finish)), ([time, why]) =>
       Effect.as(server.awaitEnd(Math.min(checkAtCloseMsMax, flushMsMax - Duration.toMillis(time))), why)
     )
   }

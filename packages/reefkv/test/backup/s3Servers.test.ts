@@ -79,20 +79,21 @@ test.each([
   }
 })
 
-test(
-  "a check that fills the line gives way to the last flush",
-  inWorld(function* ({ archive, store }) {
-    const line = Semaphore.makeUnsafe(1)
-    const overlapCheck = { checkNew: () => Effect.void, checkExisting: line.withPermit(Effect.never), warning() {} }
-    const create = (name, content) => line.withPermit(archive.create(name, content))
-    const backup = yield* keepBackup({
-      ...{ archive: { ...archive, create, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
-      ...{ source: "option", writer: "test", onNotice() {} }
+for (const call of ["finish", "flush"])
+  test(
+    `a check that fills the line gives way to ${call}`,
+    inWorld(function* ({ archive, store }) {
+      const line = Semaphore.makeUnsafe(1)
+      const overlapCheck = { checkNew: () => Effect.void, checkExisting: line.withPermit(Effect.never), warning() {} }
+      const create = (name, content) => line.withPermit(archive.create(name, content))
+      const backup = yield* keepBackup({
+        ...{ archive: { ...archive, create, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+        ...{ source: "option", writer: "test", onNotice() {} }
+      })
+      yield* Effect.delay(store.write({ a: "1" }), 1_000)
+      expect([yield* backup[call], yield* keysAt(archive)]).toEqual([undefined, { a: "1" }])
     })
-    yield* Effect.delay(store.write({ a: "1" }), 1_000)
-    expect([yield* backup.finish, yield* keysAt(archive)]).toEqual([undefined, { a: "1" }])
-  })
-)
+  )
 
 test(
   "the check of a new archive on a slow line does not count against the time of the first flush",
