@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { metapb } from "@reefkv/wire"
 import { allowsRestart } from "@reefkv/wire/internal"
 import { Effect } from "effect"
+import { connectData } from "../../../backup/src/endpoint/connectEndpoint.ts"
 import { jsonAt, runAt } from "../../../ctl/test/support/runCtl.ts"
 import { connect, type Kv, toBytes } from "../../src/index.ts"
 import type { Layer } from "./Behaviour.ts"
@@ -93,6 +94,11 @@ test.each(["has no mark", "joins later"])("beside a TiKV, a store of ours that %
   ours.intercept({ calls: { GetAllStores } })
   await using kv = await connect(ours.address)
   expect(await failureOf(kv.delete("k", { columnFamily: "lock" }))).toBeUndefined()
+})
+
+test("a backup can follow an empty TiKV with V1", async () => {
+  const data = await Effect.runPromise(Effect.scoped(connectData({ endpoints: [t.address] })))
+  expect(data.openCommitFeed).toBeFunction()
 })
 
 test("ctl neither follows the raw keys of V1, nor restores the column family write", async () => {
