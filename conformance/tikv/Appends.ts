@@ -7,7 +7,7 @@ import type { Rng } from "../../packages/sim/src/rng/index.ts"
 export const lists = collection("lists", { key: [Number], value: z.object({ words: z.string() }) })
 
 /** The rows in use move on as transactions commit, so that lists stay short and new rows keep appearing in read ranges. */
-const rowsInUse = 96
+const rowsInUse = 400
 const commitsPerRow = 6
 
 export const wordsOf = (row: { readonly words: string } | undefined): Array<string> => row?.words.split(" ") ?? []
@@ -37,11 +37,15 @@ export class Appends {
     const from = anyId()
     const how = rng.pick(["keys", "keys", "forward", "reverse"] as const)
     // A write near the reads makes write skew likely, and a far one often lies in another region.
-    const written = new Set([...(rng.chance(0.85) ? [from + rng.below(2)] : []), ...(rng.chance(0.3) ? [anyId()] : [])])
+    const written = new Set([
+      ...(rng.chance(0.75) ? [from + rng.below(2)] : []),
+      ...(rng.chance(0.15) ? [anyId()] : [])
+    ])
     return this.record(db, async (tx, steps) => {
-      await this.read(tx, steps, from, 2, how)
+      const rows = await this.read(tx, steps, from, 2, how)
       for (const id of written) {
-        const [key, values, value] = [`${id}`, wordsOf(await tx.in(lists).get(id)), `${++this.lastWord}`]
+        const row = id - from in rows ? rows[id - from] : await tx.in(lists).get(id)
+        const [key, values, value] = [`${id}`, wordsOf(row), `${++this.lastWord}`]
         steps.push({ type: "read", key, values }, { type: "append", key, value })
         await tx.in(lists).put(id, { words: [...values, value].join(" ") })
       }
@@ -74,10 +78,11 @@ export class Appends {
     }
     const rows = how === "keys" ? await tx.in(lists).getMany(ids) : await list()
     for (const [i, id] of ids.entries()) steps.push({ type: "read", key: `${id}`, values: wordsOf(rows[i]) })
+    return rows
   }
 
   /** An attempt that the client has repeated counts as failed, so none of its words may ever be read. */
-  private async record(db: Database, body: (tx: Transaction, steps: Array<Step>) => Promise<void>): Promise<void> {
+  private async record(db: Database, body: (tx: Transaction, steps: Array<Step>) => Promise<unknown>): Promise<void> {
     const called = this.clock++
     const attempts: Array<Array<Step>> = []
     const attempt = (tx: Transaction) => {

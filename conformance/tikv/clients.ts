@@ -5,9 +5,22 @@ import { flagArgs, type RealProcess, spawnProcess } from "@reefkv/process/testin
 import { type ConnectOptions, connect, type Database } from "reefkv"
 import { scaled } from "../../packages/process/src/testing/deadlines.ts"
 import { pemFiles, waitTimeoutMs } from "./PdApi.ts"
-import { TikvCluster, type TikvOptions } from "./TikvCluster.ts"
+import { type Settings, TikvCluster, type TikvOptions } from "./TikvCluster.ts"
 
 export const timeoutMs = scaled(120_000)
+
+/** Fewer threads make larger batches. None of these settings changes a reply. */
+const lessCpuTime: Settings = {
+  "memory.enable-heap-profiling": false,
+  "server.stats-concurrency": 0,
+  "server.grpc-concurrency": 1,
+  "server.inspect-network-interval": "0s",
+  "raftstore.store-pool-size": 1,
+  "raftstore.store-io-pool-size": 0,
+  "raftstore.apply-pool-size": 1,
+  "raftstore.inspect-interval": "1s",
+  "raftstore.inspect-kvdb-interval": "0s"
+}
 
 /** PD learns of changes sooner than after a minute, and keeps its leadership while a busy machine stalls it. */
 export const startCluster = (options: TikvOptions = {}): Promise<TikvCluster> =>
@@ -15,11 +28,9 @@ export const startCluster = (options: TikvOptions = {}): Promise<TikvCluster> =>
     ...options,
     pdSettings: { lease: 10, "schedule.patrol-region-interval": "200ms", ...options.pdSettings },
     storeSettings: {
-      // Both cost CPU time, and change no reply.
-      "memory.enable-heap-profiling": false,
-      "server.stats-concurrency": 0,
+      ...lessCpuTime,
       "raftstore.pd-heartbeat-tick-interval": "3s",
-      "raftstore.pd-store-heartbeat-tick-interval": "3s",
+      "raftstore.pd-store-heartbeat-tick-interval": "5s",
       ...options.storeSettings
     }
   })

@@ -11,7 +11,11 @@ const boundariesMax = 4
 const changesMin = 3
 
 /** `names` has the beginnings of the names of the collections and queues that are in use. */
-export const splitAndMerge = async (cluster: TikvCluster, names: ReadonlySet<string>, pauseMs = 1_000) => {
+export const splitAndMerge = async (
+  cluster: TikvCluster,
+  names: ReadonlySet<string>,
+  pause = () => Bun.sleep(1_000)
+) => {
   const db = await connectTo(cluster)
   const codec = makeKeyCodec(cluster.options.apiVersion ?? "V1", "txn")
   const rng = new Rng("splits and merges")
@@ -51,7 +55,7 @@ export const splitAndMerge = async (cluster: TikvCluster, names: ReadonlySet<str
     await cluster.api.call("v1/operators", { name: "split-region", region_id, policy: "usekey", keys: [key] })
   }
   const running = (async () => {
-    for (; !isOver; await Bun.sleep(pauseMs)) {
+    for (; !isOver; await pause()) {
       // PD refuses an operator while the region has another, or lacks a replica. `stop` checks that enough have run.
       await change().catch((error) => {
         lastRefusal = error

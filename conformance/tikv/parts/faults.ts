@@ -14,10 +14,11 @@ import { splitAndMerge } from "../splitAndMerge.ts"
 import type { Server, TikvCluster } from "../TikvCluster.ts"
 
 const commitsMin = 5_000
-const workersPerClient = 6
+const workersPerClient = 16
 /** The kills are spread by commits, so a slow machine gets the same faults as a fast one. */
 const victims = ["store", "pd", "store", "pd", "store"] as const
 const commitsWithoutStore = 200
+const commitsPerRegionChange = 120
 const runTimeoutMs = 1_800_000
 const endId = -1
 
@@ -29,12 +30,12 @@ const busyStore = async ({ api, stores }: TikvCluster): Promise<Server> => {
 }
 
 await runPart(async () => {
-  await using cluster = await startCluster({ stores: 3 })
+  await using cluster = await startCluster({ stores: 3, storeSettings: { "cdc.min-ts-interval": "3s" } })
   const events: Array<string> = []
   await using db = await connectTo(cluster, { onEvent: ({ type }) => void events.push(type) })
   await using other = await connectTo(cluster)
   const archive = join(cluster.workplace.directory, "archive")
-  const backup = startCtl(cluster, "backup", archive, "--follow")
+  const backup = startCtl(cluster, "backup", archive, "--follow", "--interval", "5s")
   await until("the backup follows", async () => (await db.backupStatus())?.state === "following")
 
   const watch = db.in(lists).watch()
@@ -58,14 +59,15 @@ await runPart(async () => {
 
   const appends = new Appends(new Rng(`faults ${seedOr(1)}`))
   const { counts } = appends
-  const changing = await splitAndMerge(cluster, new Set([lists.name]), 2_000)
+  let isOver = false
+  const awaitCommits = async (count: number) => {
+    while (counts.committed < count && !isOver) await Bun.sleep(100)
+  }
+  const pause = () => (isOver ? Bun.sleep(100) : awaitCommits(counts.committed + commitsPerRegionChange))
+  const changing = await splitAndMerge(cluster, new Set([lists.name]), pause)
   await step(
     "transactions during kills",
     async () => {
-      let isOver = false
-      const awaitCommits = async (count: number) => {
-        while (counts.committed < count) await Bun.sleep(20)
-      }
       const kill = async () => {
         for (const [i, kind] of victims.entries()) {
           await awaitCommits(((i + 1) * commitsMin) / (victims.length + 2))
