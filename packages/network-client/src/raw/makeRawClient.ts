@@ -184,9 +184,18 @@ export const rawClientOver = (routing: Routing, whyNoWrites?: WriteHow["whyRefus
         const command = { ...ttlCommand(codec, toKey(key), cfOf(options)), whyRefused }
         const deadlineMs = deadline(options)
         const asked = withTtls(routing, deadlineMs, () => runner.runUntil(command, deadlineMs))
-        return Effect.map(asked, ({ reply }) =>
+        const readTtl = Effect.map(asked, ({ reply }) =>
           reply.notFound ? undefined : reply.ttl === 0 ? Number.POSITIVE_INFINITY : reply.ttl
         )
+        if (codec.api !== "V2" || isKnownToHave(routing, "noTtlAfterDelete")) return readTtl
+        const readValue = get(key, options).command
+        return Effect.gen(function* () {
+          const ttl = yield* readTtl
+          if (ttl !== Number.POSITIVE_INFINITY) return ttl
+          const { reply } = yield* runner.runUntil(readValue, deadlineMs)
+          // The value can be newer than the first answer.
+          return valueOf(reply) === undefined ? undefined : yield* readTtl
+        })
       }),
     checksum: (range = {}, options) =>
       runner.started(() => {

@@ -63,6 +63,8 @@ const abilities = {
   automaticGc: onlyReefKv,
   /** A leader serves every stale read. A leader of TiKV without a lease refuses it. */
   staleReadsAtLeader: onlyReefKv,
+  /** RawGetKeyTTL does not find a deleted key. With API version V2, TiKV reports it as a key that never expires. */
+  noTtlAfterDelete: onlyReefKv,
   /** A reverse scan needs no upper bound. TiKV finds nothing without one. */
   openReverseScans: onlyReefKv,
   /** With API version V1, TiKV's feed takes a key that begins with "r" for a raw key, and ends. */
