@@ -6,7 +6,7 @@
  * `await using` kills the processes and deletes the folder. It rejects if a server has panicked or ended by itself.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import {
   type Flags,
   flagArgs,
@@ -94,13 +94,16 @@ export class Server {
 
   /** Resolves when the server is ready. */
   async start(): Promise<void> {
-    const { flags, main, name, probe } = this.options
-    const run = spawnProcess({ name, main, args: flagArgs(flags), env: { no_proxy: "*", NO_PROXY: "*" } })
+    const { flags, logFolder, main, name, probe } = this.options
+    // TiKV locks a temporary file for its port, which a cluster in another network namespace may use too.
+    const env = { TMPDIR: dirname(logFolder), no_proxy: "*", NO_PROXY: "*" }
+    const run = spawnProcess({ name, main, args: flagArgs(flags), env })
     this.runs.push(run)
     await until(`${name} is ready`, () => !run.isRunning() || probe().then(() => true))
     if (run.isRunning()) return
     await run.ended
-    throw new Error(`${name} did not start:\n${this.log().slice(-shownLinesMax).join("\n")}`)
+    const complaints = this.log().filter((line) => line !== "" && !line.includes("[INFO]"))
+    throw new Error(`${name} did not start:\n${complaints.slice(-shownLinesMax).join("\n")}`)
   }
 
   /** Sends SIGKILL. */
@@ -222,6 +225,7 @@ export class TikvCluster implements AsyncDisposable {
 
   private makeScheduler(flags: Flags): Server {
     const folder = join(this.workplace.directory, "scheduler")
+    mkdirSync(folder)
     return new Server({
       name: "scheduler",
       address: this.address,
