@@ -14,6 +14,7 @@ export const testTimeoutMs = scaled(120_000)
 /** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
 export const concurrentTestsMax = 8
 const slowestShown = 40
+const quietSlowestShown = 10
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
 /** Beside many busy processes that is less than a tenth of a core, so its tests get longer timeouts. */
@@ -131,7 +132,10 @@ export const runTests = async (
   if (code !== 0) quiet?.printFailures()
   quiet?.close()
   const xml = (await file.exists()) ? await file.text() : ""
-  const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)
+  // Bun also saves the given timings of files that have not run.
+  const slowest = slowestFiles(await readFile(timings, "utf8"), Number.POSITIVE_INFINITY)
+    .filter(([name]) => quietFiles?.includes(name) ?? true)
+    .slice(0, quietFiles === undefined ? slowestShown : quietSlowestShown)
   await rm(folder, { recursive: true })
   const cpuSeconds = (Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6).toFixed(0)
   const endSeconds = (performance.now() / 1000).toFixed(0)
