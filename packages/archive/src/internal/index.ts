@@ -1,4 +1,6 @@
 /** These names serve only our own packages. */
+
+export type { OverlapCheck } from "../Archive.ts"
 export { type Archive, ArchiveError, type Chunks, type ListedObject, type ListOptions } from "../Archive.ts"
 export { checkConditions } from "../checkConditions.ts"
 export { chunksOf, joinChunks, readWhole } from "../chunks.ts"

@@ -1,17 +1,20 @@
 /** Runs `OverlapCheck.checkExisting` beside a backup, so that a slow or failing check holds up no write. */
-import type { Archive } from "@reefkv/archive/internal"
-import { Clock, Effect, Fiber, Latch } from "effect"
+import type { Archive, OverlapCheck } from "@reefkv/archive/internal"
+import { Clock, Deferred, Effect, Fiber, Latch } from "effect"
 
 const pollMs = 100
 
 /** `isAccepted`: the database writes or follows the archive. The check must not write to another database's archive. */
 export const checkServer = Effect.fnUntraced(function* (
-  { overlapCheck }: Archive,
+  archive: Archive,
   isAccepted: () => boolean,
   onWarning: (message: string) => void
 ) {
+  const { overlapCheck } = archive
   if (overlapCheck === undefined)
     return {
+      archive,
+      shortenNew: (_ms: number) => Effect.void,
       warning: () => undefined,
       awaitEnd: (_ageMsMax: number) => Effect.void,
       stopAfter: (_ms: number) => Effect.void
@@ -39,7 +42,25 @@ export const checkServer = Effect.fnUntraced(function* (
       const restMs = ageMsMax - (beganMs === undefined ? 0 : nowMs() - beganMs)
       if (restMs > 0) yield* Effect.timeoutOption(settled.await, restMs)
     })
+  const restOfNewMs = Deferred.makeUnsafe<number>()
+  const ofWriter: OverlapCheck = {
+    checkNew: (waitMsMax) =>
+      Effect.andThen(
+        Effect.raceFirst(overlapCheck.checkNew(waitMsMax), Effect.flatMap(Deferred.await(restOfNewMs), Effect.sleep)),
+        // This only reads the verdict, which an interrupted check can have reached.
+        overlapCheck.checkNew(0)
+      ),
+    checkExisting: overlapCheck.checkExisting,
+    get uploadMs() {
+      return overlapCheck.uploadMs
+    },
+    warning: () => overlapCheck.warning()
+  }
   return {
+    /** The archive for the writer, whose check of a new archive obeys `shortenNew`. */
+    archive: { ...archive, overlapCheck: ofWriter },
+    /** Leaves that check only this much more time. */
+    shortenNew: (ms: number) => Effect.asVoid(Deferred.succeed(restOfNewMs, ms)),
     warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()),
     awaitEnd,
     stopAfter: (ms: number) => Effect.andThen(begun.await, Effect.delay(Fiber.interrupt(fiber), ms))

@@ -20,6 +20,7 @@ export const flushMsMax = 8_000
 const checkAtCloseMsMax = 4_000
 /** The uploads of that check take most of a slow line, so it may run beside a flush only for this long. */
 const checkBesideFlushMsMax = 2_000
+const checkBesideRemoteFlushMsMax = 250
 const checkForStatusMsMax = 1_000
 const pauseMsMin = 500
 const pauseMsMax = 30_000
@@ -41,6 +42,8 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   readonly handover?: Handover | undefined
   readonly keepMs: number
   readonly intervalMs?: number | undefined
+  /** Flushes come from clients and nodes with their own timeouts, so the check of the server gives way almost at once. */
+  readonly hasRemoteFlushes?: boolean
   readonly onNotice: (notice: BackupNotice) => void
 }
 
@@ -138,7 +141,11 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       currentAtMs = nowMs()
     }
     const endpoint = yield* options.connect
-    const started = yield* (options.handover?.start ?? runWriter)(endpoint, archive, { intervalMs, keepMs, onEvent })
+    const started = yield* (options.handover?.start ?? runWriter)(endpoint, server.archive, {
+      intervalMs,
+      keepMs,
+      onEvent
+    })
     running = started
     // A writer stops if it finds an object of another one, such as the last object of the previous leader.
     yield* started.stopped
@@ -196,7 +203,10 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     yield* Effect.sleep(flushMsMax)
     if (checkMs() > beforeMs) yield* Effect.sleep(Math.min(checkMs() - beforeMs, flushMsMax))
   })
-  const freeLine = Effect.andThen(server.stopAfter(checkBesideFlushMsMax), Effect.never)
+  const stopCheck = options.hasRemoteFlushes
+    ? Effect.andThen(server.shortenNew(checkBesideRemoteFlushMsMax), server.stopAfter(checkBesideRemoteFlushMsMax))
+    : server.stopAfter(checkBesideFlushMsMax)
+  const freeLine = Effect.andThen(stopCheck, Effect.never)
   const inTime = (work: Effect.Effect<string | undefined>): Effect.Effect<string | undefined> =>
     Effect.flatten(
       Effect.raceFirst(Effect.map(Effect.raceFirst(work, freeLine), Effect.succeed), Effect.as(timeout, whyNot))

@@ -109,6 +109,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
       intervalMs: values.intervalMs,
       source: "option",
       writer: name,
+      hasRemoteFlushes: true,
       onNotice
     })
     const reportNow = Effect.suspend(() => report(scheduler, kept.report()))

@@ -114,6 +114,24 @@ test(
   })
 )
 
+test.each([
+  ["is slow", 0, "flushed"],
+  ["accepts two uploads", 2, "two overlapping uploads"]
+])("the first flush of a cluster does not wait for the check of a server that %s", (_, successes, expected) =>
+  inWorld(function* ({ archive, store }) {
+    const upload = (body) => (body[0] < successes ? Effect.succeed("created") : Effect.never)
+    const send = ({ body }) => (body?.length > 1_000 ? upload(body) : Effect.undefined)
+    const overlapCheck = new OverlapProbe({ settings: {}, send })
+    overlapCheck.checkExisting = Effect.void
+    const backup = yield* keepBackup({
+      ...{ archive: { ...archive, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+      ...{ source: "option", writer: "test", hasRemoteFlushes: true, onNotice() {} }
+    })
+    expect((yield* backup.flush) ?? "flushed").toContain(expected)
+    expect(overlapCheck.uploadMs).toBeLessThan(500)
+  })()
+)
+
 test("a new archive stays refused after two successes, until a restart finds a better server", async () => {
   const { start } = fakeS3([...atomic, ...atomic, ...racy, ...atomic])
   const archive = await start()
