@@ -11,7 +11,7 @@ export const inWatches: MutantsByName = {
   },
   "delayed-write-commits-below-watch": {
     what: "an embedded store commits a delayed write below the timestamp of a watch",
-    workload: "watch",
+    workload: "embedded-watch",
     in: "plainPrewrite",
     from: "env.lastTimestamp !== undefined",
     to: "false"

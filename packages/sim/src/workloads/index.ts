@@ -5,8 +5,16 @@ import { backup } from "./backup/index.ts"
 import { clusterWorkloads } from "./clusterWorkloads.ts"
 import { deploys, durable } from "./deploys/index.ts"
 import { disturbedWorkloads } from "./disturbed/index.ts"
+import { embeddedWatch } from "./embeddedWatch.ts"
 
-export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys, durable, ...disturbedWorkloads]
+export const workloads: ReadonlyArray<Workload> = [
+  ...clusterWorkloads,
+  backup,
+  deploys,
+  durable,
+  embeddedWatch,
+  ...disturbedWorkloads
+]
 
 /** Whether `name` is that of the workload or of its folder: `scenario` means every `scenario/…`. */
 export const isNamed = (workload: { readonly name: string }, name: string): boolean =>

@@ -58,7 +58,8 @@ export const watch: Workload = {
     run.start()
     const watching = Array.from({ length: watchers }, (_, i) => new WatchingClient(run, `w${i + 1}`))
     for (const one of watching) one.start()
-    const starts = new WatchStarts(run, settings)
+    const starts = new WatchStarts(run)
+    starts.startOnCluster(settings)
     run.forMs(calmStartsMs)
     const writers: Array<Writer> = []
     trouble(run, {

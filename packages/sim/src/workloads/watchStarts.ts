@@ -1,14 +1,10 @@
 /**
  * Watchers that read and write directly after the start of a watch, without waiting for its timestamp. The watch must report
- * that write, and every increment of a counter that the read has not seen. One watcher uses the cluster, over a slow link to
- * the scheduler. Another uses an embedded store, whose writes are delayed at its gate.
+ * that write, and every increment of a counter that the read has not seen.
  */
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
 import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client/parts"
-import * as memoryEngine from "@reefkv/engine-memory"
-import { Host, type Rng } from "@reefkv/sim-world/internal"
-import { Effect, Fiber, Scheduler, Stream } from "effect"
+import type { Host, Rng } from "@reefkv/sim-world/internal"
+import { Effect, Fiber, Scheduler, type Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import { TxnProcess } from "./TxnProcess.ts"
 
@@ -46,11 +42,9 @@ export class WatchStarts {
   private rounds = 0
   private isEnding = false
 
-  constructor(run: Run, settings: Partial<ClientOptions>) {
+  constructor(run: Run) {
     this.run = run
     this.rng = run.world.rng("watch starts")
-    this.startOnCluster(settings)
-    this.startEmbedded()
   }
 
   get isIdle(): boolean {
@@ -64,7 +58,8 @@ export class WatchStarts {
     for (const host of this.hosts) host.kill()
   }
 
-  private startOnCluster(settings: Partial<ClientOptions>): void {
+  /** The watcher's link to the scheduler is slower than its links to the stores. */
+  startOnCluster(settings: Partial<ClientOptions>): void {
     const { cluster } = this.run
     const begin = (name: string, step: (client: TxnClientService) => Effect.Effect<unknown, unknown>): Host => {
       const process = new TxnProcess(cluster, `client ${name}`, settings)
@@ -83,22 +78,15 @@ export class WatchStarts {
       from === watcher && cluster.scheduler.hosts.includes(to) ? delayMs : 0
   }
 
-  private startEmbedded(): void {
-    const { world } = this.run
-    const host = new Host(world, "embedded")
-    const program = Effect.gen({ self: this }, function* () {
-      const { embedded, txn } = yield* makeEmbeddedClient({ onClockWarning: (message) => world.log(message) })
-      const delayWrites = Effect.suspend(() => Effect.map(this.pause(), gateOf(embedded).gate.guard()))
+  /** `holdWrites` returns the function that lets the store's writes continue. */
+  startEmbedded(client: TxnClientService, holdWrites: () => () => void): Effect.Effect<void, never, Scope.Scope> {
+    return Effect.gen({ self: this }, function* () {
+      const delayWrites = Effect.suspend(() => Effect.map(this.pause(), holdWrites()))
       // Later watches share this registration, so the store does not learn of their start.
-      yield* Effect.forkScoped(Stream.runDrain(txn.watch({ prefix })))
-      for (const step of [delayWrites, increment(txn), this.round(txn, "embedded")])
+      yield* Effect.forkScoped(Stream.runDrain(client.watch({ prefix })))
+      for (const step of [delayWrites, increment(client), this.round(client, "embedded")])
         yield* Effect.forkScoped(this.repeat(step))
     })
-    host.start(Effect.provideService(program, LoadedMemoryEngine, memoryEngine), {
-      onStarted: () => {},
-      onFailure: (cause) => world.fail(`${host.name} cannot start: ${cause}`)
-    })
-    this.hosts.push(host)
   }
 
   private pause(): Effect.Effect<void> {

@@ -29,6 +29,7 @@ const claims: ReadonlyArray<Claim> = [
   ofTransactions("older-clients", "runSeed(olderClients, seed)"),
   ["rot", "../disk/disk.system.test.ts", "runSeed(rot, seed"],
   ["health", "health.system.test.ts", "runSeed(health, seed)"],
+  ["embedded-watch", "seeds.system.test.ts", 'runSeed(workloadNamed("embedded-watch")'],
   ["deploys", "seeds.system.test.ts", 'runSeed(workloadNamed("deploys")'],
   ["durable", "durable.test.ts", 'runSeed(workloadNamed("durable")']
 ]

@@ -1,0 +1,37 @@
+/** It is separate from `watch`, which also runs in browsers, because the embedded store needs Node's modules. */
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
+import * as memoryEngine from "@reefkv/engine-memory"
+import { Host } from "@reefkv/sim-world/internal"
+import { Effect } from "effect"
+import type { Workload } from "../Workload.ts"
+import { calmOptions } from "./scenarios/calm.ts"
+import { WatchStarts } from "./watchStarts.ts"
+
+const durationMs = 8_000
+const endMsMax = 5_000
+
+export const embeddedWatch: Workload = {
+  name: "embedded-watch",
+  what: "watches of an embedded store start while its writes are delayed, and miss no change",
+  options: (seed) => calmOptions(seed),
+  play: (run) => {
+    const { world } = run
+    const starts = new WatchStarts(run)
+    const host = new Host(world, "embedded")
+    const program = Effect.flatMap(
+      makeEmbeddedClient({ onClockWarning: (message) => world.log(message) }),
+      ({ embedded, txn }) => starts.startEmbedded(txn, () => gateOf(embedded).gate.guard())
+    )
+    host.start(Effect.provideService(program, LoadedMemoryEngine, memoryEngine), {
+      onStarted: () => {},
+      onFailure: (cause) => world.fail(`${host.name} cannot start: ${cause}`)
+    })
+    run.forMs(durationMs)
+    starts.end()
+    run.until("all writers are idle", () => (starts.isIdle ? undefined : "a transaction has not ended"), endMsMax)
+    host.kill()
+    // Every run ends with the checks of its cluster, which the embedded store does not use.
+    run.start()
+  }
+}
