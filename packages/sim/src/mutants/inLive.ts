@@ -5,9 +5,9 @@ export const inLive: MutantsByName = {
   "live-misses-changes-during-a-run": {
     what: "a live query does not check its new read set against the changes that arrived during its run",
     workload: "live",
-    in: "Feed.mayHaveChanged",
-    from: "if (first === recent.length) return false",
-    to: "return false"
+    in: "Feed.keyChangedSince",
+    from: "if (first === recent.length) return undefined",
+    to: "return undefined"
   },
   "live-ignores-ranges": {
     what: "a live query follows the keys that it has read, but not its ranges",
