@@ -6,6 +6,7 @@
  *            ─▶ hints that tell the compiler which functions run first (runAtStart.ts)
  *            ─▶ classes without needless field declarations (assignedFields.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts)
+ *            ─▶ values in place of numeric constants (inlineNumbers.ts)
  *            ─▶ esbuild: short lines, without comments and indentation, and with short names for imports (shortImports.ts)
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
@@ -17,6 +18,7 @@ import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
 import { byLines } from "./byLines.ts"
 import { withConstAsLet } from "./constAsLet.ts"
 import { withRuntime } from "./forBundlers.ts"
+import { inlineNumbers } from "./inlineNumbers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
 import { shortImports } from "./shortImports.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
@@ -153,7 +155,8 @@ const lineLengthMax = 160
 const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 
 const shorten = async (path: string): Promise<void> => {
-  const whole = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
+  const complete = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
+  const { code: whole, numbers } = inlineNumbers(complete)
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = withConstAsLet(whole.replace(importOrExport, ""))
   const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
@@ -165,7 +168,8 @@ const shorten = async (path: string): Promise<void> => {
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",
     // The imports look like global names here, so this replaces them wherever no local name hides them.
-    define: renamed,
+    define: { ...renamed, ...numbers },
+    logOverride: { "assign-to-define": "error" },
     minifyIdentifiers: true,
     minifyWhitespace: true,
     minifySyntax: true,
