@@ -28,6 +28,8 @@ export type DatabaseEvent =
     }
   /** A declared index was dropped, or waits for a write or for `upgrade`, so searches may read all rows. */
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
+  /** A read has used a definition with a reference that is not enforced yet. It is sent once per collection. */
+  | { readonly type: "reference-not-stored"; readonly collection: string; readonly message: string }
   /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
   | { readonly type: "value-not-stored"; readonly collection: string; readonly field: string; readonly message: string }
   /**
@@ -194,6 +196,7 @@ export const warn: OnEvent = (event) => {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
+  if (event.type === "reference-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "field-missing") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(event.message)
   if (event.type === "task-not-awaited") print(event.message)

@@ -3,7 +3,7 @@ import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeValue, join, type KeyPart, msOf, type Range, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { errorIn } from "../../common/errors.ts"
+import { type CollectionError, errorIn } from "../../common/errors.ts"
 import { onOwnExpiry } from "../../common/expiries.ts"
 import { PageSize } from "../../common/PageSize.ts"
 import { afterPart } from "../../common/rowsChanged.ts"
@@ -15,6 +15,7 @@ import { migrated, newerVersion, oldestVersionOf } from "../../schemas/upgraded.
 import { encoded } from "../../schemas/validated.ts"
 import type { CopyOptions } from "../contract/Table.ts"
 import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
+import { isSelfRefusal, restTooLarge } from "../references/selfRefusals.ts"
 import { type Origin, PackedRows } from "../rows/PackedRows.ts"
 import { type CopySource, copySource } from "../rows/ReadAccess.ts"
 import { readValue } from "../rows/readValue.ts"
@@ -23,6 +24,7 @@ import { writeMany } from "../rows/writeMany.ts"
 import { findRow, writeRow } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape, Shapes } from "../shapes/shapes.ts"
 import { checkDropped, withReplaced } from "../writes/checkDropped.ts"
+import { manyBytesMax } from "../writes/encodeRows.ts"
 
 type Options = KeyBounds & Pick<CopyOptions<never>, "overwrite">
 type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Promise<A>
@@ -47,7 +49,7 @@ type Pages = AsyncIterable<ReadonlyArray<Copied>> | Iterable<ReadonlyArray<Copie
 
 /** The most rows of one step. `PageSize` also bounds their bytes. */
 const copiedRowsMax = 512
-/** The most rows that one call copies in a transaction of the program. They are in memory until it commits. */
+/** The most rows that one call copies in one transaction. They are in memory until it commits. */
 const heldRowsMax = 100_000
 
 export const copyRows = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
@@ -64,21 +66,30 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
     const hold = view.hold?.()
     try {
       await source.access.shapes.check(source.definition)
-      const pages = pagesOf(view, sourceRange, source.definition, definition)
-      const step = (some: Pages) =>
+      const pagesFrom = (start: Uint8Array) => pagesOf(view, { ...sourceRange, start }, source.definition, definition)
+      // A transaction that runs again needs its pages again.
+      const step = (pages: () => Pages, refusal?: CollectionError) =>
         write(async (txn, shape) => {
-          const copies = await chosenOf(txn, shape, definition, source.definition, some, options.overwrite === true)
+          const overwrites = options.overwrite === true
+          const copies = await chosenOf(txn, shape, definition, source.definition, pages(), overwrites, refusal)
           await writeCopies(txn, shape, to, copies)
           return copies.size
         })
       // A program may catch the error and commit, so its transaction gets all rows or none.
-      if (!to.isOwn) return await step(pages)
-      for await (const page of pages) count += await step([page])
+      if (!to.isOwn) return await step(() => pagesFrom(sourceRange.start))
+      for await (const page of pagesFrom(sourceRange.start)) {
+        try {
+          count += await step(() => [page])
+        } catch (error) {
+          if (!isSelfRefusal(error)) throw error
+          const start = join(rowsOf(source.definition.name), page[0]!.packed)
+          return count + (await step(() => pagesFrom(start), error))
+        }
+      }
       return count
     } catch (error) {
-      throw count > 0
-        ? afterPart(error, count, `${count} rows were copied before that; call copyFrom again for the others`)
-        : error
+      const advice = isSelfRefusal(error) ? "" : "; call copyFrom again for the others"
+      throw count > 0 ? afterPart(error, count, `${count} rows were copied before that${advice}`) : error
     } finally {
       hold?.release()
     }
@@ -129,27 +140,33 @@ const pagesOf = async function* (
   }
 }
 
-/** The rows to write, by the `mapKey` of their keys. */
+/** The rows to write, by the `mapKey` of their keys. `refusal` is set if a self reference has refused the first page. */
 const chosenOf = async (
   txn: KvTransaction,
   shape: Shape,
   definition: AnyCollection,
   from: AnyCollection,
   pages: Pages,
-  overwrites: boolean
+  overwrites: boolean,
+  refusal: CollectionError | undefined
 ): Promise<ReadonlyMap<string, Copied>> => {
   const prefix = rowsOf(definition.name)
   const copies = new Map<string, Copied>()
+  let bytes = 0
   for await (const page of pages) {
-    txn.allowTimeFor(page.length, 0)
+    const bytesRead = refusal === undefined ? 0 : page.reduce((sum, { row }) => sum + row.encoded.length, 0)
+    txn.allowTimeFor(page.length, bytesRead)
     const found = overwrites ? [] : await txn.getMany(page.map(({ packed }) => join(prefix, packed)))
     for (const [i, one] of page.entries()) {
       const stored = join(prefix, one.packed)
       if ((await rowIn(stored, found[i], txn)) !== undefined) continue
       if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
       const read = from.name === definition.name ? one : await asRead(from, one)
-      copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, read) })
+      const row = await inVersion(shape.version, from, definition, read)
+      copies.set(mapKey(one.packed), { ...one, row })
+      bytes += one.packed.length + row.encoded.length
     }
+    if (refusal !== undefined && (copies.size > heldRowsMax || bytes > manyBytesMax)) throw restTooLarge(refusal)
     if (copies.size > heldRowsMax)
       throw errorIn(
         definition.name,

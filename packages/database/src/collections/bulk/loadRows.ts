@@ -9,6 +9,7 @@ import { andThen } from "../../schemas/Part.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
 import type { LoadOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
+import { adviceToDrop, isSelfRefusal } from "../references/selfRefusals.ts"
 import type { PackedRow } from "../rows/PackedRows.ts"
 import { keyedRow } from "../writes/keyedRow.ts"
 import { type Putting, putValue } from "../writes/putValue.ts"
@@ -115,5 +116,7 @@ const atPosition = (collection: string, cause: unknown, position: number): Colle
   const { field, issues, key, message, reason } = cause
   const details = { collection, cause, issues, position, ...(key && { key }), ...(field !== undefined && { field }) }
   const { length: start } = new CollectionError(reason, "", details).message
-  return new CollectionError(reason, `${message.slice(start).trimStart()}; ${done}`, details)
+  // The parent may follow. But reading ahead would consume the program's stream, or wait for one that has no end.
+  const advice = isSelfRefusal(cause) ? `. Load the parents first, or ${adviceToDrop}` : ""
+  return new CollectionError(reason, `${message.slice(start).trimStart()}${advice}; ${done}`, details)
 }

@@ -4,14 +4,15 @@
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
-import { join, unpackKey } from "@reefkv/format"
+import { join, type Row, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { slabCopy } from "@reefkv/wire/internal"
 import { CollectionError, errorIn, KvError, messageOfThrown } from "../../common/errors.ts"
 import { afterPart } from "../../common/rowsChanged.ts"
-import { held } from "../../common/storedRows.ts"
+import { held, rowIn } from "../../common/storedRows.ts"
 import { checkBoundsSet } from "../keys/rowKeys.ts"
 import type { Finder, Listed, Query } from "../queries/Query.ts"
+import { isSelfRefusal } from "../references/selfRefusals.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { checkUniqueAcrossVersions, hasSeveralForms, type NewRow } from "../rows/uniqueAcrossVersions.ts"
@@ -22,6 +23,7 @@ import type { Body, RowWriter } from "../writes/RowWriter.ts"
 import { changing, patching, type Rewrite, rewriteRow } from "../writes/rewriteRow.ts"
 import { checkBounds } from "./checkBounds.ts"
 import { ListWrite, type RowClaim } from "./ListWrite.ts"
+import { RefusedRest } from "./RefusedRest.ts"
 import { type Selection, selectRows, skipping, unlimited } from "./selectRows.ts"
 
 /** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
@@ -31,6 +33,8 @@ const keptBytesMax = 2 ** 18
 
 /** Calls `work` after the earlier writes of the rows, and before the later ones. Each `step` is a transaction, or a part of the open one. */
 export type InSteps = <A>(claim: RowClaim, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
+
+type Matches = (at: number, row: Found) => boolean | Promise<boolean>
 
 interface Change {
   readonly writer: RowWriter
@@ -115,6 +119,9 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
   return changeRows(change, txn, shape, keys, () => true, kept)
 }
 
+const isUnchanged = (row: Row, seen: Row | undefined): boolean =>
+  row.version === seen?.version && equalBytes(row.encoded, seen.encoded)
+
 const changeInPages = async (
   change: Change,
   order: ListWrite,
@@ -131,21 +138,44 @@ const changeInPages = async (
     await view.timestamp()
     // A row that no longer matches does not count, so a later one takes its place.
     const all = { ...selection, limit: unlimited, where: order.onOpened(view, finder) }
+    const matches = async (now: Listed) => (await finder.has(now)) && (where === undefined || where(now))
+    const commit = async (keys: ReadonlyArray<Uint8Array>, stillMatches: Matches): Promise<void> => {
+      const packed = keys.map((key) => key.subarray(writer.rows.length))
+      count += await step((txn, shape) => changeRows(change, txn, shape, packed, stillMatches))
+    }
+    let rest: RefusedRest | undefined
+    const commitPage = async (found: ReadonlyArray<Listed>): Promise<void> => {
+      const keys = found.map(([key]) => key)
+      try {
+        await commit(keys, (i, row) => isUnchanged(row, found[i]![1]) || matches([keys[i]!, row]))
+      } catch (error) {
+        // An update creates no row, so a later page cannot supply its missing parent.
+        if (change.rewrite !== undefined || !isSelfRefusal(error)) throw error
+        rest = new RefusedRest(error)
+      }
+    }
+    const commitRest = async (): Promise<void> => {
+      if (rest === undefined) return
+      const { keys } = rest
+      rest = undefined
+      // The values were not kept. As in a page, an unchanged row stays selected even if `where` now answers otherwise.
+      await commit(keys, async (i, row) => {
+        const key = keys[i]!
+        return (await matches([key, row])) || isUnchanged(row, await rowIn(key, await view.get(key), view))
+      })
+    }
+    const wanted = (): number => limit - count - (rest?.keys.length ?? 0)
     for await (const page of selectRows(...(await skipping(finder, all)))) {
       for (let at = 0; at < page.length && count < limit; ) {
-        const found = page.slice(at, at + Math.min(pageRowsMax, limit - count))
+        const found = page.slice(at, at + Math.min(pageRowsMax, wanted()))
         at += found.length
-        const stillMatches = async (i: number, row: Found): Promise<boolean> => {
-          const [key, seen] = found[i]!
-          if (row.version === seen.version && equalBytes(row.encoded, seen.encoded)) return true
-          const now: Listed = [key, row]
-          return (await finder.has(now)) && (where === undefined || where(now))
-        }
-        const keys = found.map(([key]) => key.subarray(writer.rows.length))
-        count += await step((txn, shape) => changeRows(change, txn, shape, keys, stillMatches))
+        if (rest === undefined) await commitPage(found)
+        rest?.add(found)
+        if (wanted() === 0) await commitRest()
       }
       if (count === limit) return
     }
+    await commitRest()
   }
   try {
     if (limit > 0) await held(view, changeAll)
@@ -165,7 +195,7 @@ const changeRows = async (
   txn: KvTransaction,
   shape: Shape,
   keys: ReadonlyArray<Uint8Array>,
-  matches: (at: number, row: Found) => boolean | Promise<boolean>,
+  matches: Matches,
   found?: ReadonlyArray<Found>
 ): Promise<number> => {
   const { access, definition, rows } = writer

@@ -18,6 +18,7 @@ import { rowIn } from "../../common/storedRows.ts"
 import { TimeSlices } from "../../common/TimeSlices.ts"
 import { errorFieldOf, shownFields } from "../definitions/references.ts"
 import type { IncomingReference, Links, Target } from "../shapes/Target.ts"
+import { refusalBetween } from "./selfRefusals.ts"
 
 /** The keys of the rows that the call deletes, by the `mapKey` of their stored keys. */
 type Deleted = ReadonlyMap<string, Uint8Array>
@@ -45,7 +46,7 @@ export const checkChildren = async (
       if (at > 0) await slices.before(probesMax)
       const running = probes.slice(at, at + probesMax).map(async ({ from, packed }) => {
         const child = await firstChild(view, from, packed, deleted)
-        if (child !== undefined) throw hasChildren(target, packed, from, child)
+        if (child !== undefined) throw refusalBetween(from.child, hasChildren(target, packed, from, child))
       })
       // No probe may outlive the view, and the error must not depend on which answer arrives first.
       for (const one of await Promise.allSettled(running)) if (one.status === "rejected") throw one.reason

@@ -8,6 +8,7 @@ import { TimeSlices } from "../../common/TimeSlices.ts"
 import { errorFieldOf, shownFields, shownReference } from "../definitions/references.ts"
 import type { Target } from "../shapes/Target.ts"
 import { canBeParent, type ParentLink } from "./parentLinks.ts"
+import { refusalBetween } from "./selfRefusals.ts"
 
 type Links = ReadonlyArray<ParentLink>
 
@@ -26,7 +27,8 @@ export const checkParents = async (txn: KvTransaction, target: Target, links: Li
         else {
           // A serializable transaction may catch the error and act on it.
           recordRead(txn, link.key, parents[i])
-          throw missingParent(target, link, parents[i] === undefined ? "does not exist" : "has a ttl")
+          const fault = parents[i] === undefined ? "does not exist" : "has a ttl"
+          throw refusalBetween(link.reference.parent, missingParent(target, link, fault))
         }
       }
     }

@@ -45,7 +45,7 @@ export class Indexer {
   /** Ends when the indexes of the definition are ready, also those that were dropped. */
   async indexed(definition: AnyCollection): Promise<void> {
     const { shapes, store } = this.work
-    await shapes.check(definition)
+    await shapes.check(definition, true)
     const needs = await needsOf(definition)
     await updateShape(store, definition.name, ({ dropped = [] }) => {
       const others = dropped.filter((one) => !needs.some((need) => isSameKind(need, one)))

@@ -3,11 +3,11 @@
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
 import { indexNameWith, isLiteralInShape, optionsOfIndex, stepsOf } from "@reefkv/format/internal"
 import { CollectionError } from "../../common/errors.ts"
-import { newerVersion, olderNameOf, oldestVersionOf } from "../../schemas/upgraded.ts"
+import { type Migrations, newerVersion, olderNameOf, oldestVersionOf } from "../../schemas/upgraded.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
-import { unchangedSince } from "../definitions/references.ts"
+import { shownFields, unchangedSince } from "../definitions/references.ts"
 import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -102,16 +102,32 @@ const isReadyIn = (shape: StoredShape, need: Need): boolean =>
   isFreshIn(shape, need) &&
   need.defaults.every((own) => isSearchableIn(shape, own))
 
+/** The names of the index's fields in an older version. Undefined unless they have the same values there. */
+const olderFieldsOf = (migrations: Migrations, need: Need, version: number): ReadonlyArray<string> | undefined => {
+  const fields = fieldsOf(need.field).map((field) => {
+    const first = stepsOf(field)?.[0] ?? field
+    return olderNameOf(migrations, first, version)?.concat(field.slice(first.length))
+  })
+  return fields.every((field) => field !== undefined) ? fields : undefined
+}
+
+/** How searches can get an index that waits for `upgrade` sooner. */
+export const adviceBeforeUpgrade = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string => {
+  const written = Math.max(writtenVersionOf(shape), oldestVersionOf(migrations))
+  const older = olderFieldsOf(migrations, need, written)
+  if (older !== undefined)
+    return `To index them sooner, declare the same index on ${shownFields(older)} in the definition from before migration ${written + 1}, and call db.indexed with it`
+  const changing = migrations.findLastIndex((_, at) => at < need.migrations && !olderFieldsOf(migrations, need, at))
+  return `If migration ${changing + 1} does not change its value, name it in keeps or renames`
+}
+
 /** The name of the stored index that a search can use. While an old form is written, that can be the index of a renamed field. */
 export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string | undefined => {
   if (isReadyIn(shape, need)) return need.field
   const isOneForm = shape.upgradingFrom === undefined && shape.downgradingTo === undefined
   if (!isOneForm || need.migrations <= shape.migrations) return undefined
-  const fields = fieldsOf(need.field).map((field) => {
-    const first = stepsOf(field)?.[0] ?? field
-    return olderNameOf(migrations, first, shape.migrations)?.concat(field.slice(first.length))
-  })
-  if (!fields.every((field) => field !== undefined)) return undefined
+  const fields = olderFieldsOf(migrations, need, shape.migrations)
+  if (fields === undefined) return undefined
   const field = indexNameWith(fields, optionsOfIndex(need.field))
   if (isLiteralInShape(shape, field)) return undefined
   const defaults = need.defaults.map((own) => asStored(own, need, field))

@@ -12,7 +12,7 @@ import { type Putting, type PutValue, putValue } from "./putValue.ts"
 import type { RowWriter } from "./RowWriter.ts"
 
 /** The rows are one transaction, which is in memory until it commits. */
-const manyBytesMax = 64 * 2 ** 20
+export const manyBytesMax = 64 * 2 ** 20
 
 export const checkManyBytes = (collection: string, call: string, bytes: number): void => {
   if (bytes <= manyBytesMax) return
