@@ -9,6 +9,7 @@ import {
   demandsOf,
   fieldOf,
   isComplete,
+  isSelfRefusal,
   reportingDropped,
   Shapes
 } from "@reefkv/database/internal/rows"
@@ -27,6 +28,9 @@ import { checkTimeZone } from "./scalars.ts"
 
 const batchRowsMax = 1_000
 const batchCharsMax = 2 ** 20
+/** A batch that a self reference has refused grows to the limits of a transaction, because its parents may follow. */
+const grownRowsMax = 100_000
+const grownCharsMax = 64 * 2 ** 20
 
 interface Pending {
   readonly line: number
@@ -84,6 +88,7 @@ class Import {
   private lacksIndexes: boolean
   private batch: Array<Pending> = []
   private batchChars = 0
+  private isGrowing = false
   private stored = 0
   private expired = 0
   private hasWarned = false
@@ -146,8 +151,9 @@ class Import {
       return this.stopAt(line, error)
     }
     const first = this.batch[0]?.row
-    const isFull = this.batch.length === batchRowsMax || this.batchChars >= batchCharsMax
-    if (first !== undefined && (isFull || this.wayOf(first) !== this.wayOf(row))) await this.flush(line)
+    const [rowsMax, charsMax] = this.isGrowing ? [grownRowsMax, grownCharsMax] : [batchRowsMax, batchCharsMax]
+    if (first !== undefined && this.wayOf(first) !== this.wayOf(row)) await this.flush(line)
+    else if (this.batch.length === rowsMax || this.batchChars >= charsMax) await this.flush(line, !this.isGrowing)
     try {
       this.ids.check(row)
     } catch (error) {
@@ -191,12 +197,13 @@ class Import {
   }
 
   /** `nextLine` is where the row after the batch begins, if that is known. */
-  private async flush(nextLine?: number): Promise<void> {
-    const { batch, definition } = this
+  private async flush(nextLine?: number, mayGrow = false): Promise<void> {
+    const { batch, batchChars, definition } = this
     const [first] = batch
     if (first === undefined) return
     this.batch = []
     this.batchChars = 0
+    this.isGrowing = false
     this.report(first.line)
     this.options.signal.throwIfAborted()
     if (definition !== undefined && this.lacksIndexes) await this.db.indexed(definition)
@@ -212,9 +219,17 @@ class Import {
     const rows = batch.map(({ row }) => row)
     try {
       const way = this.wayOf(first.row)
-      if (definition === undefined || way === "as stored")
-        await inHalves(rows, (some) => this.writer.write(some), advance)
-      else if (way === "created") await inHalves(rows, (some) => this.create(definition, some), advance)
+      if (definition === undefined || way === "as stored") {
+        const write = (some: ReadonlyArray<FileRow>) => this.writer.write(some)
+        try {
+          advance(rows.length, await write(rows))
+        } catch (error) {
+          if (!mayGrow || !isSelfRefusal(error)) return await halveAfter(error, rows, write, advance)
+          this.batch = batch
+          this.batchChars = batchChars
+          this.isGrowing = true
+        }
+      } else if (way === "created") await inHalves(rows, (some) => this.create(definition, some), advance)
       else await this.load(definition, rows, way, advance)
     } catch (error) {
       throw isOfStore(error) ? error : atLine(error, batch[done]?.line ?? first.line)
@@ -270,20 +285,28 @@ const ttlOf = (ms: number) => (Number.isFinite(ms) ? { ttl: `${ms}ms` as const }
 /** A number is the expiry time of rows for `load`. */
 type Way = "as stored" | "created" | number
 
-/** Finds the first bad row by halving. `write` writes all rows or none, and returns how many have expired. */
-const inHalves = async (
-  rows: ReadonlyArray<FileRow>,
-  write: (rows: ReadonlyArray<FileRow>) => Promise<number>,
-  advance: Advance
-): Promise<void> => {
+/** Writes all rows or none, and returns how many have expired. */
+type Write = (rows: ReadonlyArray<FileRow>) => Promise<number>
+
+/** Finds the first bad row by halving. */
+const inHalves = async (rows: ReadonlyArray<FileRow>, write: Write, advance: Advance): Promise<void> => {
   try {
     advance(rows.length, await write(rows))
   } catch (error) {
-    if (rows.length === 1 || isOfStore(error)) throw error
-    const half = Math.ceil(rows.length / 2)
-    await inHalves(rows.slice(0, half), write, advance)
-    await inHalves(rows.slice(half), write, advance)
+    await halveAfter(error, rows, write, advance)
   }
+}
+
+const halveAfter = async (
+  error: unknown,
+  rows: ReadonlyArray<FileRow>,
+  write: Write,
+  advance: Advance
+): Promise<void> => {
+  if (rows.length === 1 || isOfStore(error)) throw error
+  const half = Math.ceil(rows.length / 2)
+  await inHalves(rows.slice(0, half), write, advance)
+  await inHalves(rows.slice(half), write, advance)
 }
 
 /** Counts rows as done, of which `expired` were left out. */
@@ -296,8 +319,11 @@ const isOfStore = (error: unknown): boolean =>
 const atLine = (error: unknown, line: number): BadInput => {
   if (error instanceof BadInput) return new BadInput(error.message, line, error.otherDateOrder)
   const problem = error instanceof Error ? error.message : String(error)
+  const orDrop = isSelfRefusal(error)
+    ? ", or call db.dropReference and continue with --definition, which restores the reference"
+    : ""
   if (error instanceof CollectionError && error.reason === "missing-parent")
-    return new BadInput(`${problem}; import parents before their children`, line)
+    return new BadInput(`${problem}; import parents before their children${orDrop}`, line)
   const exists = error instanceof CollectionError && error.reason === "exists"
   return new BadInput(exists ? `${problem}; --overwrite replaces such rows` : problem, line)
 }
