@@ -10,7 +10,8 @@ import type { ColumnType } from "./types.ts"
 export type Change = readonly [key: Uint8Array, row: Row | undefined]
 
 /** Unlike `instanceof`, these accept values of another realm, such as a Buffer in jest. */
-const isBytes = (value: unknown): value is Uint8Array => ArrayBuffer.isView(value) && kindOf(value) === "Uint8Array"
+export const isBytes = (value: unknown): value is Uint8Array =>
+  ArrayBuffer.isView(value) && kindOf(value) === "Uint8Array"
 const isDate = (value: object): value is Date => kindOf(value) === "Date"
 
 function inJson(this: Record<string, unknown>, name: string, value: unknown): unknown {

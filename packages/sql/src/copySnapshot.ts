@@ -3,12 +3,13 @@ import { hold } from "@reefkv/client"
 import { errorIn } from "@reefkv/database/internal"
 import type { Database } from "@reefkv/database/internal/api"
 import { held } from "@reefkv/database/internal/rows"
+import { Binder } from "./Binder.ts"
 import { buildTable } from "./buildTable.ts"
 import { Calls } from "./Calls.ts"
 import { findHost } from "./host.ts"
 import { layoutsOf } from "./layout.ts"
+import type { Layout } from "./protocol.ts"
 import { SqlThread } from "./SqlThread.ts"
-import { boundStatementsOf } from "./statements.ts"
 import type { SqlCallOptions, SqlCollection, SqlResult, SqlStatement, SqlTable } from "./types.ts"
 
 export interface CopyOptions {
@@ -30,6 +31,15 @@ export interface SnapshotCopy {
   close(): Promise<void>
 }
 
+/** `ctl sql` takes `columns` from the rows, and chooses `json` only for a field without numbers. Such a column is TEXT. */
+const withObservedTypes = (layout: Layout, given: SqlCollection | SqlTable): Layout => {
+  const observed = ("collection" in given && given.columns) || {}
+  const fields = layout.fields.map((field) =>
+    Object.hasOwn(observed, field.name) ? { ...field, holdsNumbers: false } : field
+  )
+  return { ...layout, fields }
+}
+
 export const copySnapshot = async (
   db: Database,
   tables: ReadonlyArray<SqlCollection | SqlTable>,
@@ -40,7 +50,8 @@ export const copySnapshot = async (
   const all = layoutsOf(tables)
   const { clock } = host.background
   const calls = new Calls(clock)
-  const layouts = all.map(({ layout }) => layout)
+  const layouts = all.map(({ layout }, at) => withObservedTypes(layout, tables[at]!))
+  const binder = new Binder(layouts, (event) => host.onEvent(event))
   const thread = new SqlThread({ layouts, followsChanges: false, path }, { clock, onBlocked: calls.failAll })
 
   const build = async (): Promise<bigint> => {
@@ -54,7 +65,8 @@ export const copySnapshot = async (
   }
   const select: SnapshotCopy["select"] = async (statements, callOptions) => {
     if (thread.blocked !== undefined) throw thread.blocked
-    return calls.run((call) => thread.select(boundStatementsOf(statements), call), callOptions)
+    const bound = binder.bind(statements, "batch").map(({ statement }) => statement)
+    return calls.run((call) => thread.select(bound, call), callOptions)
   }
   const close = (): Promise<void> => hold(thread.close(errorIn("sql", "the copy is closed", "closed")))
 

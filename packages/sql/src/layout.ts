@@ -12,6 +12,7 @@ import {
 import { shown } from "@reefkv/format"
 import { columnNamesOf, folded, reservedNamesOf, searchTableOf } from "./names.ts"
 import type { Column, Layout } from "./protocol.ts"
+import { checkTokenizer, defaultTokenizer } from "./tokenizers.ts"
 import type { ColumnType, SqlCollection, SqlTable } from "./types.ts"
 
 export interface Table {
@@ -43,12 +44,18 @@ const typeOf = (outputs: ReadonlyArray<Output>): ColumnType => {
   return types[0] === "number" && !hasFractions ? "integer" : (types[0] as ColumnType)
 }
 
+/** `outputs` is undefined for a field that the schema does not state. */
+const columnOf = (name: string, type: ColumnType, outputs: ReadonlyArray<Output> | undefined): Column => {
+  const mayBeNumber = outputs?.some((output) => output.type === "number" || output.type === "unknown") ?? true
+  return type === "json" && mayBeNumber ? { name, type, holdsNumbers: true } : { name, type }
+}
+
 /** A union of objects has the fields of all its members. A union with other values has none, or those would be lost. */
-const statedTypesOf = (outputs: ReadonlyArray<Output>): Map<string, ColumnType> => {
+const statedFieldsOf = (outputs: ReadonlyArray<Output>): Map<string, ReadonlyArray<Output>> => {
   if (basicTypesOf(outputs).some((type) => type !== "object" && !absentTypes.includes(type))) return new Map()
   const objects = outputs.filter((output) => output.type === "object")
   const names = objects.flatMap(({ fields }) => [...fields.keys()])
-  return new Map(names.map((name) => [name, typeOf(objects.flatMap(({ fields }) => fields.get(name)?.() ?? []))]))
+  return new Map(names.map((name) => [name, objects.flatMap(({ fields }) => fields.get(name)?.() ?? [])]))
 }
 
 const checkNames = (where: string, names: ReadonlyArray<string>, advice: string): void => {
@@ -71,11 +78,11 @@ const checkKnown = (where: string, used: ReadonlyArray<string>, known: ReadonlyA
 const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
   const table: SqlTable =
     isFields(given) && "collection" in given ? (given as SqlTable) : { collection: given as SqlCollection }
-  const { collection, columns = {}, index = [], search = [] } = table
+  const { collection, columns = {}, index = [], search = [], tokenize = defaultTokenizer } = table
   if (!Array.isArray((collection as AnyCollection | undefined)?.keyTypes))
     throw errorIn("sql", `each table must be a collection from collection(), got ${shown(collection)}`)
   const where = `sql: ${collection.name}`
-  checkOptions(where, table, ["collection", "columns", "index", "search"])
+  checkOptions(where, table, ["collection", "columns", "index", "search", "tokenize"])
   if (!isFields(columns) || Object.values(columns).some((type) => type !== false && !columnTypes.includes(type)))
     throw errorIn(
       where,
@@ -84,7 +91,10 @@ const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
   if (!Array.isArray(index) || index.some((one) => Array.isArray(one) && one.length === 0))
     throw errorIn(where, `index must be an array of column names, or of arrays of them, got ${shown(index)}`)
   if (!Array.isArray(search)) throw errorIn(where, `search must be an array of column names, got ${shown(search)}`)
-  return { collection, columns, index, search }
+  checkTokenizer(where, tokenize)
+  if (table.tokenize !== undefined && table.search === undefined)
+    throw errorIn(where, "tokenize needs the option search")
+  return { collection, columns, index, search, tokenize }
 }
 
 /** An integer column also keeps a fraction, so it fits every numeric key. */
@@ -99,14 +109,15 @@ const fieldsOf = (
   columns: Required<SqlTable>["columns"]
 ): Pick<Layout, "fields" | "isWhole"> => {
   const outputs = statedOutputsOf(definition.schema)()
-  const stated = statedTypesOf(outputs)
+  const stated = statedFieldsOf(outputs)
   // A misspelt name would leave the field in the copy.
   const leftOut = Object.keys(columns).filter((name) => columns[name] === false)
   if (stated.size > 0) checkKnown(`sql: ${definition.name}`, leftOut, [...stated.keys()])
-  const types = new Map([...stated, ...Object.entries(columns)])
-  if (types.size === 0) return { fields: [{ name: "value", type: typeOf(outputs) }], isWhole: true }
+  const statedTypes = Array.from(stated, ([name, ofField]) => [name, typeOf(ofField)] as const)
+  const types = new Map<string, ColumnType | false>([...statedTypes, ...Object.entries(columns)])
+  if (types.size === 0) return { fields: [columnOf("value", typeOf(outputs), outputs)], isWhole: true }
   const fields = [...types].flatMap(([name, type]) =>
-    type === false || definition.keyFields?.includes(name) ? [] : { name, type }
+    type === false || definition.keyFields?.includes(name) ? [] : columnOf(name, type, stated.get(name))
   )
   return { fields, isWhole: false }
 }
@@ -124,7 +135,7 @@ const indexesOf = (
 }
 
 export const layoutOf = (given: SqlCollection | SqlTable): Table => {
-  const { collection, columns, index, search } = optionsOf(given)
+  const { collection, columns, index, search, tokenize } = optionsOf(given)
   const definition = collection as AnyCollection
   const { name } = definition
   const keys = keysOf(definition)
@@ -140,7 +151,7 @@ export const layoutOf = (given: SqlCollection | SqlTable): Table => {
     checkNames(where, ["rank", searchTableOf(name), ...search], "Leave the field out of the option search")
 
   const indexes = indexesOf(definition, [...keys, ...fields], index)
-  return { definition, layout: { name, keys, fields, isWhole, indexes, search: [...search] } }
+  return { definition, layout: { name, keys, fields, isWhole, indexes, search: [...search], tokenize } }
 }
 
 /** For the tables of one file. */

@@ -2,13 +2,14 @@ import { hold } from "@reefkv/client"
 import { checkOptions } from "@reefkv/client/internal"
 import type { Database } from "@reefkv/database/internal/api"
 import { withCaller } from "@reefkv/database/internal/rows"
+import { Binder } from "./Binder.ts"
 import { type Call, Calls, checkTimeout } from "./Calls.ts"
 import { checkCaller, findHost } from "./host.ts"
 import { layoutsOf } from "./layout.ts"
 import { mentions, mentionsSchema } from "./names.ts"
 import { Replica } from "./Replica.ts"
-import { boundStatementsOf, objectsOf, statementOfTemplate } from "./statements.ts"
-import type { Sql, SqlCollection, SqlOptions, SqlTable } from "./types.ts"
+import { objectsOf, statementOfTemplate } from "./statements.ts"
+import type { Sql, SqlCallOptions, SqlCollection, SqlOptions, SqlStatement, SqlTable } from "./types.ts"
 
 /**
  * Returns a template function that runs read-only SQL on a private SQLite copy of these collections. The first query
@@ -27,18 +28,31 @@ export const openSql = (
   const { timeoutMs = host.timeoutMs } = options
   const calls = new Calls(host.background.clock)
   const replica = new Replica(host, all, calls)
+  const binder = new Binder(
+    all.map(({ layout }) => layout),
+    (event) => host.onEvent(event)
+  )
 
-  const batch: Sql["batch"] = async (statements, callOptions) => {
+  const run = async (
+    statements: ReadonlyArray<SqlStatement>,
+    source: "template" | "batch",
+    callOptions?: SqlCallOptions
+  ): ReturnType<Sql["batch"]> => {
     checkCaller(host)
-    const bound = boundStatementsOf(statements)
-    const named = all.filter(({ layout }) => bound.some(({ sql }) => mentions(sql, layout.name) || mentionsSchema(sql)))
+    const bindings = binder.bind(statements, source)
+    const bound = bindings.map(({ statement }) => statement)
+    const named = all.filter(({ layout }) =>
+      bindings.some(({ written }) => mentions(written, layout.name) || mentionsSchema(written))
+    )
     const select = (call: Call): ReturnType<Sql["batch"]> =>
       replica.read(named, call, async (thread, timestamp) => ({ results: await thread.select(bound, call), timestamp }))
     return await withCaller(calls.run(select, callOptions, timeoutMs))
   }
 
+  const batch: Sql["batch"] = (statements, callOptions) => run(statements, "batch", callOptions)
+
   const query = async <Row>(text: TemplateStringsArray, ...params: ReadonlyArray<unknown>): Promise<Array<Row>> => {
-    const { results } = await batch([statementOfTemplate(text, params)])
+    const { results } = await run([statementOfTemplate(text, params)], "template")
     return objectsOf(results[0]!) as Array<Row>
   }
 

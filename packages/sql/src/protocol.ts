@@ -6,6 +6,8 @@ export type Cell = string | number | bigint | Uint8Array | null
 export interface Column {
   readonly name: string
   readonly type: ColumnType
+  /** Set for a JSON column whose whole value can be a number. */
+  readonly holdsNumbers?: boolean
 }
 
 export interface Layout {
@@ -16,6 +18,7 @@ export interface Layout {
   readonly isWhole: boolean
   readonly indexes: ReadonlyArray<ReadonlyArray<string>>
   readonly search: ReadonlyArray<string>
+  readonly tokenize: string
 }
 
 export interface Page {

@@ -20,6 +20,16 @@ export interface SqlTable {
   readonly index?: ReadonlyArray<string | ReadonlyArray<string>>
   /** The columns of the FTS5 table `NAME_search`, which shares the `rowid` of the table. */
   readonly search?: ReadonlyArray<string>
+  /**
+   * The FTS5 tokenizer for `search`, with its options: `unicode61`, `ascii`, `porter` or `trigram`. The default is
+   * `unicode61 remove_diacritics 2`.
+   */
+  readonly tokenize?: string
+}
+
+export interface SearchWordsOptions {
+  /** Each word also matches the longer words that begin with it. */
+  readonly prefix?: boolean | undefined
 }
 
 export interface SqlStatement {
@@ -47,7 +57,7 @@ export interface SqlCallOptions {
 }
 
 export interface Sql extends AsyncDisposable {
-  /** Runs one SELECT. The values in `${}` are bound as parameters. */
+  /** Runs one SELECT. The values in `${}` are bound as parameters. `in (${list})` takes an array or a Set. */
   <Row = Record<string, unknown>>(text: TemplateStringsArray, ...params: ReadonlyArray<unknown>): Promise<Array<Row>>
   /** Runs all statements on one snapshot, whose `timestamp` also fits `db.snapshot`. */
   batch(

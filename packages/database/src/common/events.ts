@@ -161,6 +161,18 @@ export type DatabaseEvent =
       readonly cause: "first-use" | "store-lost" | "feed-failed" | "copy-failed"
       readonly message: string
     }
+  /**
+   * A SQL query compares a date column with `datetime()`, `current_timestamp` or a number, or a column of single values
+   * with a whole list. Each `openSql` reports either mistake once per column.
+   */
+  | {
+      readonly type: "sql-type-mismatch"
+      readonly collection: string
+      readonly column: string
+      readonly message: string
+    }
+  /** A parameter of a SQL query is an invalid `Date`, which is bound as NULL. Each `openSql` sends the event once. */
+  | { readonly type: "sql-invalid-date"; readonly message: string }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
@@ -209,6 +221,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "backup-superseded" || event.type === "backup-taken") print(event.message)
   if (event.type === "backup-warning") print(event.message)
   if (event.type === "backup-gap" || event.type === "watch-waits") print(event.message)
+  if (event.type === "sql-type-mismatch" || event.type === "sql-invalid-date") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls continue if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be retried`)

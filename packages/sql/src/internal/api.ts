@@ -4,6 +4,7 @@ export { openSql } from "../openSql.ts"
 export { searchWords } from "../searchWords.ts"
 export type {
   ColumnType,
+  SearchWordsOptions,
   Sql,
   SqlCallOptions,
   SqlCollection,

@@ -15,6 +15,12 @@ export const affinities: Readonly<Record<ColumnType, string>> = {
   any: ""
 }
 
+/**
+ * The declared type JSON has numeric affinity, so SQLite stores the text of a number as a number, and keeps other JSON
+ * as text. JSON without numbers stays TEXT, because a join with a numeric column cannot use the index of a text column.
+ */
+const declaredTypeOf = ({ holdsNumbers, type }: Column): string => (holdsNumbers ? "JSON" : affinities[type])
+
 /** Returns a quoted name like `wanted` that nothing else in the file has. */
 export type NewName = (wanted: string) => string
 
@@ -29,8 +35,8 @@ const createTable = (
   fields: ReadonlyArray<Column>,
   keyIsRowid = false
 ): string => {
-  const columns = [...keys, ...fields].map(({ name, type }, i) =>
-    `${quoted(name)} ${keyIsRowid && i === 0 ? "INTEGER" : affinities[type]}`.trimEnd()
+  const columns = [...keys, ...fields].map((column, i) =>
+    `${quoted(column.name)} ${keyIsRowid && i === 0 ? "INTEGER" : declaredTypeOf(column)}`.trimEnd()
   )
   return `CREATE TABLE ${table} (${columns.join(", ")}, PRIMARY KEY (${keyOf(keys)}))`
 }
@@ -83,14 +89,14 @@ export const expirySql = ({ keys, name }: Layout, newName: NewName) => {
 }
 
 /** See "External Content Tables" in the manual of FTS5. */
-export const searchSql = ({ name, search }: Layout, newName: NewName) => {
+export const searchSql = ({ name, search, tokenize }: Layout, newName: NewName) => {
   if (search.length === 0) return { create: "", triggers: "", drop: "" }
   const [content, table] = [quoted(name), quoted(searchTableOf(name))]
   const [columns, before, after] = [listOf(search), listOf(search, "old."), listOf(search, "new.")]
   const add = `INSERT INTO ${table} (rowid, ${columns}) VALUES (new.rowid, ${after});`
   const remove = `INSERT INTO ${table} (${table}, rowid, ${columns}) VALUES ('delete', old.rowid, ${before});`
   const on = (event: string): string => `CREATE TRIGGER ${newName(`${name} ${event}`)} AFTER ${event} ON ${content}`
-  const options = `content=${content}, tokenize='unicode61 remove_diacritics 2'`
+  const options = `content=${content}, tokenize=${quoted(tokenize)}`
   return {
     create: `CREATE VIRTUAL TABLE ${table} USING fts5(${columns}, ${options});
       INSERT INTO ${table} (${table}) VALUES ('rebuild')`,

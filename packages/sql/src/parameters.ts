@@ -1,0 +1,38 @@
+/** Checks and converts the parameters of a statement. */
+import { errorIn } from "@reefkv/database/internal"
+import { kindOf } from "@reefkv/format"
+import { cellOf } from "./cells.ts"
+import type { Cell } from "./protocol.ts"
+
+const hasKind = (value: unknown, kind: string): boolean =>
+  typeof value === "object" && value !== null && kindOf(value) === kind
+
+export const isList = (value: unknown): value is Iterable<unknown> => Array.isArray(value) || hasKind(value, "Set")
+
+export const isInvalidDate = (value: unknown): boolean => hasKind(value, "Date") && Number.isNaN(Number(value))
+
+const checkParameter = (name: string, value: unknown): void => {
+  if (value === undefined) throw errorIn("sql", `${name} is undefined. Pass null for NULL`)
+  if (value instanceof Promise) throw errorIn("sql", `${name} is a promise. Await it first; queries cannot be nested`)
+  if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
+}
+
+/** `json_each` must return each number and bigint as its column holds it, or the list would match no row. */
+export const elementOf = (value: unknown): Cell => {
+  // JSON would have null for an infinity, and for 2^60 rounded digits, which SQLite reads as another integer.
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    return value.toExponential().replace("Infinity", "9e999")
+  return typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")
+}
+
+export const parameterOf = (value: unknown, index: number): Cell => {
+  const name = `parameter ${index + 1}`
+  checkParameter(name, value)
+  const list = isList(value) ? [...value] : []
+  for (const element of list) checkParameter(`an element of ${name}`, element)
+  try {
+    return isList(value) ? `[${list.map(elementOf).join()}]` : cellOf(value)
+  } catch (error) {
+    throw errorIn("sql", `${name} cannot be converted to JSON: ${error}`)
+  }
+}
