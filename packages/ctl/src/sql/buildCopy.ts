@@ -4,7 +4,7 @@ import { clusterLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/interna
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { shapeKey } from "@reefkv/format/internal"
 import { findShape } from "@reefkv/format/internal/browse"
-import { copySnapshot, type SqlTable } from "@reefkv/sql/internal"
+import { copySnapshot, layoutOf, type SqlTable } from "@reefkv/sql/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Scope } from "effect"
 import { failureOf, openRowStore, usageError } from "../rowFiles/common.ts"
@@ -12,6 +12,7 @@ import { progressInScope } from "../rowFiles/progressInScope.ts"
 import { loadDefinitions } from "../transfer/loadDefinition.ts"
 import { chooseTables, type Wanted } from "./chooseTables.ts"
 import { asStored, findColumns } from "./findColumns.ts"
+import { keyIndexes } from "./keyIndexes.ts"
 
 const attempt = <A>(work: (signal: AbortSignal) => Promise<A>) => Effect.tryPromise({ try: work, catch: failureOf })
 
@@ -49,14 +50,27 @@ const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted
     progress?.count(`${step} ${terminalLine(name)}: ${plural(rows, "row")}`)
   const tables: Array<SqlTable> = []
   for (const name of chosen) {
-    const { note, table } = yield* attempt(async (signal) => {
+    const { byKey, note, table } = yield* attempt(async (signal) => {
       const collection = definitions?.names.includes(name) ? definitions.get(name) : await asStored(db, name)
-      return findColumns(db, collection, signal, (rows) => show("finding the columns of", name, rows))
+      const onProgress = (rows: number): void => show("finding the columns of", name, rows)
+      const found = await findColumns({ db, collection, signal, onProgress }, file !== undefined)
+      const { fields, isWhole } = layoutOf(found.table).layout
+      return {
+        ...found,
+        byKey: isWhole
+          ? []
+          : await keyIndexes(
+              db,
+              collection,
+              fields.map((field) => field.name)
+            )
+      }
     })
     // Without the stored indexes, a correlated subquery would scan its table once for each outer row.
     const { indexes = [] } = (plain.includes(name) ? yield* findShape(reads, name) : undefined) ?? {}
     const isColumn = (field: string): boolean => Object.hasOwn(table.columns ?? {}, field)
-    tables.push({ ...table, index: indexes.map(({ fields }) => fields).filter((fields) => fields.every(isColumn)) })
+    const stored = indexes.map(({ fields }) => fields).filter((fields) => fields.every(isColumn))
+    tables.push({ ...table, index: [...stored, ...byKey] })
     if (note !== undefined) notes.push(note)
   }
   const counts = new Map(chosen.map((name) => [name, 0]))

@@ -1,8 +1,8 @@
-/** Finds the columns of a collection whose schema is unknown or states none. Any row can add a field, so all are read. */
+/** Finds the columns of a collection whose schema does not state all fields. Any row can add a field, so all are read. */
 import { setImmediate } from "node:timers/promises"
 import { type Database, unchecked } from "@reefkv/database/internal/api"
-import { type AnyCollection, isFields, readShape } from "@reefkv/database/internal/rows"
-import { type ColumnType, folded, layoutOf, type SqlTable } from "@reefkv/sql/internal"
+import { type AnyCollection, inputOutlineOf, isFields, readShape } from "@reefkv/database/internal/rows"
+import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql/internal"
 
 /** SQLite allows 2,000 columns, also in the result of a join. */
 const columnsMax = 1_000
@@ -30,36 +30,97 @@ const widened = (known: ColumnType | undefined, value: unknown): ColumnType | un
   return [known, type].every((one) => one === "integer" || one === "number") ? "number" : "any"
 }
 
-/** `note` says why the fields have no columns of their own. */
-export const findColumns = async (
-  db: Database,
-  collection: AnyCollection,
-  signal: AbortSignal,
-  onProgress: (rows: number) => void
-): Promise<{ readonly table: SqlTable; readonly note?: string }> => {
-  const { isWhole, keys } = layoutOf({ collection }).layout
-  if (!isWhole) return { table: { collection } }
-  const whole = (why: string) => ({
-    table: { collection },
-    note: `${collection.name}: the column "value" has each whole value, because ${why}`
-  })
-  const types = new Map<string, ColumnType | undefined>()
+interface Scan {
+  readonly db: Database
+  readonly collection: AnyCollection
+  readonly signal: AbortSignal
+  readonly onProgress: (rows: number) => void
+}
+
+interface Found {
+  readonly table: SqlTable
+  /** Says why fields have no columns of their own. */
+  readonly note?: string
+}
+
+type Types = Map<string, ColumnType | undefined>
+
+/** Stops when `visit` returns a problem, and returns that problem. */
+const visitValues = async (
+  { collection, db, onProgress, signal }: Scan,
+  visit: (value: unknown) => string | undefined
+): Promise<string | undefined> => {
   let rows = 0
   for await (const [, value] of db.snapshot().in(collection).list()) {
-    if (!isFields(value)) return whole("not all values are objects")
-    for (const field of Object.keys(value)) types.set(field, widened(types.get(field), value[field]))
-    if (types.size > columnsMax) return whole(`the rows have more than ${columnsMax} different fields`)
+    const problem = visit(value)
+    if (problem !== undefined) return problem
     if (++rows % rowsPerProgress > 0) continue
     onProgress(rows)
     // An embedded store can answer without the event loop, which must run to notice Ctrl-C.
     await setImmediate(undefined, { signal })
   }
-  const seen = new Set(collection.keyFields === undefined ? keys.map(({ name }) => name) : [])
+  return undefined
+}
+
+const tableWith = (collection: AnyCollection, types: Types): SqlTable => ({
+  collection,
+  columns: Object.fromEntries(Array.from(types, ([field, type]) => [field, type ?? "any"]))
+})
+
+const mayBeLoose = ({ schema }: AnyCollection): boolean =>
+  inputOutlineOf(schema)?.().some((one) =>
+    one.type === "object" ? one.isLoose || one.rest || one.isMade : one.type !== "literal"
+  ) ?? true
+
+/** Adds the fields that a loose schema allows beside those that it states. */
+const findFurtherColumns = async (scan: Scan, { fields, keys }: Layout): Promise<Found> => {
+  const { collection } = scan
+  const stated = new Set([...fields.map(({ name }) => name), ...(collection.keyFields ?? [])])
+  const taken = new Set([...keys, ...fields].map(({ name }) => folded(name)))
+  const problemOf = (field: string): string | undefined => {
+    if (field.includes("\0")) return "its name has a NUL character"
+    if (taken.has(folded(field))) return "SQL cannot tell it from another column"
+    return taken.size >= columnsMax ? `the table has ${taken.size} columns` : undefined
+  }
+  const types: Types = new Map()
+  let note: string | undefined
+  await visitValues(scan, (value) => {
+    for (const [field, part] of isFields(value) ? Object.entries(value) : []) {
+      if (stated.has(field)) continue
+      const problem = types.has(field) ? undefined : problemOf(field)
+      if (problem === undefined) {
+        taken.add(folded(field))
+        types.set(field, widened(types.get(field), part))
+      } else
+        note ??= `${collection.name}: not all fields are saved. The first is "${field}", because ${problem}. Without --definition, all are saved`
+    }
+    return undefined
+  })
+  return { table: tableWith(collection, types), ...(note !== undefined && { note }) }
+}
+
+/** If the schema states fields, a query has the same columns as in `openSql`. A saved file must lose no field. */
+export const findColumns = async (scan: Scan, isSaved: boolean): Promise<Found> => {
+  const { collection } = scan
+  const { layout } = layoutOf({ collection })
+  if (!layout.isWhole)
+    return isSaved && mayBeLoose(collection) ? findFurtherColumns(scan, layout) : { table: { collection } }
+  const whole = (why: string): Found => ({
+    table: { collection },
+    note: `${collection.name}: the column "value" has each whole value, because ${why}`
+  })
+  const types: Types = new Map()
+  const problem = await visitValues(scan, (value) => {
+    if (!isFields(value)) return "not all values are objects"
+    for (const field of Object.keys(value)) types.set(field, widened(types.get(field), value[field]))
+    return types.size > columnsMax ? `the rows have more than ${columnsMax} different fields` : undefined
+  })
+  if (problem !== undefined) return whole(problem)
+  const seen = new Set(collection.keyFields === undefined ? layout.keys.map(({ name }) => name) : [])
   for (const field of types.keys()) {
     if (field.includes("\0")) return whole("the name of a field has a NUL character")
     if (seen.has(folded(field))) return whole(`SQL cannot tell the field "${field}" from another column`)
     seen.add(folded(field))
   }
-  const columns = Object.fromEntries(Array.from(types, ([field, type]) => [field, type ?? "any"]))
-  return { table: { collection, columns } }
+  return { table: tableWith(collection, types) }
 }
