@@ -15,7 +15,7 @@ import { migrated, newerVersion, oldestVersionOf } from "../../schemas/upgraded.
 import { encoded } from "../../schemas/validated.ts"
 import type { CopyOptions } from "../contract/Table.ts"
 import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
-import { isSelfRefusal, restTooLarge } from "../references/selfRefusals.ts"
+import { isSelfRefusal, restTooLarge, withinLimits } from "../references/selfRefusals.ts"
 import { type Origin, PackedRows } from "../rows/PackedRows.ts"
 import { type CopySource, copySource } from "../rows/ReadAccess.ts"
 import { readValue } from "../rows/readValue.ts"
@@ -83,7 +83,8 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
         } catch (error) {
           if (!isSelfRefusal(error)) throw error
           const start = join(rowsOf(source.definition.name), page[0]!.packed)
-          return count + (await step(() => pagesFrom(start), error))
+          const committing = step(() => pagesFrom(start), error)
+          return count + (await withinLimits(error, committing))
         }
       }
       return count

@@ -7,7 +7,7 @@ import { manyBytesMax } from "../writes/encodeRows.ts"
 
 export class RefusedRest {
   readonly keys: Array<Uint8Array> = []
-  private readonly refusal: CollectionError
+  readonly refusal: CollectionError
   private bytes = 0
 
   constructor(refusal: CollectionError) {

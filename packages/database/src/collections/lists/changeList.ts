@@ -12,7 +12,7 @@ import { afterPart } from "../../common/rowsChanged.ts"
 import { held, rowIn } from "../../common/storedRows.ts"
 import { checkBoundsSet } from "../keys/rowKeys.ts"
 import type { Finder, Listed, Query } from "../queries/Query.ts"
-import { isSelfRefusal } from "../references/selfRefusals.ts"
+import { isSelfRefusal, withinLimits } from "../references/selfRefusals.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { checkUniqueAcrossVersions, hasSeveralForms, type NewRow } from "../rows/uniqueAcrossVersions.ts"
@@ -156,13 +156,14 @@ const changeInPages = async (
     }
     const commitRest = async (): Promise<void> => {
       if (rest === undefined) return
-      const { keys } = rest
+      const { keys, refusal } = rest
       rest = undefined
       // The values were not kept. As in a page, an unchanged row stays selected even if `where` now answers otherwise.
-      await commit(keys, async (i, row) => {
+      const committing = commit(keys, async (i, row) => {
         const key = keys[i]!
         return (await matches([key, row])) || isUnchanged(row, await rowIn(key, await view.get(key), view))
       })
+      await withinLimits(refusal, committing)
     }
     const wanted = (): number => limit - count - (rest?.keys.length ?? 0)
     for await (const page of selectRows(...(await skipping(finder, all)))) {

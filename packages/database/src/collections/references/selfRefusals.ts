@@ -3,7 +3,7 @@
  * are in a later page. A list's `delete` and `copyFrom` then write that page and the rest in one transaction.
  */
 import { copyOfError } from "../../common/callerStack.ts"
-import type { CollectionError } from "../../common/errors.ts"
+import { type CollectionError, KvError } from "../../common/errors.ts"
 
 const refusals = new WeakSet<object>()
 
@@ -29,3 +29,10 @@ export const restTooLarge = (refusal: CollectionError): CollectionError => {
   error.stack &&= error.stack.replace(refusal.message, () => error.message)
   return error
 }
+
+/** Awaits the transaction of the remaining rows. Only its commit finds out that they have too many references to check. */
+export const withinLimits = <A>(refusal: CollectionError, committing: Promise<A>): Promise<A> =>
+  committing.catch((error: unknown) => {
+    const isOver = error instanceof KvError && error.reason === "invalid-argument" && error.code === "too-large"
+    throw isOver ? restTooLarge(refusal) : error
+  })

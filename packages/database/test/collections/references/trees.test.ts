@@ -1,5 +1,6 @@
 /** Calls that work in pages, on rows whose parents or children are in a later page. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { readSetBounds } from "../../../../network-client/src/txn/ReadSet.ts"
 import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { define, errorOf, nodes, outcome } from "./teams.ts"
 
@@ -95,4 +96,22 @@ test("the advice of load works", async () => {
   await db.dropReference(unbound, "up")
   await db.in(unbound).load(rows.slice(position))
   expect(await db.checkReferences(nodes)).toMatchObject({ rows: 4, missing: 0 })
+})
+
+test("with too many references to check, a delete gives advice that works", async () => {
+  await db.in(nodes).putMany(rowsWith(300, { 0: 299, 299: 0 }))
+  const { readsMax } = readSetBounds
+  readSetBounds.readsMax = 200
+  try {
+    expect(await errorOf(db.in(nodes).list().delete())).toMatchObject({
+      reason: "has-children",
+      message: expect.stringMatching(/one transaction.*db.dropReference/)
+    })
+    await db.dropReference(unbound, "up")
+    expect(await db.in(unbound).list().delete()).toBe(300)
+  } finally {
+    readSetBounds.readsMax = readsMax
+  }
+  await db.checkReferences(nodes)
+  expect(await outcome(db.in(unbound).put(1, { up: 2 }))).toBe("missing-parent")
 })
