@@ -40,7 +40,8 @@ const transfer = async (senders: number, bytes: number, { bytesPerMs, roundTripM
   return result
 }
 
-const unevenMs = [110, 620, 340, 150, 700, 480, 200]
+/** In this order, each empty ping meets a shorter turn than the window before it. */
+const unevenMs = [700, 480, 200, 110, 620, 340, 150]
 
 test.each([[unevenMs], [[5, 600, 110]], [[3, 800, 3, 3, 550]]])(
   "turns of %j ms do not starve a snapshot on a fast link",

@@ -17,8 +17,10 @@ const windowBytesMax = 1024 * 1024
 const pieceBytesMax = 64 * 1024
 /** A probe leaves the link idle for a round trip, so a tolerable delay is probed only once in this many. */
 const probeRoundTrips = 32
-/** Answers within this share of their round trip count as simultaneous. */
-const togetherShare = 1 / 50
+/** Answers count as simultaneous within these shares of their round trip, or of their delay beyond `queueMsMax`. */
+const togetherShare = { ofRoundTrip: 1 / 50, ofExcess: 1 / 10 }
+/** The window's growth after simultaneous answers. It is less than double, because a busy process can hide a slow link. */
+const busyGrowth = 1.5
 /** The share of the window that a probe keeps while others cause long delays, which make its comparison unreliable. */
 const keptShareMin = 0.75
 
@@ -120,10 +122,11 @@ export class SnapshotPacer {
       const isForeign = loadedMs <= emptyMs + queueMsMax / 4
       // The turns of a busy process vary, so the empty ping is often faster by chance. But a full link spaces its answers
       // out, while a busy process answers the whole window at once.
-      const isBusy = spreadMs < togetherShare * roundTripMs
+      const { ofExcess, ofRoundTrip } = togetherShare
+      const isBusy = spreadMs < Math.max(ofRoundTrip * roundTripMs, ofExcess * (queuedMs - queueMsMax))
       const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
-      const keptShare = isBusy ? 1 : isNoisy ? keptShareMin : 0
-      this.resize(isForeign ? 2 * this.windowBytes : Math.max(bytesPerMs * burstMs, keptShare * this.windowBytes))
+      const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
+      this.resize(isForeign ? 2 * this.windowBytes : Math.max(bytesPerMs * burstMs, factorMin * this.windowBytes))
     })
   }
 
