@@ -12,7 +12,7 @@ import { Clock, Effect, type Scope } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
 import { PortAccess } from "./access/PortAccess.ts"
 import { type DashboardOptions, isDashboardPath, makeDashboard } from "./dashboard/Dashboard.ts"
-import { isForeign } from "./dashboard/guard.ts"
+import { isForeign, proxyAdvice } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
 import { backupRoutes, type FlushBackup } from "./pd/http/backupRoutes.ts"
@@ -77,7 +77,7 @@ export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => 
 export const foreignPageRefusal = (request: HttpRequest): HttpResponse | undefined =>
   // PD's API accepts a body of any type, so a web page could send it a form.
   request.method !== "GET" && isForeign(request)
-    ? json("cross-origin requests cannot change the cluster", 403)
+    ? json(`cross-origin requests cannot change the cluster. ${proxyAdvice}`, 403)
     : undefined
 
 /** The counters of a process, which follow its events until the scope closes. */
