@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "{{ $value }} regions cannot be read or written: most of their replicas are lost or do not answer"
       - alert: SchedulerLeaderMissing
-        expr: max by (job) (etcd_server_is_leader) == 0 or absent(etcd_server_is_leader)
+        expr: max by (job) (etcd_server_is_leader) == 0 or label_replace(absent(etcd_server_is_leader), "job", "pd", "", "")
         for: 30s
         labels: { severity: critical }
         annotations:
