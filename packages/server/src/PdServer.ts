@@ -15,7 +15,7 @@ import { type DashboardOptions, isDashboardPath, makeDashboard } from "./dashboa
 import { isForeign, proxyAdvice } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
-import { backupRoutes, type FlushBackup } from "./pd/http/backupRoutes.ts"
+import { backupRoutes, type FlushBackup, type LeaderBackup } from "./pd/http/backupRoutes.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
 import { makeQueueMetrics } from "./pd/http/queueMetrics.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
@@ -49,7 +49,7 @@ export interface PdServerOptions {
     | ((
         scheduler: SchedulerServiceShape,
         endpoint: Effect.Effect<string>
-      ) => Effect.Effect<FlushBackup, never, Scope.Scope>)
+      ) => Effect.Effect<FlushBackup | LeaderBackup, never, Scope.Scope>)
     | undefined
 }
 
@@ -113,9 +113,10 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const whenOpen: Effect.Effect<string> = Effect.suspend(() =>
     port() === undefined ? Effect.delay(whenOpen, PORT_POLL_MS) : Effect.succeed(endpoint())
   )
-  const flush =
+  const started =
     (yield* options.startBackup?.(scheduler, whenOpen) ?? Effect.undefined) ??
     Effect.succeed("this scheduler runs no backup")
+  const backup = "flush" in started ? started : { flush: started }
   const dashboard = yield* makeDashboard({
     scheduler,
     events,
@@ -125,7 +126,7 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   })
   const queueMetrics = yield* makeQueueMetrics(dashboard.queues)
   const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, queueMetrics })
-  const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
+  const pd = routesHandler([...routes, ...backupRoutes(scheduler, backup), eventsRoute(events)])
   const http: HttpHandler = (request) => {
     if (isDashboardPath(request.path)) return dashboard.http(request)
     const refusal = foreignPageRefusal(request)
