@@ -10,6 +10,10 @@ export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): 
   if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
   if (error.commitsDropped)
     return new KvError({ reason: "too-old", code: "history-restored", message: `watch: ${droppedText}` })
+  if (error.historyLost) {
+    const message = `watch: store ${stream.storeId} has gone back to an earlier state, as after a start from an older copy or an unsafe recovery. Changes up to revision ${span.resolvedTs} may be undone. Read the data again, and watch from the timestamp of that snapshot`
+    return new KvError({ reason: "too-old", code: "history-restored", message })
+  }
   const said = error.serverIsBusy?.reason ?? ""
   if (codeOfText(said) === "damaged")
     return new KvError({ reason: "refused", code: "damaged", message: `watch: ${said}` })

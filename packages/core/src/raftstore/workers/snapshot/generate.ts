@@ -20,6 +20,7 @@ import { confStateOf } from "../../codec/confState.ts"
 import type { DataFamily } from "../../contract/DataFamily.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"
 import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
+import { readLineage } from "../../disk/lineage.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { readApplyState, readLastSource, readRegionState } from "../../disk/records.ts"
 import { ChunkBuilder, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
@@ -71,6 +72,7 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
   const { freeze, region } = state
   const lastSourceId = yield* readEngine(() => readLastSource(view, regionId))
+  const lineage = yield* readEngine(() => readLineage(view, region, apply))
   const failIfCleared = () =>
     wasCleared(region)
       ? Effect.fail(
@@ -87,7 +89,7 @@ export const generateSnapshot = Effect.fnUntraced(function* (
     region,
     snapshot: {
       metadata: { index: apply.appliedIndex, term: apply.appliedTerm, confState: confStateOf(region) },
-      data: encodeManifest({ region, estimatedBytes, freeze, lastSourceId })
+      data: encodeManifest({ region, estimatedBytes, freeze, lastSourceId, lineage })
     },
     chunks: Stream.unfold(scan, (self) =>
       Effect.map(self.next, (chunk) => (chunk === undefined ? undefined : ([chunk, self] as const)))
