@@ -11,7 +11,7 @@ import { loadBackupReports } from "../../../scheduler/src/state/BackupReports.ts
 import { backupMetrics } from "../../../server/src/pd/http/backupRoutes.ts"
 import { statusOfAll } from "../../src/backup/BackupAlarm.ts"
 import { open } from "../../src/index.ts"
-import { inWorld, keysAt, startWriter, typesOf } from "../writerWorld.ts"
+import { inWorld, keysAt, moment, safePointMsOf, startWriter, typesOf } from "../writerWorld.ts"
 
 /** Without a place, a writer keeps its marks as release 0.10 does. */
 const visit = Effect.fnUntraced(function* (store, archive, place?) {
@@ -25,8 +25,11 @@ test.each(["b", undefined])("a stopped follower keeps its hold when one in the p
   inWorld(function* ({ archive, skip, store }) {
     yield* visit(store, archive, "a")
     for (const key of ["1", "2"]) yield* store.write({ key })
+    const writtenMs = yield* moment
+    yield* skip(3_600_000)
     const ofOther = yield* visit(store, makeMemoryArchive(), place)
     yield* skip(3_600_000)
+    expect(yield* safePointMsOf(store)).toBeLessThan(writtenMs)
     expect([yield* visit(store, archive, "a"), ofOther]).toEqual([[], ["base"]])
     expect(yield* keysAt(archive)).toEqual({ key: "2" })
   })()
