@@ -3,12 +3,13 @@ import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
 import { dateMismatchOf, mayMismatchDates } from "./dateMismatch.ts"
-import { mayHoldLists, withMembership } from "./membership.ts"
+import { withMembership } from "./membership.ts"
 import { folded } from "./names.ts"
 import { isInvalidDate, isList } from "./parameters.ts"
-import type { BoundStatement, Cell, Layout } from "./protocol.ts"
+import type { BoundStatement, Cell, Column, Layout } from "./protocol.ts"
 import { checkQuoted, isQuoted } from "./quotedParameters.ts"
 import { boundStatementOf } from "./statements.ts"
+import { orderedColumnsOf } from "./text/orderedColumns.ts"
 import { StatementText, type TableColumn } from "./text/StatementText.ts"
 import type { SqlStatement } from "./types.ts"
 
@@ -18,10 +19,19 @@ export interface Binding {
   readonly statement: BoundStatement
 }
 
+const namesOf = (columns: ReadonlyArray<Column>): Array<string> => [...new Set(columns.map(({ name }) => folded(name)))]
+
+const hasAnyName = (sql: string, names: ReadonlyArray<string>): boolean => {
+  if (names.length === 0) return false
+  const text = folded(sql)
+  return names.some((name) => text.includes(name))
+}
+
 export class Binder {
   private readonly layouts: ReadonlyArray<Layout>
   private readonly onEvent: OnEvent
   private readonly dateNames: ReadonlyArray<string>
+  private readonly jsonNumberNames: ReadonlyArray<string>
   /** At most two entries for each column. */
   private readonly reported = new Set<string>()
   private hasReportedInvalidDate = false
@@ -29,8 +39,9 @@ export class Binder {
   constructor(layouts: ReadonlyArray<Layout>, onEvent: OnEvent) {
     this.layouts = layouts
     this.onEvent = onEvent
-    const dates = layouts.flatMap(({ fields, keys }) => [...keys, ...fields]).filter(({ type }) => type === "date")
-    this.dateNames = [...new Set(dates.map(({ name }) => folded(name)))]
+    const columns = layouts.flatMap(({ fields, keys }) => [...keys, ...fields])
+    this.dateNames = namesOf(columns.filter(({ type }) => type === "date"))
+    this.jsonNumberNames = namesOf(columns.filter(({ holdsNumbers }) => holdsNumbers))
   }
 
   /** Only a template's list means membership. A query builder writes `in (?)` for one value, which can be an array. */
@@ -47,20 +58,25 @@ export class Binder {
     this.reportInvalidDate(given)
     const quoted = given.flatMap((value, index) => (isQuoted(value, params[index]) ? index : []))
     const hasLists = given.some(isList)
-    const hasDates = mayMismatchDates(sql, params) && this.namesDate(folded(sql))
-    if (quoted.length === 0 && !hasLists && !hasDates) return bound
+    const hasDates = mayMismatchDates(sql, params) && hasAnyName(sql, this.dateNames)
+    const hasJsonNumbers = hasAnyName(sql, this.jsonNumberNames)
+    if (quoted.length === 0 && !hasLists && !hasDates && !hasJsonNumbers) return bound
 
     const text = new StatementText(sql, this.layouts)
     if (quoted.length > 0) checkQuoted(text, quoted)
     if (hasDates) this.reportDates(text, params)
+    if (hasJsonNumbers) this.reportJsonNumbers(text)
     if (!hasLists) return bound
     const rewritten = isTemplate ? withMembership(bound, given, text) : undefined
     this.reportLists(text, (index) => isList(given[index]) && !rewritten?.lists.has(index))
     return rewritten?.statement ?? bound
   }
 
-  private namesDate(foldedSql: string): boolean {
-    return this.dateNames.some((name) => foldedSql.includes(name))
+  private reportJsonNumbers(text: StatementText): void {
+    for (const column of orderedColumnsOf(text).filter(({ holdsNumbers }) => holdsNumbers)) {
+      const advice = `Write ${column.name} ->> '$', or give it the type "any" in the option columns`
+      this.reportOnce(column, "order", `other values as JSON text, in which 9 is greater than 10. ${advice}`)
+    }
   }
 
   private reportInvalidDate(given: ReadonlyArray<unknown>): void {
@@ -90,13 +106,13 @@ export class Binder {
     for (const { left, operator, right } of text.comparisons) {
       const parameter = operator === "in" && right.length === 1 ? right[0]?.parameter : undefined
       const column = parameter !== undefined && isWholeList(parameter) ? text.columnOf(left) : undefined
-      if (column === undefined || mayHoldLists(column)) continue
+      if (column === undefined || column.type === "json" || column.type === "any") continue
       const advice = `For its elements, write in (\${list}) in a template, or else in (select value from json_each(?))`
       this.reportOnce(column, "list", `a whole list, as JSON text. ${advice}`)
     }
   }
 
-  private reportOnce({ name, table }: TableColumn, kind: "date" | "list", problem: string): void {
+  private reportOnce({ name, table }: TableColumn, kind: "date" | "list" | "order", problem: string): void {
     const id = JSON.stringify([table, name, kind])
     if (this.reported.has(id)) return
     this.reported.add(id)

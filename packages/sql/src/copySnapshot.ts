@@ -8,7 +8,6 @@ import { buildTable } from "./buildTable.ts"
 import { Calls } from "./Calls.ts"
 import { findHost } from "./host.ts"
 import { layoutsOf } from "./layout.ts"
-import type { Layout } from "./protocol.ts"
 import { SqlThread } from "./SqlThread.ts"
 import type { SqlCallOptions, SqlCollection, SqlResult, SqlStatement, SqlTable } from "./types.ts"
 
@@ -31,15 +30,6 @@ export interface SnapshotCopy {
   close(): Promise<void>
 }
 
-/** `ctl sql` takes `columns` from the rows, and chooses `json` only for a field without numbers. Such a column is TEXT. */
-const withObservedTypes = (layout: Layout, given: SqlCollection | SqlTable): Layout => {
-  const observed = ("collection" in given && given.columns) || {}
-  const fields = layout.fields.map((field) =>
-    Object.hasOwn(observed, field.name) ? { ...field, holdsNumbers: false } : field
-  )
-  return { ...layout, fields }
-}
-
 export const copySnapshot = async (
   db: Database,
   tables: ReadonlyArray<SqlCollection | SqlTable>,
@@ -50,7 +40,7 @@ export const copySnapshot = async (
   const all = layoutsOf(tables)
   const { clock } = host.background
   const calls = new Calls(clock)
-  const layouts = all.map(({ layout }, at) => withObservedTypes(layout, tables[at]!))
+  const layouts = all.map(({ layout }) => layout)
   const binder = new Binder(layouts, (event) => host.onEvent(event))
   const thread = new SqlThread({ layouts, followsChanges: false, path }, { clock, onBlocked: calls.failAll })
 

@@ -46,7 +46,7 @@ const typeOf = (outputs: ReadonlyArray<Output>): ColumnType => {
 
 /** `outputs` is undefined for a field that the schema does not state. */
 const columnOf = (name: string, type: ColumnType, outputs: ReadonlyArray<Output> | undefined): Column => {
-  const mayBeNumber = outputs?.some((output) => output.type === "number" || output.type === "unknown") ?? true
+  const mayBeNumber = outputs?.some((output) => output.type === "number")
   return type === "json" && mayBeNumber ? { name, type, holdsNumbers: true } : { name, type }
 }
 

@@ -21,13 +21,9 @@ const memberOf = (value: unknown): string => {
   return json.startsWith("[") ? JSON.stringify(json) : json
 }
 
-export const mayHoldLists = (column: Column | undefined): boolean =>
-  column === undefined || column.type === "json" || column.type === "any"
-
-/** An operand that may be JSON also matches the whole list. */
+/** The whole list is a member too, because JSON or a string can equal its text. */
 const membersOf = (list: Iterable<unknown>, whole: Cell, column: Column | undefined): string => {
-  const all = Array.from(list, memberOf)
-  if (mayHoldLists(column)) all.push(JSON.stringify(whole))
+  const all = [...Array.from(list, memberOf), JSON.stringify(whole)]
   // A NULL would make `tags not in (${[1, null]})` reject the rows with other lists too.
   return `[${(column?.type === "json" ? all.filter((json) => json !== "null") : all).join()}]`
 }

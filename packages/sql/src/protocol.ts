@@ -6,7 +6,7 @@ export type Cell = string | number | bigint | Uint8Array | null
 export interface Column {
   readonly name: string
   readonly type: ColumnType
-  /** Set for a JSON column whose whole value can be a number. */
+  /** Set for a JSON column whose schema states that the whole value can be a number. */
   readonly holdsNumbers?: boolean
 }
 

@@ -26,7 +26,7 @@ const odd = [
   ["ff"],
   { a: 1n }
 ]
-const numbers = [0.1 + 0.2, 1 / 3, 1e21, 5e-324, Number.MAX_VALUE, Number.MAX_SAFE_INTEGER, -1.5]
+const numbers = [0.1 + 0.2, 1 / 3, 1e21, 2 ** 60, 5e-324, Number.MAX_VALUE, Number.MAX_SAFE_INTEGER, -1.5]
 const events = []
 let db: Database
 let sql: Sql
@@ -63,8 +63,11 @@ test.each([
   ["t != 'in (?)' and n > # and (n in (#)) and t in (#)", [0, ["1", "2"], [1]], [1]],
   ["n in (#, #)", [1, 2], [1, 2]],
   ["n + 1 in (#)", [[3]], [2]],
-  ["t in (#)", [[]], []],
-  ["t not in (#)", [[]], [1, 2, 3, 4, 5]],
+  ["t in (#)", [[]], [2]],
+  ["n in (#)", [[]], []],
+  ["n not in (#)", [[]], [1, 2]],
+  ["n + 0 not in (#)", [[]], [1, 2]],
+  ["t not in (#)", [[]], [1]],
   ["n not in (#)", [[1, null]], []],
   ["at in (#)", [[day, new Date(2), null]], [1, 2]],
   ["n in (#)", [Array.from({ length: 40_000 }, (_, i) => i + 2)], [2]],
@@ -74,7 +77,7 @@ test.each([
   ["tags in (#)", [[["a"], []]], [2, 3]],
   ["tags in (#, #)", [["a"], []], [2, 3]],
   ["answer in (#)", [[9]], [1, 5]],
-  ["answer between # and 200", [10], [2, 3]],
+  ["answer ->> '$' between # and 200", [10], [2, 3]],
   ["answer = '9' or answer ->> 0 = 9", [], [1, 5]],
   ["answer = #", [day], [4]],
   ["# is null or answer in (#)", [day, day], [4]],
@@ -107,10 +110,20 @@ test("a batch compares a list as one value, and warns if the column cannot hold 
   expect(events.splice(0)).toMatchObject([{ type: "sql-type-mismatch", collection: "things", column: "n" }])
 })
 
-test("a JSON column holds exact numbers", async () => {
-  expect(await run("select max(answer) from things where _key < 4")).toEqual([100])
-  for (const value of ["answer", "answer ->> '$'", "(select value from json_each(answer))"])
-    expect(await run(`select ${value} from things where _key between 50 and 99`)).toEqual(numbers)
+test("a JSON column returns JSON text, and joins with a string as text", async () => {
+  expect(await run("select answer from things where _key between 50 and 99")).toEqual(numbers.map(String))
+  expect(await run("select _key from things where answer = cast('009' as text)")).toEqual([])
+  const plan = await run("explain query plan select * from things a left join things b on b.t = a.answer")
+  expect(plan[1]).toContain("things_by_t ")
+})
+
+test("the maximum of JSON numbers has a warning, whose advice works", async () => {
+  await run("select max(answer) from things")
+  expect(events.splice(0)).toMatchObject([{ column: "answer", message: expect.stringContaining("answer ->> '$'") }])
+  expect(await run("select max(answer ->> '$') from things where _key < 4")).toEqual([100])
+  await using untyped = openSql(db, [{ collection: things, columns: { answer: "any" } }])
+  expect(await untyped`select max(answer) as top from things where _key < 4`).toEqual([{ top: 100 }])
+  expect(events).toEqual([])
 })
 
 test.each([
@@ -136,6 +149,12 @@ const warningsOf = (text, ...params) => {
   return sent
 }
 
+test("ordering by an alias of the converted number has no warning", async () => {
+  await using fresh = openSql(db, [things])
+  const rows = await fresh`select answer ->> '$' as answer from things where _key < 4 order by answer`
+  expect([rows.map((row) => row.answer), events]).toEqual([[9, 10, 100], []])
+})
+
 test("an invalid Date is NULL, with one warning", async () => {
   expect(await run("select #", new Date(Number.NaN))).toEqual([null])
   expect(events.splice(0)).toMatchObject([{ type: "sql-invalid-date" }])
@@ -148,6 +167,11 @@ test.each([
   "things where at not between '2027' and datetime('2027-02-01')",
   "things where at >= datetime('now', 'start of day', '+9 hours')",
   "things where at > 20270101;",
+  "things where 50 < answer",
+  "things where answer between 1 and ?",
+  "things a order by n, a.answer desc limit 1",
+  "things order by answer nulls last",
+  "things group by n having MIN(answer)",
   "things where at > unixepoch() - 60",
   "things a join counts b where a.at < ?"
 ])("one warning for %s", (text) => {
@@ -161,6 +185,7 @@ test.each([
   "things where n + at > 12345 and 12345 < at * 10",
   "things where at > replace(datetime('now'), ' ', 'T')",
   "things a join counts b where b.at < ?",
+  "things where answer = 1 or answer > n order by tags, answer ->> '$'",
   "counts where at > ? and 'things'",
   "(select datetime(at) at from things) where at > current_timestamp",
   "(with x(at) as (select unixepoch(at) from things) select * from x where at > ?)"

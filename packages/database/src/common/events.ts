@@ -163,7 +163,7 @@ export type DatabaseEvent =
     }
   /**
    * A SQL query compares a date column with `datetime()`, `current_timestamp` or a number, or a column of single values
-   * with a whole list. Each `openSql` reports either mistake once per column.
+   * with a whole list, or orders JSON numbers as text. Each `openSql` reports each mistake once per column.
    */
   | {
       readonly type: "sql-type-mismatch"

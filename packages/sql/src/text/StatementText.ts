@@ -25,6 +25,7 @@ const namesDefinedBy = ({ inner, kind, text }: Token, at: number, level: Tokens)
 export class StatementText {
   readonly levels: ReadonlyArray<Tokens>
   readonly comparisons: ReadonlyArray<Comparison>
+  readonly aliases: ReadonlySet<string>
   /** Each table of the statement, with its name and its aliases. */
   private readonly tables = new Map<Layout, Set<string>>()
   private readonly redefined: ReadonlySet<string>
@@ -42,9 +43,10 @@ export class StatementText {
       const alias = tokens[at + (isSyntax(tokens[at + 1], "as") ? 2 : 1)]
       this.tables.set(layout, alias?.kind === "name" ? names.add(alias.text) : names)
     }
+    this.aliases = new Set(this.levels.flatMap((level) => level.flatMap(namesDefinedBy)))
     // Within one SELECT, a table's column has precedence over an alias.
     const hasSubquery = tokens.filter((token) => isSyntax(token, "select", "values")).length > 1
-    this.redefined = new Set(hasSubquery ? this.levels.flatMap((level) => level.flatMap(namesDefinedBy)) : [])
+    this.redefined = hasSubquery ? this.aliases : new Set()
     this.hasJsonEach = tokens.some(({ text }) => /^jsonb?_(?:each|tree)$/.test(text))
   }
 

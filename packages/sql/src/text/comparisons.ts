@@ -23,7 +23,7 @@ export const operandBefore = (level: Tokens, at: number): Tokens => {
   return level.slice(start, end)
 }
 
-const operandFrom = (level: Tokens, start: number): Tokens => {
+export const operandFrom = (level: Tokens, start: number): Tokens => {
   const isAlias = (at: number): boolean => level[at]?.kind === "name" && endsValue(level[at - 1])
   let end = start
   while (isInOperand(level[end]) && !isAlias(end)) end++

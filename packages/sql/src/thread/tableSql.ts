@@ -7,6 +7,7 @@ import type { ColumnType } from "../types.ts"
 export const affinities: Readonly<Record<ColumnType, string>> = {
   string: "TEXT",
   date: "TEXT",
+  // With numeric affinity, a join would match 7 with "007" and skip a text index. With none, 7 would not equal '7'.
   json: "TEXT",
   number: "REAL",
   integer: "INT",
@@ -14,12 +15,6 @@ export const affinities: Readonly<Record<ColumnType, string>> = {
   bigint: "",
   any: ""
 }
-
-/**
- * The declared type JSON has numeric affinity, so SQLite stores the text of a number as a number, and keeps other JSON
- * as text. JSON without numbers stays TEXT, because a join with a numeric column cannot use the index of a text column.
- */
-const declaredTypeOf = ({ holdsNumbers, type }: Column): string => (holdsNumbers ? "JSON" : affinities[type])
 
 /** Returns a quoted name like `wanted` that nothing else in the file has. */
 export type NewName = (wanted: string) => string
@@ -35,8 +30,8 @@ const createTable = (
   fields: ReadonlyArray<Column>,
   keyIsRowid = false
 ): string => {
-  const columns = [...keys, ...fields].map((column, i) =>
-    `${quoted(column.name)} ${keyIsRowid && i === 0 ? "INTEGER" : declaredTypeOf(column)}`.trimEnd()
+  const columns = [...keys, ...fields].map(({ name, type }, i) =>
+    `${quoted(name)} ${keyIsRowid && i === 0 ? "INTEGER" : affinities[type]}`.trimEnd()
   )
   return `CREATE TABLE ${table} (${columns.join(", ")}, PRIMARY KEY (${keyOf(keys)}))`
 }
