@@ -167,6 +167,8 @@ test.each([
   "things where at not between '2027' and datetime('2027-02-01')",
   "things where at >= datetime('now', 'start of day', '+9 hours')",
   "things where at > 20270101;",
+  "things where at > 10000",
+  "things where at > strftime('%s', 'now')",
   "things where 50 < answer",
   "things where answer between 1 and ?",
   "things a order by n, a.answer desc limit 1",

@@ -30,8 +30,14 @@ test("fields that repeat the key have an index", async () => {
     )
 })
 
+test("the fields of a compound key share an index", async () => {
+  const { out } = await sql("explain query plan select * from events where tenant = 'a' order by id")
+  expect(out).toContain("INDEX events_by_tenant_id")
+})
+
 test("--out saves the further fields of a loose schema, and reports one that SQL cannot name", async () => {
   await db.in(events).put(["b", 1], { tenant: "b", id: 1, ID: 2, cents: 450, tags: ["x"] })
+  expect((await sql(...defined, "select * from events")).out).not.toContain("cents")
   const file = join(folder, "out.sqlite")
   expect((await sql(...defined, "--out", file)).err).toContain('"ID", because SQL cannot tell it from another column')
   using saved = new Sqlite(file)
