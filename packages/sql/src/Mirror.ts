@@ -132,7 +132,7 @@ export class Mirror {
       await this.openFeed()
       // The feed's positions must cover the snapshot before the scan begins, or a store could lose its commits unnoticed.
       const servedTs = await host.store.snapshot().timestamp()
-      await this.withinTimeout((signal) => this.reach(servedTs, signal))
+      await this.awaitFeed(servedTs)
       this.reportBuild()
       return buildTable(host, table, snapshot, this.write)
     })
@@ -140,6 +140,20 @@ export class Mirror {
     this.onProgress()
     this.isBuilt = true
     this.onProgress()
+  }
+
+  /**
+   * A store reads all keys of the collection before it serves a new feed. That can take longer than any timeout, and the
+   * next build would start the same scan again. So the timeout applies only to a feed that has not found its stores.
+   */
+  private async awaitFeed(ts: bigint): Promise<void> {
+    for (;;) {
+      try {
+        return await this.withinTimeout((signal) => this.reach(ts, signal))
+      } catch (error) {
+        if (this.ended !== undefined || !this.feed?.isRegistered()) throw error
+      }
+    }
   }
 
   private async checkDefinition(): Promise<void> {
