@@ -75,3 +75,13 @@ test("a client that may not scan gets the warning and no error", async () => {
   new UnstoredReferences({ snapshot }, onEvent).onRead(users, { referencedBy: ["posts"] })
   expect(await warnings()).toEqual([warning])
 })
+
+test("a second reference gets the warning, and the stored one does not", async () => {
+  await world.process().in(posts).put(1, {})
+  const references = [
+    { on: "user", to: users },
+    { on: "up", to: "self" }
+  ]
+  await db.in(define("posts", { index: ["user", "up"], references })).get(1)
+  expect(await warnings()).toEqual([expect.stringMatching(/^the reference on "up" to posts will/)])
+})

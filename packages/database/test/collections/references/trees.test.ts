@@ -115,3 +115,33 @@ test("with too many references to check, a delete gives advice that works", asyn
   await db.checkReferences(nodes)
   expect(await outcome(db.in(unbound).put(1, { up: 2 }))).toBe("missing-parent")
 })
+
+test("copyFrom with overwrite copies the earlier pages once", async () => {
+  await db.in(source).putMany(rowsWith(60, { 10: 59 }))
+  expect(await db.in(nodes).copyFrom(db.in(source), { overwrite: true })).toBe(60)
+})
+
+test("with too many references to check, copyFrom gives advice", async () => {
+  await db.in(source).putMany(Array.from({ length: 60 }, (_, id) => [id, { up: id === 0 ? 59 : 100 + id }]))
+  await db.in(nodes).putMany(rowsWith(160, {}).slice(100))
+  const { readsMax } = readSetBounds
+  readSetBounds.readsMax = 40
+  try {
+    expect((await errorOf(db.in(nodes).copyFrom(db.in(source)))).message).toMatch(/one transaction.*db.dropReference/)
+  } finally {
+    readSetBounds.readsMax = readsMax
+  }
+})
+
+test.each([
+  ["an update", "missing-parent", (list) => list.patch({ up: 999 })],
+  ["a delete with a child in another collection", "has-children", (list) => list.delete()]
+])("%s ends at the first refused page", async (_, reason, change) => {
+  await db.in(nodes).putMany(rowsWith(20, {}))
+  await db.in(define("notes", { index: ["node"], references: [{ on: "node", to: nodes }] })).put(1, { node: 0 })
+  await world.clock.pause(10_000)
+  let refusals = 0
+  afterBody = (isRefused) => isRefused && refusals++
+  expect(await outcome(change(db.in(nodes).list()))).toBe(reason)
+  expect(refusals).toBe(1)
+})
