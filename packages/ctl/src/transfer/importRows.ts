@@ -37,6 +37,14 @@ interface Pending {
   readonly row: FileRow
 }
 
+interface BatchEnd {
+  /** Where the row after the batch begins, if that is known. */
+  readonly nextLine?: number
+  readonly mayGrow?: boolean
+  /** The error of the row after the batch. */
+  readonly stop?: BadInput | undefined
+}
+
 /** Rejects with BadInput, or with KvError if the store fails. `onProgress` has then reported what is stored. */
 export const importRows = async (
   { isEmbedded, store }: RowStore,
@@ -120,8 +128,9 @@ class Import {
       }
     } catch (error) {
       // One of the rows before this one may be bad too. Its error is then the one to report.
-      await this.flush()
-      throw error instanceof TextError ? new BadInput(error.message) : error
+      const stop = error instanceof TextError ? new BadInput(error.message) : error
+      await this.flush({ stop: stop instanceof BadInput ? stop : undefined })
+      throw stop
     }
     await this.flush()
     await this.ids.keep()
@@ -152,8 +161,9 @@ class Import {
     }
     const first = this.batch[0]?.row
     const [rowsMax, charsMax] = this.isGrowing ? [grownRowsMax, grownCharsMax] : [batchRowsMax, batchCharsMax]
-    if (first !== undefined && this.wayOf(first) !== this.wayOf(row)) await this.flush(line)
-    else if (this.batch.length === rowsMax || this.batchChars >= charsMax) await this.flush(line, !this.isGrowing)
+    if (first !== undefined && this.wayOf(first) !== this.wayOf(row)) await this.flush({ nextLine: line })
+    else if (this.batch.length === rowsMax || this.batchChars >= charsMax)
+      await this.flush({ nextLine: line, mayGrow: !this.isGrowing })
     try {
       this.ids.check(row)
     } catch (error) {
@@ -178,9 +188,10 @@ class Import {
   }
 
   private async stopAt(line: number, error: unknown): Promise<never> {
-    await this.flush()
+    const stop = atLine(error, line)
+    await this.flush({ stop })
     this.report(line)
-    throw atLine(error, line)
+    throw stop
   }
 
   /** Rows with the same result can share a write. `load` has one TTL for all its rows. */
@@ -196,8 +207,7 @@ class Import {
     this.options.onProgress({ stored: this.stored, expired: this.expired, nextLine })
   }
 
-  /** `nextLine` is where the row after the batch begins, if that is known. */
-  private async flush(nextLine?: number, mayGrow = false): Promise<void> {
+  private async flush({ mayGrow = false, nextLine, stop }: BatchEnd = {}): Promise<void> {
     const { batch, batchChars, definition } = this
     const [first] = batch
     if (first === undefined) return
@@ -217,6 +227,8 @@ class Import {
       this.report(batch[done]?.line ?? lineAfter)
     }
     const rows = batch.map(({ row }) => row)
+    // A bad row can separate a good row from its parent. The import stops at the good row, but must name the bad one too.
+    let later = stop
     try {
       const way = this.wayOf(first.row)
       if (definition === undefined || way === "as stored") {
@@ -224,6 +236,9 @@ class Import {
         try {
           advance(rows.length, await write(rows))
         } catch (error) {
+          // Before the end of the file, a missing parent may still follow. A KvError is no fault of one row.
+          const isBadRow = isSelfRefusal(error) ? nextLine === undefined : !(error instanceof KvError)
+          if (isBadRow) later ??= atLine(error, batch.find(({ row }) => row === this.writer.invalidRow)?.line)
           if (!mayGrow || !isSelfRefusal(error)) return await halveAfter(error, rows, write, advance)
           this.batch = batch
           this.batchChars = batchChars
@@ -232,7 +247,14 @@ class Import {
       } else if (way === "created") await inHalves(rows, (some) => this.create(definition, some), advance)
       else await this.load(definition, rows, way, advance)
     } catch (error) {
-      throw isOfStore(error) ? error : atLine(error, batch[done]?.line ?? first.line)
+      if (isOfStore(error)) throw error
+      const refusal = atLine(error, batch[done]?.line ?? first.line)
+      if (!isSelfRefusal(error) || later === undefined || later.message === refusal.message) throw refusal
+      const cause = later.fileLine === undefined ? later.message : `line ${later.fileLine}: ${later.message}`
+      throw new BadInput(
+        `${error.message}. If the parent is later in the file, first correct this: ${cause}`,
+        refusal.fileLine
+      )
     }
   }
 
@@ -316,7 +338,7 @@ type Advance = (rows: number, expired?: number) => void
 const isOfStore = (error: unknown): boolean =>
   error instanceof KvError && error.reason !== "invalid-argument" && error.code !== "too-large"
 
-const atLine = (error: unknown, line: number): BadInput => {
+const atLine = (error: unknown, line?: number): BadInput => {
   if (error instanceof BadInput) return new BadInput(error.message, line, error.otherDateOrder)
   const problem = error instanceof Error ? error.message : String(error)
   const orDrop = isSelfRefusal(error)
