@@ -51,3 +51,10 @@ test("a file that ends its process fails the run and shows its logs", () => {
   expect(logsIn(output)).toContain("log 1")
   expect(output).toMatch(/ passed, [1-9] failed\n$/)
 })
+
+test.each(['test("exits", () => process.exit(0))', "process.exit(0)"])("with one worker, %s names its file", (code) => {
+  const output = run(1, [passes, code, passes])
+  expect(logsIn(output)).toContain("log 1")
+  expect(output).toMatch(/^failed: .* exit code 0; .*1\.test\.ts$/m)
+  expect(output).toEndWith("\n0 passed, 1 failed\n")
+})

@@ -38,6 +38,8 @@ export interface QuietOutput {
   /** For both stdout and stderr, so that their lines stay in order. */
   readonly descriptor: number
   readonly text: () => string
+  /** The file that has begun last. */
+  readonly lastFile: () => string | undefined
   readonly printFailures: () => void
   readonly close: () => void
 }
@@ -53,6 +55,7 @@ export const quietOutput = (path: string, files: ReadonlySet<string>): QuietOutp
   return {
     descriptor,
     text,
+    lastFile: () => [...byFile(text(), files).keys()].findLast((file) => file !== ""),
     printFailures: () => console.error(outputOfFailures(text(), files)),
     close: () => {
       clearInterval(timer)

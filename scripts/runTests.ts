@@ -129,9 +129,11 @@ export const runTests = async (
   const forwarded = child.stderr instanceof ReadableStream ? await forward(child.stderr, child.exited) : undefined
   const code = await child.exited
   const output = quiet?.text() ?? forwarded
-  if (code !== 0) quiet?.printFailures()
-  quiet?.close()
   const xml = (await file.exists()) ? await file.text() : ""
+  // With one worker the files run in Bun's own process, so `process.exit(0)` ends the run without a report or an error.
+  const unfinished = xml === "" ? quiet?.lastFile() : undefined
+  if (code !== 0 || xml === "") quiet?.printFailures()
+  quiet?.close()
   // Bun also saves the given timings of files that have not run.
   const slowest = slowestFiles(await readFile(timings, "utf8"), Number.POSITIVE_INFINITY)
     .filter(([name]) => quietFiles?.includes(name) ?? true)
@@ -147,6 +149,10 @@ export const runTests = async (
   for (const test of parseCases(xml)) {
     onCase?.(test)
     if (test.isSkipped) console.log(`skipped: ${test.file}: ${test.name}`)
+  }
+  if (unfinished !== undefined) {
+    const failure = `bun test ended early with exit code ${code}; the last file that began is ${unfinished}`
+    return { passed: 0, failed: 1, failures: [failure] }
   }
   const report = parseReport(xml)
   // A crash, or an error between tests, must not look like a success.
