@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { type Batch, type Lanes, runLanes } from "./lanes.ts"
-import { filesOf, isOffline, isPatient } from "./tiers.ts"
+import { filesOf, isOffline, isPatient, isSimulated, isWaiting } from "./tiers.ts"
 
 const files = filesOf("system")
 const report = (passed: number) => ({ passed, failed: 0, failures: [] })
@@ -72,3 +72,37 @@ test("the first lane takes other files while the clients are being built", async
   const { atOnce } = await play(true, turnsOf, { prepared, afterOnline: () => prepared.then(() => [report(1_000)]) })
   expect(atOnce(({ kind }) => kind === "offline")).toBe(2)
 })
+
+test.each([true, false])(
+  "namespaces: %p, the fourth lane starts after the build, and takes only files that wait or simulate",
+  async (hasOwnNetworks) => {
+    const { promise: prepared, resolve } = Promise.withResolvers<void>()
+    const batchesBeforeBuilt = 3
+    const usual: Array<Batch> = []
+    const spare: Array<Batch> = []
+    const reports = await runLanes({
+      files,
+      hasOwnNetworks,
+      prepared,
+      afterOnline: async () => [],
+      run: async (batch) => {
+        for (let turn = 0; turn < 100; turn++) await undefined
+        if (usual.push(batch) === batchesBeforeBuilt) resolve()
+        return report(batch.files.length)
+      },
+      runSpare: async (batch) => {
+        expect(usual.length).toBeGreaterThanOrEqual(batchesBeforeBuilt)
+        expect(batch.kind).toBe(batch.isLowPriority ? "patient" : "offline")
+        spare.push(batch)
+        return report(batch.files.length)
+      }
+    })
+    const filesIn = (batches: ReadonlyArray<Batch>) => batches.flatMap((batch) => batch.files).sort()
+    expect(filesIn([...usual, ...spare])).toEqual([...files])
+    expect(reports.reduce((sum, { passed }) => sum + passed, 0)).toBe(files.length)
+    expect(filesIn(spare.filter(({ kind }) => kind === "patient"))).toEqual(files.filter(isSimulated))
+    expect(filesIn(spare.filter(({ kind }) => kind === "offline"))).toEqual(
+      hasOwnNetworks ? files.filter(isWaiting) : []
+    )
+  }
+)

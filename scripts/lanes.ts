@@ -1,15 +1,20 @@
 /**
- * Divides the system tests among three lanes. Two files with clusters run at a time, because the timers of
+ * Divides the system tests among lanes. Two files with clusters run at a time, because the timers of
  * clusters need cores that are free. A third lane uses the time that they spend waiting. A lane that has finished its own
  * files takes files of the others, so the lanes end together wherever new tests are added. Without files of its own,
  * the third lane starts a file with a cluster only while a core is idle.
+ *
+ * The third lane can use only one core while both clusters wait. So a fourth lane starts when the build of the clients has
+ * ended. It takes only files that hardly compete for the cores: those that wait, and simulations at the lowest priority.
  */
 import type { Report } from "./report.ts"
-import { isOffline, isPatient, patientRank } from "./tiers.ts"
+import { isOffline, isPatient, isSimulated, isWaiting, patientRank } from "./tiers.ts"
 
 /** The files of one `bun test`. Each start costs seconds for loading and compiling, but a long batch cannot be shared. */
 const offlineBatchSize = 8
 const patientBatchSize = 4
+const simulatedBatchSize = 2
+/** The lanes that take any file. */
 const laneCount = 3
 
 export interface Batch {
@@ -24,16 +29,20 @@ export interface Lanes {
   readonly run: (batch: Batch) => Promise<Report>
   /** Runs in the first lane after its files, because it needs the network too. */
   readonly afterOnline: () => Promise<ReadonlyArray<Report>>
+  /** Runs a batch of the fourth lane, whose low priority is below that of `run`. Without it there are three lanes. */
+  readonly runSpare?: (batch: Batch) => Promise<Report>
   /** Resolves when `afterOnline` can begin. Until then the first lane takes other files. */
   readonly prepared?: Promise<unknown>
   /** Answers after it has watched the machine for a while. */
   readonly hasIdleCore?: () => Promise<boolean>
 }
 
+const waitingLast = (a: string, b: string): number => Number(isWaiting(a)) - Number(isWaiting(b))
+
 export const runLanes = async (lanes: Lanes): Promise<ReadonlyArray<Report>> => {
-  const { afterOnline, files, hasIdleCore, hasOwnNetworks, prepared, run } = lanes
+  const { afterOnline, files, hasIdleCore, hasOwnNetworks, prepared, run, runSpare } = lanes
   const patient = files.filter(isPatient).sort((a, b) => patientRank(a) - patientRank(b))
-  const offline = hasOwnNetworks ? files.filter(isOffline) : []
+  const offline = hasOwnNetworks ? files.filter(isOffline).sort(waitingLast) : []
   const online = files.filter((file) => !patient.includes(file) && !offline.includes(file))
   const reports: Array<Report> = []
 
@@ -64,6 +73,19 @@ export const runLanes = async (lanes: Lanes): Promise<ReadonlyArray<Report>> => 
       if (await hasIdleCore()) await runBatch("offline", take(offline, 1))
     }
   }
-  await Promise.all([preparation, firstLane(), hasOwnNetworks && sharedFiles(), thirdLane()])
+  // The queues end with the files that this lane may take.
+  const fourthLane = async (): Promise<void> => {
+    await preparation
+    if (runSpare === undefined) return
+    if (offline.some(isWaiting)) {
+      const some = offline.splice(offline.findIndex(isWaiting))
+      reports.push(await runSpare({ files: some, kind: "offline", isLowPriority: false }))
+    }
+    while (patient.some(isSimulated)) {
+      const some = patient.splice(patient.findIndex(isSimulated), simulatedBatchSize)
+      reports.push(await runSpare({ files: some, kind: "patient", isLowPriority: true }))
+    }
+  }
+  await Promise.all([firstLane(), hasOwnNetworks && sharedFiles(), thirdLane(), fourthLane()])
   return reports
 }

@@ -16,8 +16,10 @@ export const concurrentTestsMax = 8
 const slowestShown = 40
 const quietSlowestShown = 10
 /** On Linux such a process gets a third of the time of a normal one. */
-const lowPriority = 5
-/** Beside many busy processes that is less than a tenth of a core, so its tests get longer timeouts. */
+export const lowPriority = 5
+/** On Linux such a process gets a ninth of the time of a normal one. */
+export const lowestPriority = 10
+/** Beside many busy processes either gets less than a tenth of a core, so its tests get longer timeouts. */
 const lowPriorityTimeScale = 5
 
 export const lowerPriority = (pid: number, to = lowPriority): void => setPriority(pid, Math.max(getPriority(), to))
@@ -36,13 +38,26 @@ export const withoutThreads = {
 
 /**
  * Tests run much code, each part for a short time. Inlining and the last tier then cost the compiler more than they save,
- * and so does handing each module to another thread. The collector and the allocator keep their defaults, so a cluster
- * has its usual pauses and size.
+ * and so does handing each module to another thread.
  */
-export const lessCompilation = {
+const lessCompilation = {
   BUN_JSC_useFTLJIT: "0",
   BUN_JSC_maximumInliningDepth: "1",
   BUN_FEATURE_FLAG_DISABLE_ASYNC_TRANSPILER: "1"
+}
+
+/**
+ * Most processes of a test cluster end after a few seconds of CPU time, of which the compiler would take a quarter. So it
+ * waits until a function has run six times as often as usual. Garbage is collected when the heap grows, not also on a timer.
+ */
+export const clusterRuntime = {
+  ...lessCompilation,
+  BUN_JSC_thresholdForJITAfterWarmUp: "3000",
+  BUN_JSC_thresholdForJITSoon: "600",
+  BUN_JSC_thresholdForOptimizeAfterWarmUp: "6000",
+  BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "6000",
+  BUN_JSC_thresholdForOptimizeSoon: "6000",
+  BUN_GC_TIMER_DISABLE: "1"
 }
 
 /** For the checks, and the tests without a cluster of processes. Huge pages make their large heap cheaper to access. */
@@ -64,8 +79,8 @@ export interface RunOptions {
   /** Runs the tests in a network namespace that has only the loopback. */
   readonly hasOwnNetwork?: boolean
   readonly env?: Readonly<Record<string, string>>
-  /** Leaves the cores to other tests when these need them. */
-  readonly isLowPriority?: boolean
+  /** Leaves the cores to other tests when these need them: `lowPriority` or `lowestPriority`. */
+  readonly priority?: number | undefined
   /** Receives the result of each test after the run. */
   readonly onCase?: (test: TestCase) => void
   /** Reports an error outside of a test even if a test has failed too. The output then has no colors. */
@@ -93,13 +108,13 @@ const forward = async (output: ReadableStream<Uint8Array>, exited: Promise<numbe
 
 export const runTests = async (
   args: ReadonlyArray<string>,
-  { env, findsStrayErrors, hasOwnNetwork, isLowPriority, onCase, quietFiles }: RunOptions = {}
+  { env, findsStrayErrors, hasOwnNetwork, onCase, priority, quietFiles }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
   const timings = join(folder, "timings.json")
   await writeFile(timings, JSON.stringify({ version: 1, files: {} }))
-  const slowdown = isLowPriority === true ? lowPriorityTimeScale : 1
+  const slowdown = priority === undefined ? 1 : lowPriorityTimeScale
   const flags = [
     `--timings=${timings}`,
     "--update-timings",
@@ -125,7 +140,7 @@ export const runTests = async (
       stderr: quiet?.descriptor ?? (findsStrayErrors === true ? "pipe" : "inherit")
     }
   )
-  if (isLowPriority === true) lowerPriority(child.pid)
+  if (priority !== undefined) lowerPriority(child.pid, priority)
   const forwarded = child.stderr instanceof ReadableStream ? await forward(child.stderr, child.exited) : undefined
   const code = await child.exited
   const output = quiet?.text() ?? forwarded

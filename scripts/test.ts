@@ -12,17 +12,19 @@ import { join } from "node:path"
 import type { RunFiles } from "./changed/runChanged.ts"
 import { runChecks } from "./checks.ts"
 import { installReleases } from "./installReleases.ts"
-import { runLanes } from "./lanes.ts"
+import { type Batch, runLanes } from "./lanes.ts"
 import { hasIdleCore, type MemoryNeed, workerCount } from "./machine.ts"
 import type { Report } from "./report.ts"
 import {
   canHaveOwnNetwork,
+  clusterRuntime,
   concurrentTestsMax,
   exactly,
   fewerGoCollections,
   finish,
-  lessCompilation,
   lowerPriority,
+  lowestPriority,
+  lowPriority,
   quickRuntime,
   runTests
 } from "./runTests.ts"
@@ -38,6 +40,7 @@ type Env = Readonly<Record<string, string>>
  */
 const clientsEnv = {
   ...process.env,
+  ...clusterRuntime,
   GOFLAGS: `${process.env["GOFLAGS"] ?? ""} '-gcflags=all=-N -l -dwarf=false' -ldflags=-w -vet=off`,
   GOGC: "400",
   MAVEN_OPTS: `${process.env["MAVEN_OPTS"] ?? ""} -XX:TieredStopAtLevel=1`
@@ -112,19 +115,21 @@ const buildClients = (): Promise<number> => {
 }
 
 /** The package, the README and the guides are in the lane `online`, which runs Bun as users do. */
-const runtimes = { online: {}, offline: lessCompilation, patient: quickRuntime }
+const runtimes = { online: {}, offline: clusterRuntime, patient: quickRuntime }
 
 const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const built = hasClients ? buildClients() : Promise.resolve(0)
+  const run = ({ files, isLowPriority, kind }: Batch, low: number) =>
+    runTests([`--max-concurrency=${concurrentTestsMax}`, "--only-failures", ...exactly(files)], {
+      env: { ...env, ...runtimes[kind] },
+      hasOwnNetwork: kind === "offline",
+      priority: isLowPriority ? low : undefined
+    })
   return runLanes({
     files: filesOf("system"),
     hasOwnNetworks: canHaveOwnNetwork(),
-    run: ({ files, isLowPriority, kind }) =>
-      runTests([`--max-concurrency=${concurrentTestsMax}`, "--only-failures", ...exactly(files)], {
-        env: { ...env, ...runtimes[kind] },
-        hasOwnNetwork: kind === "offline",
-        isLowPriority
-      }),
+    run: (batch) => run(batch, lowPriority),
+    runSpare: (batch) => run(batch, lowestPriority),
     prepared: built,
     afterOnline: async () => (hasClients ? [await runConformance(env, (await built) === 0 ? ["--built"] : [])] : []),
     hasIdleCore

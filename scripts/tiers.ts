@@ -4,6 +4,12 @@ import { join } from "node:path"
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
 export type Tier = "quick" | "system" | "hunt"
 
+/** Tests of the tier `system` that run on virtual time, and so can take the CPU time that all others leave. */
+const simulated: ReadonlyArray<string> = [
+  "packages/sim/test/workloads/{generic,scenarios}.system.test.ts",
+  "packages/sim/test/**/*.system.test.ts"
+]
+
 /**
  * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the
  * time that the others spend waiting (lanes.ts). They start in this order, so the long ones come first.
@@ -11,7 +17,6 @@ export type Tier = "quick" | "system" | "hunt"
 const patient: ReadonlyArray<string> = [
   "scripts/{released,typeErrors}.system.test.ts",
   "packages/reefkv/test/package/fromGit.system.test.ts",
-  "packages/sim/test/**/*.system.test.ts",
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
   "packages/reefkv/test/releases/programs/sample.system.test.ts",
@@ -22,7 +27,9 @@ const patient: ReadonlyArray<string> = [
   "packages/client/test/{apiVersion,embedded/embedded,largeValues,tikv/tikvRequests,tikv/tikvStores}.system.test.ts",
   "scripts/hunt.system.test.ts",
   "packages/database/test/collections/{bulk/copyFromLimit,reports/bounds}.system.test.ts",
-  "packages/storage/test/recorded.system.test.ts"
+  "packages/storage/test/recorded.system.test.ts",
+  // Last, so that they are left for the fourth lane.
+  ...simulated
 ]
 
 /**
@@ -45,6 +52,9 @@ const offline: ReadonlyArray<string> = [
   "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
 ]
 
+/** Those offline tests that mostly wait for real timeouts, and have no cluster of several nodes. */
+const waiting: ReadonlyArray<string> = ["packages/reefkv/test/backup/outages.system.test.ts"]
+
 /** Those tests of the hunt that download packages. It gives every other test a network of its own. */
 const installing: ReadonlyArray<string> = [
   "bench/test/ycsb.hunt.test.ts",
@@ -62,6 +72,10 @@ const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
 export const isPatient = (file: string): boolean => isIn(patient, file)
 
 export const patientRank = (file: string): number => patient.findIndex((pattern) => isIn([pattern], file))
+
+export const isSimulated = (file: string): boolean => isIn(simulated, file)
+
+export const isWaiting = (file: string): boolean => isIn(waiting, file)
 
 export const installs = (file: string): boolean => isIn(installing, file)
 
