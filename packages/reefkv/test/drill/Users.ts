@@ -5,8 +5,6 @@ import type { Instance } from "./Instance.ts"
 import { say } from "./Report.ts"
 import type { Site } from "./Site.ts"
 
-/** Each instance gets one call per interval, whether or not it has answered the earlier ones. */
-const callEveryMs = 500
 const kinds = ["write", "read", "sql", "live"] as const
 /** A prime, which spreads the picks over the items. */
 const stride = 7_919
@@ -18,7 +16,9 @@ export class Users {
 
   constructor(
     private readonly site: Site,
-    private readonly rows: number
+    private readonly rows: number,
+    /** For each ready instance, whether or not it has answered the earlier calls. */
+    private readonly callsPerSecond: number
   ) {}
 
   /** Sends calls until `action` ends, and waits for their answers. */
@@ -30,7 +30,7 @@ export class Users {
       for (const [at, instance] of this.site.instances.entries()) {
         if (instance.isReady) calls.push(this.send(instance, kinds[(round + at) % kinds.length]!))
       }
-    }, callEveryMs)
+    }, 1_000 / this.callsPerSecond)
     await action().finally(() => clearInterval(timer))
     await Promise.all(calls)
   }

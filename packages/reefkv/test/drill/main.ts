@@ -1,12 +1,13 @@
 /**
  * Runs an application on three small machines: three instances of the built package on Node, with TLS, SQL, a live query
- * and a consumer. Each ready instance gets two calls a second, with the default timeouts.
+ * and a consumer. All calls have the default timeouts.
  *
  * For each phase, it prints the failed calls, the waits, the SQL rebuilds, and each instance's CPU share and memory.
  * It exits with 1 if data is wrong, an instance crashes, a phase hangs, or a call fails in steady, kill or deploy.
  * It needs the right to create control groups on Linux.
  *
  *   --cpu CORES      the limit of each instance (default 0.25). Loading and the final check have no limit
+ *   --calls N        the calls a second to each ready instance (default 2)
  *   --phases A,B     of grow, steady, kill, deploy, lose-disk and kill-all (default: all). Without grow, the cluster
  *                    first grows without a limit
  *   --rows N         the rows of the collection with three indexes (default 50000)
@@ -28,14 +29,15 @@ import { addressCount, Site } from "./Site.ts"
 import { Users } from "./Users.ts"
 
 const text = { type: "string" } as const
-const options = { cpu: text, phases: text, rows: text, tarball: text, port: text }
+const options = { cpu: text, calls: text, phases: text, rows: text, tarball: text, port: text }
 const { values } = parseOrExit(import.meta.path, () => parseArgs({ options }))
 const cores = Number(values.cpu ?? 0.25)
+const callsPerSecond = Number(values.calls ?? 2)
 const rows = Number(values.rows ?? 50_000)
 const chosen = values.phases?.split(",") ?? Object.keys(phases)
 const tarball = values.tarball === undefined ? undefined : resolve(values.tarball)
 if (!(Number.isFinite(cores) && cores >= 0.01)) refuse(`--cpu must be at least 0.01, got ${values.cpu}`)
-for (const flag of ["rows", "port"] as const) {
+for (const flag of ["calls", "rows", "port"] as const) {
   if (!/^[1-9]\d*$/.test(values[flag] ?? "1")) refuse(`--${flag} must be a positive integer, got ${values[flag]}`)
 }
 for (const name of chosen) if (!Object.hasOwn(phases, name)) refuse(`there is no phase "${name}"`)
@@ -47,7 +49,7 @@ if (obstacle !== undefined) refuse(`The drill cannot limit CPU time: ${obstacle}
 const problems: Array<string> = []
 
 const play = async (site: Site): Promise<void> => {
-  const users = new Users(site, rows)
+  const users = new Users(site, rows, callsPerSecond)
   for (const name of chosen[0] === "grow" ? chosen : ["grow", ...chosen]) {
     const phase = phases[name]!
     const limit = chosen.includes(name) ? cores : undefined
