@@ -11,7 +11,8 @@ const { ChangeDataRequest, Event_LogType, Event_Row_OpType } = cdcpb
 export const registerRequest = (
   routing: Routing,
   { region, requestId, span }: Registration,
-  positions: Array<metapb.LogPosition>
+  positions: Array<metapb.LogPosition>,
+  wantsQuickResume = false
 ): cdcpb.ChangeDataRequest => {
   const { end, start } = routing.codec.encodeRegionRange(span.range)
   return ChangeDataRequest.create({
@@ -21,7 +22,7 @@ export const registerRequest = (
     startKey: start,
     endKey: end,
     wantsRangeDeletions: isKnownToHave(routing, "rangeDeletionEvents"),
-    ...(isKnownToHave(routing, "feedPositions") && { wantsPositions: true, positions }),
+    ...(isKnownToHave(routing, "feedPositions") && { wantsPositions: true, positions, wantsQuickResume }),
     requestId
   })
 }
