@@ -46,7 +46,7 @@ export const applyPeer = (store: StoreState, pass: ApplyPass, peer: Peer, entrie
       const { region } = apply
       if (entry.term !== apply.appliedTerm) beginTerm(store, apply, entry)
       const stop = applyEntry(store, pass, apply, entry)
-      if (apply.region !== region && epochOf(apply.region).version !== epochOf(region).version) {
+      if (epochOf(apply.region).version !== epochOf(region).version) {
         apply.lineage = afterNewVersion(apply.lineageIn(store.engine.latest), apply.region)
       }
       apply.appliedIndex = entry.index
