@@ -178,7 +178,7 @@ const clientJobs = (): ReadonlyArray<Job> =>
 const drillFlags: Readonly<Record<string, ReadonlyArray<string>>> = {
   deploy: ["--phases", "grow,steady,kill,deploy"],
   losses: ["--phases", "lose-disk,kill-all"],
-  "slow-growth": ["--phases", "grow", "--cpu", "0.1"]
+  "slow-growth": ["--phases", "grow", "--cpu", "0.1", "--calls", "1"]
 }
 
 const drillJobs = (): ReadonlyArray<Job> =>
