@@ -81,8 +81,7 @@ export const batchCommand = <Reply extends RegionReply, Item extends KeyItem>(
   items: ReadonlyArray<Item>,
   make: (key: Uint8Array, take: (region: CachedRegion) => ReadonlyArray<Item>) => Command<Reply>
 ): BatchCommand<Reply, Item> => {
-  // A declined extension builds no request. Its reply must count for all items, or `runBatch` would repeat it forever.
-  let taken = items
+  let taken: ReadonlyArray<Item> = []
   const first = items[0]
   if (first === undefined) throw new Error("a batch command needs at least one key")
   const command = make(first.key, (region) => {

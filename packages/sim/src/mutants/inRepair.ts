@@ -46,8 +46,7 @@ export const inRepair: MutantsByName = {
     what: "a snapshot is sent without a check of its rows",
     workload: "scenario/lost-write/snapshot",
     in: "ChunkScan.next",
-    from: "this.verify !== undefined",
-    to: "false"
+    from: "if (this.verify !== undefined) yield* this.verify"
   },
   "snapshot-of-cleared-rows": {
     what: "a snapshot passes its check because its rows were deleted meanwhile",
