@@ -10,7 +10,8 @@ import type { BoundStatement, Cell, Column, Layout } from "./protocol.ts"
 import { checkQuoted, isQuoted } from "./quotedParameters.ts"
 import { boundStatementOf } from "./statements.ts"
 import { orderedColumnsOf } from "./text/orderedColumns.ts"
-import { StatementText, type TableColumn } from "./text/StatementText.ts"
+import type { StatementText, TableColumn } from "./text/StatementText.ts"
+import { StatementTexts } from "./text/StatementTexts.ts"
 import type { SqlStatement } from "./types.ts"
 
 export interface Binding {
@@ -28,7 +29,9 @@ const hasAnyName = (sql: string, names: ReadonlyArray<string>): boolean => {
 }
 
 export class Binder {
-  private readonly layouts: ReadonlyArray<Layout>
+  private readonly texts: StatementTexts
+  /** The order of JSON numbers depends on no parameter, so each text is checked once. */
+  private readonly orderChecked = new WeakSet<StatementText>()
   private readonly onEvent: OnEvent
   private readonly dateNames: ReadonlyArray<string>
   private readonly jsonNumberNames: ReadonlyArray<string>
@@ -37,7 +40,7 @@ export class Binder {
   private hasReportedInvalidDate = false
 
   constructor(layouts: ReadonlyArray<Layout>, onEvent: OnEvent) {
-    this.layouts = layouts
+    this.texts = new StatementTexts(layouts)
     this.onEvent = onEvent
     const columns = layouts.flatMap(({ fields, keys }) => [...keys, ...fields])
     this.dateNames = namesOf(columns.filter(({ type }) => type === "date"))
@@ -55,14 +58,15 @@ export class Binder {
 
   private checked(bound: BoundStatement, given: ReadonlyArray<unknown>, isTemplate: boolean): BoundStatement {
     const { params, sql } = bound
-    this.reportInvalidDate(given)
-    const quoted = given.flatMap((value, index) => (isQuoted(value, params[index]) ? index : []))
-    const hasLists = given.some(isList)
-    const hasDates = mayMismatchDates(sql, params) && hasAnyName(sql, this.dateNames)
+    const hasObjects = given.some((value) => typeof value === "object")
+    if (hasObjects) this.reportInvalidDate(given)
+    const quoted = hasObjects ? [...given.keys()].filter((index) => isQuoted(given[index], params[index])) : []
+    const hasLists = hasObjects && given.some(isList)
+    const hasDates = hasAnyName(sql, this.dateNames) && mayMismatchDates(sql, params)
     const hasJsonNumbers = hasAnyName(sql, this.jsonNumberNames)
     if (quoted.length === 0 && !hasLists && !hasDates && !hasJsonNumbers) return bound
 
-    const text = new StatementText(sql, this.layouts)
+    const text = this.texts.of(sql)
     if (quoted.length > 0) checkQuoted(text, quoted)
     if (hasDates) this.reportDates(text, params)
     if (hasJsonNumbers) this.reportJsonNumbers(text)
@@ -73,6 +77,8 @@ export class Binder {
   }
 
   private reportJsonNumbers(text: StatementText): void {
+    if (this.orderChecked.has(text)) return
+    this.orderChecked.add(text)
     for (const column of orderedColumnsOf(text).filter(({ holdsNumbers }) => holdsNumbers)) {
       const advice = `Write ${column.name} ->> '$', or give it the type "any" in the option columns`
       this.reportOnce(column, "order", `other values as JSON text, in which 9 is greater than 10. ${advice}`)
@@ -89,10 +95,9 @@ export class Binder {
   }
 
   private reportDates(text: StatementText, params: ReadonlyArray<Cell>): void {
-    for (const comparison of text.comparisons) {
+    for (const { column, comparison } of text.dateComparisons) {
       const other = dateMismatchOf(comparison, params)
-      const column = other === undefined ? undefined : text.columnOf(comparison.left)
-      if (column?.type !== "date") continue
+      if (other === undefined) continue
       const advice = `Bind a Date, as in ${column.name} > \${date}, or write unixepoch(${column.name}) > unixepoch('now', '-1 hour')`
       this.reportOnce(
         column,

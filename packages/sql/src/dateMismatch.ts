@@ -11,7 +11,7 @@ const isLongNumber = (cell: Cell | undefined): boolean =>
 
 /** A cheap test that spares most statements the search for comparisons. */
 export const mayMismatchDates = (sql: string, params: ReadonlyArray<Cell>): boolean =>
-  /datetime|current_timestamp|unixepoch|julianday|%s|\d{5}|\d[_e]\d/i.test(sql) || params.some(isLongNumber)
+  params.some(isLongNumber) || /datetime|current_timestamp|unixepoch|julianday|%s|\d{5}|\d[_e]\d/i.test(sql)
 
 const cellAt = (token: Token | undefined, params: ReadonlyArray<Cell>): Cell | undefined => {
   if (token?.parameter !== undefined) return params[token.parameter]

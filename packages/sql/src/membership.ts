@@ -39,13 +39,14 @@ export const withMembership = (
   for (const level of text.levels) {
     for (const [at, { inner }] of level.entries()) {
       const mark = inner?.length === 1 && isSyntax(level[at - 1], "in") ? inner[0] : undefined
-      if (mark?.parameter === undefined) continue
+      if (mark?.parameter === undefined || mark.count !== undefined) continue
       const list = given[mark.parameter]
       if (!isList(list)) continue
       params[mark.parameter] = membersOf(list, params[mark.parameter]!, text.columnOf(operandBefore(level, at - 1)))
       listsByOffset.set(mark.offset, mark.parameter)
     }
   }
+  if (listsByOffset.size === 0) return { statement: bound, lists: new Set() }
   const sql = bound.sql.replace(/\?/g, (mark, offset) => (listsByOffset.has(offset) ? members : mark))
   return { statement: { sql, params }, lists: new Set(listsByOffset.values()) }
 }

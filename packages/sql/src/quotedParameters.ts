@@ -28,8 +28,12 @@ const readsJson = (text: StatementText): boolean =>
     return !isSyntax(all[at + 1], "->>") && text.columnsNamed(token.text).some(({ type }) => type === "json")
   })
 
-const parametersIn = (tokens: ReadonlyArray<Token>): ReadonlySet<number | undefined> =>
-  new Set(tokens.map(({ parameter }) => parameter))
+const parametersIn = (tokens: ReadonlyArray<Token>): ReadonlySet<number> =>
+  new Set(
+    tokens.flatMap(({ count = 1, parameter }) =>
+      parameter === undefined ? [] : Array.from({ length: count }, (_, i) => parameter + i)
+    )
+  )
 
 /** `quoted` has the indexes of such parameters. */
 export const checkQuoted = (text: StatementText, quoted: ReadonlyArray<number>): void => {

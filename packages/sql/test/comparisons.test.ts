@@ -4,6 +4,7 @@ import { collection, type Database, open } from "../../reefkv/src/index.ts"
 import { openSql, type Sql, searchWords } from "../../reefkv/src/sql.ts"
 import { Binder } from "../src/Binder.ts"
 import { layoutOf } from "../src/layout.ts"
+import { StatementTexts } from "../src/text/StatementTexts.ts"
 import { define, failureOf, patient } from "./setUp.ts"
 
 const fields = { n: z.int(), t: z.string(), at: z.date(), tags: z.array(z.any()), loose: z.any() }
@@ -219,4 +220,32 @@ test("a tokenizer gets its options", async () => {
   const tokenize = `porter unicode61 categories 'L* N*' tokenchars '-"'''`
   await using stems = openSql(db, [{ collection: words, search: ["t"], tokenize }])
   expect(await stems`select t from words_search('lamps')`).toEqual([{ t: "Brass lamp" }])
+})
+
+test("a text is parsed once, and the cache is bounded", () => {
+  const texts = new StatementTexts([])
+  const first = texts.of("select 1")
+  expect(texts.of("select 1")).toBe(first)
+  for (const n of [2, 3]) texts.of(`select ${n}`.padEnd(2 ** 16))
+  expect(texts.of("select 1")).not.toBe(first)
+})
+
+test("a cached text is checked against the parameters of each call", () => {
+  const sent = []
+  const binder = new Binder([layoutOf(things).layout], (event) => sent.push(event.column))
+  const bind = (at) => binder.bind([{ sql: "select 1 from things where n = 12345 and at > ?", params: [at] }], "batch")
+  bind(new Date(1))
+  expect(sent).toEqual([])
+  bind(1e12)
+  expect(sent).toEqual(["at"])
+})
+
+test("a long list of marks is one comparison, and keeps the positions of all parameters", async () => {
+  const ones = Array(20).fill(1)
+  const list = `(#${", #".repeat(ones.length)})`
+  const where = (condition, ...params) => run(`select _key from things where ${condition}`, ...params)
+  expect(new StatementTexts([]).of(`select n in ${list.replaceAll("#", "?")}`).comparisons).toHaveLength(2)
+  expect(await where(`n in ${list} and n in (#)`, ...ones, 2, [2, 3])).toEqual([2])
+  expect(await where(`tags in ${list}`, ["a"], ...ones)).toEqual([3])
+  expect(await failureOf(where(`tags and at in ${list}`, ...ones, day))).toContain("parameter 21 ")
 })

@@ -25,6 +25,8 @@ const namesDefinedBy = ({ inner, kind, text }: Token, at: number, level: Tokens)
 export class StatementText {
   readonly levels: ReadonlyArray<Tokens>
   readonly comparisons: ReadonlyArray<Comparison>
+  /** The comparisons whose left operand is a date column. */
+  readonly dateComparisons: ReadonlyArray<{ readonly column: TableColumn; readonly comparison: Comparison }>
   readonly aliases: ReadonlySet<string>
   /** Each table of the statement, with its name and its aliases. */
   private readonly tables = new Map<Layout, Set<string>>()
@@ -48,6 +50,10 @@ export class StatementText {
     const hasSubquery = tokens.filter((token) => isSyntax(token, "select", "values")).length > 1
     this.redefined = hasSubquery ? this.aliases : new Set()
     this.hasJsonEach = tokens.some(({ text }) => /^jsonb?_(?:each|tree)$/.test(text))
+    this.dateComparisons = this.comparisons.flatMap((comparison) => {
+      const column = this.columnOf(comparison.left)
+      return column?.type === "date" ? { column, comparison } : []
+    })
   }
 
   columnsNamed(name: string, layouts: ReadonlyArray<Layout> = [...this.tables.keys()]): Array<TableColumn> {

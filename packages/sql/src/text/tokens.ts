@@ -9,6 +9,8 @@ export interface Token {
   readonly offset: number
   /** The index of a mark's parameter. */
   readonly parameter?: number
+  /** Query builders write thousands of marks in `(?, ?, …)`. A long list is one mark, with the number of its parameters. */
+  readonly count?: number
   /** The tokens of a group. */
   readonly inner?: Tokens
 }
@@ -16,7 +18,7 @@ export interface Token {
 export type Tokens = ReadonlyArray<Token>
 
 const pattern =
-  /--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|\d[\w.]*|[\w$\x80-\uffff]+|->>?|[<>=!]=|<[<>]|>>|\|\||\S/gs
+  /\(\?,[?, ]{32,}\)|--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|\d[\w.]*|[\w$\x80-\uffff]+|->>?|[<>=!]=|<[<>]|>>|\|\||\S/gs
 
 /** The keywords that can stand next to a comparison. `end` is left out, because it often names a column. */
 const keywords: ReadonlySet<string> = new Set(
@@ -54,6 +56,12 @@ export const levelsOf = (sql: string): ReadonlyArray<Tokens> => {
       outer.push(level)
       levels.push(inner)
       level = inner
+    } else if (text.startsWith("(")) {
+      let count = 0
+      for (let at = 0; at < text.length; at++) if (text[at] === "?") count++
+      const mark: Token = { kind: "mark", text: "?", offset: offset + 1, parameter: marks, count }
+      level.push({ kind: "group", text: "(", offset, inner: [mark] })
+      marks += count
     } else if (text === ")") level = outer.pop() ?? level
     else level.push(text === "?" ? { kind: "mark", text, offset, parameter: marks++ } : tokenOf(text, offset))
   }

@@ -1,0 +1,29 @@
+/** Caches parsed statements, because parsing takes half as long as a lookup by key. */
+import type { Layout } from "../protocol.ts"
+import { StatementText } from "./StatementText.ts"
+
+/** The most characters of all cached statements. A longer statement is cached alone. */
+const cachedCharsMax = 2 ** 17
+
+export class StatementTexts {
+  private readonly layouts: ReadonlyArray<Layout>
+  private readonly bySql = new Map<string, StatementText>()
+  private chars = 0
+
+  constructor(layouts: ReadonlyArray<Layout>) {
+    this.layouts = layouts
+  }
+
+  of(sql: string): StatementText {
+    const cached = this.bySql.get(sql)
+    if (cached !== undefined) return cached
+    if (this.chars + sql.length > cachedCharsMax) {
+      this.bySql.clear()
+      this.chars = 0
+    }
+    const text = new StatementText(sql, this.layouts)
+    this.bySql.set(sql, text)
+    this.chars += sql.length
+    return text
+  }
+}
