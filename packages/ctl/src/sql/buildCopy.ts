@@ -55,16 +55,8 @@ const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted
       const onProgress = (rows: number): void => show("finding the columns of", name, rows)
       const found = await findColumns({ db, collection, signal, onProgress }, file !== undefined)
       const { fields, isWhole } = layoutOf(found.table).layout
-      return {
-        ...found,
-        byKey: isWhole
-          ? []
-          : await keyIndexes(
-              db,
-              collection,
-              fields.map((field) => field.name)
-            )
-      }
+      const columns = isWhole ? [] : fields.map((field) => field.name)
+      return { ...found, byKey: await keyIndexes(db, collection, columns) }
     })
     // Without the stored indexes, a correlated subquery would scan its table once for each outer row.
     const { indexes = [] } = (plain.includes(name) ? yield* findShape(reads, name) : undefined) ?? {}

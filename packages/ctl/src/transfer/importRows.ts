@@ -10,6 +10,8 @@ import {
   fieldOf,
   isComplete,
   isSelfRefusal,
+  manyBytesMax,
+  manyRowsMax,
   reportingDropped,
   Shapes
 } from "@reefkv/database/internal/rows"
@@ -28,9 +30,6 @@ import { checkTimeZone } from "./scalars.ts"
 
 const batchRowsMax = 1_000
 const batchCharsMax = 2 ** 20
-/** A batch that a self reference has refused grows to the limits of a transaction, because its parents may follow. */
-const grownRowsMax = 100_000
-const grownCharsMax = 64 * 2 ** 20
 
 interface Pending {
   readonly line: number
@@ -96,6 +95,7 @@ class Import {
   private lacksIndexes: boolean
   private batch: Array<Pending> = []
   private batchChars = 0
+  /** A batch that a self reference has refused grows to the limits of a transaction, because its parents may follow. */
   private isGrowing = false
   private stored = 0
   private expired = 0
@@ -160,7 +160,7 @@ class Import {
       return this.stopAt(line, error)
     }
     const first = this.batch[0]?.row
-    const [rowsMax, charsMax] = this.isGrowing ? [grownRowsMax, grownCharsMax] : [batchRowsMax, batchCharsMax]
+    const [rowsMax, charsMax] = this.isGrowing ? [manyRowsMax, manyBytesMax] : [batchRowsMax, batchCharsMax]
     if (first !== undefined && this.wayOf(first) !== this.wayOf(row)) await this.flush({ nextLine: line })
     else if (this.batch.length === rowsMax || this.batchChars >= charsMax)
       await this.flush({ nextLine: line, mayGrow: !this.isGrowing })
