@@ -81,7 +81,8 @@ export const batchCommand = <Reply extends RegionReply, Item extends KeyItem>(
   items: ReadonlyArray<Item>,
   make: (key: Uint8Array, take: (region: CachedRegion) => ReadonlyArray<Item>) => Command<Reply>
 ): BatchCommand<Reply, Item> => {
-  let taken: ReadonlyArray<Item> = []
+  // A declined extension builds no request. Its reply must count for all items, or `runBatch` would repeat it forever.
+  let taken = items
   const first = items[0]
   if (first === undefined) throw new Error("a batch command needs at least one key")
   const command = make(first.key, (region) => {
