@@ -66,12 +66,14 @@ export class Binder {
     const hasJsonNumbers = hasAnyName(sql, this.jsonNumberNames)
     if (quoted.length === 0 && !hasLists && !hasDates && !hasJsonNumbers) return bound
 
-    const text = this.texts.of(sql)
+    // Only the rewriting of a list needs the offsets of this very statement.
+    const mayRewrite = hasLists && isTemplate
+    const text = mayRewrite ? this.texts.of(sql) : this.texts.similarTo(sql)
     if (quoted.length > 0) checkQuoted(text, quoted)
     if (hasDates) this.reportDates(text, params)
     if (hasJsonNumbers) this.reportJsonNumbers(text)
     if (!hasLists) return bound
-    const rewritten = isTemplate ? withMembership(bound, given, text) : undefined
+    const rewritten = mayRewrite ? withMembership(bound, given, text) : undefined
     this.reportLists(text, (index) => isList(given[index]) && !rewritten?.lists.has(index))
     return rewritten?.statement ?? bound
   }

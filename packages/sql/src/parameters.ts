@@ -19,6 +19,7 @@ const checkParameter = (name: string, value: unknown): void => {
 
 /** `json_each` must return each number and bigint as its column holds it, or the list would match no row. */
 export const elementOf = (value: unknown): Cell => {
+  if (Number.isSafeInteger(value)) return String(value)
   // JSON would have null for an infinity, and for 2^60 rounded digits, which SQLite reads as another integer.
   if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
     return value.toExponential().replace("Infinity", "9e999")
@@ -26,6 +27,7 @@ export const elementOf = (value: unknown): Cell => {
 }
 
 export const parameterOf = (value: unknown, index: number): Cell => {
+  if (typeof value === "number" || typeof value === "string") return cellOf(value)
   const name = `parameter ${index + 1}`
   checkParameter(name, value)
   const list = isList(value) ? [...value] : []

@@ -1,6 +1,7 @@
 /** Caches parsed statements, because parsing takes half as long as a lookup by key. */
 import type { Layout } from "../protocol.ts"
 import { StatementText } from "./StatementText.ts"
+import { withSameLiterals } from "./sameLiterals.ts"
 
 /** The most characters of all cached statements. A longer statement is cached alone. */
 const cachedCharsMax = 2 ** 17
@@ -12,6 +13,11 @@ export class StatementTexts {
 
   constructor(layouts: ReadonlyArray<Layout>) {
     this.layouts = layouts
+  }
+
+  /** Only for checks, because its literals and offsets may be those of another statement. */
+  similarTo(sql: string): StatementText {
+    return this.bySql.get(sql) ?? this.of(withSameLiterals(sql))
   }
 
   of(sql: string): StatementText {
