@@ -48,7 +48,8 @@ const lessCompilation = {
 
 /**
  * Most processes of a test cluster end after a few seconds of CPU time, of which the compiler would take a quarter. So it
- * waits until a function has run six times as often as usual. Garbage is collected when the heap grows, not also on a timer.
+ * waits until a function has run six times as often as usual.
+ * Keep Bun's GC timer on: without its wake-ups, `expect().rejects` can wait until the test times out.
  */
 export const clusterRuntime = {
   ...lessCompilation,
@@ -56,8 +57,7 @@ export const clusterRuntime = {
   BUN_JSC_thresholdForJITSoon: "600",
   BUN_JSC_thresholdForOptimizeAfterWarmUp: "6000",
   BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "6000",
-  BUN_JSC_thresholdForOptimizeSoon: "6000",
-  BUN_GC_TIMER_DISABLE: "1"
+  BUN_JSC_thresholdForOptimizeSoon: "6000"
 }
 
 /** For the checks, and the tests without a cluster of processes. Huge pages make their large heap cheaper to access. */
