@@ -58,14 +58,17 @@ export const speakersIn = (db: Database, room: string, signal: AbortSignal): Asy
 
 /** Begins a response of server-sent events. The signal is aborted when the browser disconnects. */
 const beginEvents = (response: ServerResponse): AbortSignal => {
-  response.writeHead(200, { "content-type": "text/event-stream" })
+  // Without the second header, nginx holds the events back.
+  response.writeHead(200, { "content-type": "text/event-stream", "x-accel-buffering": "no" })
+  // A proxy answers 504 if a quiet room sends no headers.
+  response.flushHeaders()
   const closed = new AbortController()
   response.once("close", () => closed.abort())
   return closed.signal
 }
 
 const respond = async (db: Database, request: IncomingMessage, response: ServerResponse): Promise<void> => {
-  const { pathname } = new URL(request.url ?? "/", "http://chat")
+  const { pathname, searchParams } = new URL(request.url ?? "/", "http://chat")
   const [, name, wantsSpeakers] = /^\/rooms\/([^/]+)(\/speakers)?$/.exec(pathname) ?? []
   const room = name && decodeURIComponent(name)
   if (room === undefined) {
@@ -79,8 +82,8 @@ const respond = async (db: Database, request: IncomingMessage, response: ServerR
     response.writeHead(204).end()
   } else {
     // The browser returns the id of the last event when it connects again.
-    const lastId = request.headers["last-event-id"]
-    const seen = typeof lastId === "string" ? BigInt(lastId) : undefined
+    const lastId = request.headers["last-event-id"] ?? searchParams.get("seen")
+    const seen = typeof lastId === "string" && lastId !== "" ? BigInt(lastId) : undefined
     for await (const { revision, said } of messagesIn(db, room, seen, beginEvents(response))) {
       response.write(`id: ${revision}\ndata: ${JSON.stringify(said)}\n\n`)
     }
@@ -95,16 +98,25 @@ const page = `<!doctype html><title>Chat</title>
 <script>
   const room = "/rooms/" + encodeURIComponent(location.hash.slice(1) || "all")
   onhashchange = () => location.reload()
-  new EventSource(room).onmessage = ({ data }) => {
+  // The browser reconnects by itself, but not after an error status, such as a proxy's 502 during a restart.
+  const listen = (path, show, seen = "") => {
+    const source = new EventSource(path + "?seen=" + seen)
+    source.onmessage = ({ data, lastEventId }) => {
+      seen = lastEventId
+      show(data)
+    }
+    source.onerror = () => source.readyState === EventSource.CLOSED && setTimeout(listen, 2000, path, show, seen)
+  }
+  listen(room, (data) => {
     for (const said of JSON.parse(data)) {
       const line = document.createElement("li")
       line.textContent = said.name + ": " + said.text
       document.querySelector("ul").append(line)
     }
-  }
-  new EventSource(room + "/speakers").onmessage = ({ data }) => {
+  })
+  listen(room + "/speakers", (data) => {
     document.querySelector("span").textContent = JSON.parse(data).join(", ")
-  }
+  })
   document.querySelector("form").onsubmit = (event) => {
     event.preventDefault()
     const { author, text } = event.target.elements

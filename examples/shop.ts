@@ -49,7 +49,8 @@ export async function* follow(db: Database, signal: AbortSignal): AsyncGenerator
 
 /** Sends the products as server-sent events. */
 const sendProducts = async (db: Database, response: ServerResponse): Promise<void> => {
-  response.writeHead(200, { "content-type": "text/event-stream" })
+  // Without the second header, nginx holds the events back.
+  response.writeHead(200, { "content-type": "text/event-stream", "x-accel-buffering": "no" })
   const closed = new AbortController()
   response.once("close", () => closed.abort())
   for await (const product of follow(db, closed.signal)) response.write(`data: ${JSON.stringify(product)}\n\n`)
@@ -91,7 +92,7 @@ const page = `<!doctype html><title>Shop</title>
     const answer = await response.json()
     result.textContent = response.ok ? "Thank you! Order " + answer.id : answer
   }
-  new EventSource("/products").onmessage = ({ data }) => {
+  const show = ({ data }) => {
     const { id, name, cents, stock } = JSON.parse(data)
     const row = document.getElementById(id) ?? table.insertRow()
     row.id = id
@@ -102,6 +103,13 @@ const page = `<!doctype html><title>Shop</title>
     button.onclick = () => buy(id)
     row.append(button)
   }
+  // The browser reconnects by itself, but not after an error status, such as a proxy's 502 during a restart.
+  const listen = () => {
+    const source = new EventSource("/products")
+    source.onmessage = show
+    source.onerror = () => source.readyState === EventSource.CLOSED && setTimeout(listen, 2000)
+  }
+  listen()
 </script>`
 
 // A test imports this file, and runs the functions above in the simulator.

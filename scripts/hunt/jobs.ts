@@ -175,6 +175,18 @@ const clientJobs = (): ReadonlyArray<Job> =>
     skipMessage: /^skipped: \w+ is not installed/m
   }))
 
+const drillFlags: Readonly<Record<string, ReadonlyArray<string>>> = {
+  deploy: ["--phases", "grow,steady,kill,deploy"],
+  losses: ["--phases", "lose-disk,kill-all"],
+  "slow-growth": ["--phases", "grow", "--cpu", "0.1", "--calls", "1"]
+}
+
+const drillJobs = (): ReadonlyArray<Job> =>
+  Object.entries(drillFlags).map(([name, flags]) => ({
+    ...online(`drill/${name}`, "packages/reefkv/test/drill/main.ts", ...flags),
+    skipMessage: /^The drill cannot limit CPU time/m
+  }))
+
 const tikvJobs = (): ReadonlyArray<Job> =>
   Object.keys(tikvParts).map((part) => ({
     ...search(`conformance/tikv/${part}`, 180, () => ["conformance/run.ts", "tikv", part]),
@@ -208,6 +220,7 @@ export const allJobs = (): ReadonlyArray<Job> =>
     momentJobs,
     lifeJobs,
     chaosJobs,
+    drillJobs,
     clientJobs,
     tikvJobs,
     releaseJobs,

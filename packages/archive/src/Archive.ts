@@ -59,6 +59,8 @@ export interface OverlapCheck {
 export interface Archive {
   /** The folder or `s3://bucket/prefix`, for messages. */
   readonly name: string
+  /** Set if other machines may have their own archives with this name: see `placeOfFolder`. */
+  readonly place?: string
   /** Only S3 needs it. */
   readonly overlapCheck?: OverlapCheck
   /**

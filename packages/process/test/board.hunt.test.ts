@@ -12,7 +12,7 @@ import { $ } from "bun"
 const folder = join(import.meta.dir, "../../../deploy/monitoring")
 const prometheus = Bun.which("prometheus")
 const canInstall = process.platform === "linux" && Bun.which("micromamba") !== null
-const testTimeoutMs = 180_000
+const testTimeoutMs = 240_000
 
 const installPrometheus = async (prefix: string): Promise<string> => {
   await $`micromamba create -q -y -p ${prefix} --override-channels -c conda-forge prometheus=2.34.0`
@@ -21,6 +21,7 @@ const installPrometheus = async (prefix: string): Promise<string> => {
 
 interface Panel {
   readonly title: string
+  readonly type: string
   readonly fieldConfig?: { readonly defaults: { readonly unit?: string; readonly noValue?: string } }
   readonly targets?: ReadonlyArray<{ readonly expr: string }>
 }
@@ -38,7 +39,7 @@ const limits: Readonly<Record<string, readonly [least: number, most: number]>> =
 }
 
 test.skipIf(prometheus === null && !canInstall)(
-  "each panel of the board shows data (it needs prometheus, or micromamba on Linux)",
+  "each panel of the board shows data, and no tile outlasts the scheduler (it needs prometheus, or micromamba on Linux)",
   async () => {
     await using cluster = await startCluster({
       stores: 3,
@@ -94,6 +95,18 @@ test.skipIf(prometheus === null && !canInstall)(
         expect({ title, unit, wrong }).toEqual({ title, unit, wrong: [] })
       }
     }
+
+    const tiles = shown.filter(({ type }) => type === "stat").flatMap(({ targets = [] }) => targets)
+    await cluster.scheduler.kill()
+    await awaitCondition(
+      "the tiles are empty, and the alert fires",
+      async () => {
+        const values = await Promise.all(tiles.map(({ expr }) => query(expr)))
+        const alerts = await query('ALERTS{alertname="SchedulerLeaderMissing",alertstate="firing"}')
+        return (values.flat().length === 0 && alerts.length === 1) || undefined
+      },
+      90_000
+    )
     await server.stop()
   },
   testTimeoutMs

@@ -162,8 +162,8 @@ const shorten = async (path: string): Promise<void> => {
   const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
   const wrapped = links
     .replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
-    .replace(/(.{100,}?,) /g, "$1\n")
-    .replaceAll(", ", ",")
+    .replace(/(.{140,}?,) /g, "$1\n")
+    .replace(/(?<=[,{]) | (?=\})/g, "")
   const mapFromSources = readFileSync(`${path}.map`, "base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",

@@ -37,6 +37,7 @@ const makeLogSender = () => {
 
 const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
   const values = yield* decodeNodeFlags(flags)
+  send({ type: "configured", gracefulShutdownMs: values.server.gracefulShutdownTimeoutMs })
   const serve = Effect.fnUntraced(function* (watch: Watch) {
     const status = yield* makeNodeStatus(values)
     const explain = Effect.map(status, ({ waitsFor = "the node's store is starting" }) =>

@@ -28,6 +28,7 @@ import {
   refuseOldNode
 } from "@reefkv/database/internal"
 import type { Database } from "@reefkv/database/internal/api"
+import { shownType } from "@reefkv/wire/internal"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
@@ -150,10 +151,13 @@ const optionsOf = (args: OpenArguments): OpenOptions => {
       warnOfArgument("open", "a number in place of the options is not used")
     const options = typeof first === "string" ? { directory: first } : (first ?? {})
     checkOptions("open", options, ["directory", ...openOptionNames])
+    if (options.directory && typeof options.directory !== "string") {
+      throw errorIn("open", `directory must be a string, got ${shownType(options.directory)}`)
+    }
     return options
   }
   if (first !== undefined && typeof first !== "string") {
-    throw errorIn("open", "with two arguments, the first must be the directory")
+    throw errorIn("open", `with two arguments, the first must be the directory as a string, got ${shownType(first)}`)
   }
   checkOptions("open", second, openOptionNames)
   return first === undefined ? second : { ...second, directory: first }

@@ -12,10 +12,10 @@ import { Clock, Effect, type Scope } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
 import { PortAccess } from "./access/PortAccess.ts"
 import { type DashboardOptions, isDashboardPath, makeDashboard } from "./dashboard/Dashboard.ts"
-import { isForeign } from "./dashboard/guard.ts"
+import { isForeign, proxyAdvice } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
-import { backupRoutes, type FlushBackup } from "./pd/http/backupRoutes.ts"
+import { backupRoutes, type FlushBackup, type LeaderBackup } from "./pd/http/backupRoutes.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
 import { makeQueueMetrics } from "./pd/http/queueMetrics.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
@@ -49,7 +49,7 @@ export interface PdServerOptions {
     | ((
         scheduler: SchedulerServiceShape,
         endpoint: Effect.Effect<string>
-      ) => Effect.Effect<FlushBackup, never, Scope.Scope>)
+      ) => Effect.Effect<FlushBackup | LeaderBackup, never, Scope.Scope>)
     | undefined
 }
 
@@ -77,7 +77,7 @@ export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => 
 export const foreignPageRefusal = (request: HttpRequest): HttpResponse | undefined =>
   // PD's API accepts a body of any type, so a web page could send it a form.
   request.method !== "GET" && isForeign(request)
-    ? json("cross-origin requests cannot change the cluster", 403)
+    ? json(`cross-origin requests cannot change the cluster. ${proxyAdvice}`, 403)
     : undefined
 
 /** The counters of a process, which follow its events until the scope closes. */
@@ -113,9 +113,10 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const whenOpen: Effect.Effect<string> = Effect.suspend(() =>
     port() === undefined ? Effect.delay(whenOpen, PORT_POLL_MS) : Effect.succeed(endpoint())
   )
-  const flush =
+  const started =
     (yield* options.startBackup?.(scheduler, whenOpen) ?? Effect.undefined) ??
     Effect.succeed("this scheduler runs no backup")
+  const backup = "flush" in started ? started : { flush: started }
   const dashboard = yield* makeDashboard({
     scheduler,
     events,
@@ -125,7 +126,7 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   })
   const queueMetrics = yield* makeQueueMetrics(dashboard.queues)
   const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, queueMetrics })
-  const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
+  const pd = routesHandler([...routes, ...backupRoutes(scheduler, backup), eventsRoute(events)])
   const http: HttpHandler = (request) => {
     if (isDashboardPath(request.path)) return dashboard.http(request)
     const refusal = foreignPageRefusal(request)

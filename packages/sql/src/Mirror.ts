@@ -3,6 +3,7 @@
  * that `list` returns at `ts`. Any doubt ends the mirror for good. Its last write drops the table, so a successor
  * starts afresh.
  */
+import { KvError } from "@reefkv/client"
 import { type CommitFeed, type Commits, openClients, openCommitFeedOf, yieldToEventLoop } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { errorIn } from "@reefkv/database/internal"
@@ -124,17 +125,35 @@ export class Mirror {
   private async build(): Promise<void> {
     const { host, table } = this.parts
     await this.checkDefinition()
-    await this.openFeed()
-    // The stores must serve the feed before the scan begins, or one could be replaced during the scan unnoticed.
-    const servedTs = await host.store.snapshot().timestamp()
-    await this.withinTimeout((signal) => this.reach(servedTs, signal))
     const snapshot = host.store.snapshot()
     this.snapshotTs = await snapshot.timestamp()
     this.targetTs = this.snapshotTs
-    this.reportBuild()
-    this.nextExpiryMs = await held(snapshot, () => buildTable(host, table, snapshot, this.write))
+    this.nextExpiryMs = await held(snapshot, async () => {
+      await this.openFeed()
+      // The feed's positions must cover the snapshot before the scan begins, or a store could lose its commits unnoticed.
+      const servedTs = await host.store.snapshot().timestamp()
+      await this.awaitFeed(servedTs)
+      this.reportBuild()
+      return buildTable(host, table, snapshot, this.write)
+    })
+    // An interruption of the feed must be noticed while it still counts.
+    this.onProgress()
     this.isBuilt = true
     this.onProgress()
+  }
+
+  /**
+   * A store reads all keys of the collection before it serves a new feed. That can take longer than any timeout, and the
+   * next build would start the same scan again. So the timeout applies only to a feed that has not found its stores.
+   */
+  private async awaitFeed(ts: bigint): Promise<void> {
+    for (;;) {
+      try {
+        return await this.withinTimeout((signal) => this.reach(ts, signal))
+      } catch (error) {
+        if (this.ended !== undefined || !this.feed?.isRegistered()) throw error
+      }
+    }
   }
 
   private async checkDefinition(): Promise<void> {
@@ -159,8 +178,9 @@ export class Mirror {
     const { store } = this.parts.host
     const open = store.txnClient && openCommitFeedOf(store.txnClient)
     if (open === undefined) throw errorIn("sql", "this database has no change feed", "refused")
-    const sinceTs = await store.snapshot().timestamp()
-    const { clients, close } = await openClients(open(sinceTs, () => this.onProgress(), tuplesWith(rowsOf(this.name))))
+    const { clients, close } = await openClients(
+      open(this.snapshotTs, () => this.onProgress(), tuplesWith(rowsOf(this.name)), { wantsQuickResume: true })
+    )
     this.feed = clients
     this.closeFeed = close
     if (this.ended !== undefined) this.releaseFeed()
@@ -176,13 +196,18 @@ export class Mirror {
   private onProgress(): void {
     const { feed } = this
     if (feed === undefined || this.ended !== undefined) return
-    if (feed.hasFailed()) runCall(feed.take).catch((error) => this.end("feed-failed", error))
-    else if (feed.hasLostStore()) this.onLostStore()
+    if (feed.hasFailed()) runCall(feed.take).catch((error) => this.onFeedError(error))
+    // The stores prove only what the feed has read. The scan may have read from another copy in the meantime.
+    else if (this.isBuilt ? feed.hasLostStore() : feed.wasInterrupted()) this.onLostStore()
     else {
       this.wake()
       if (this.isBuilt && !this.isCatchingUp && (feed.waitingBytes() >= backlogBytes || feed.isFull()))
         void this.applyBacklog()
     }
+  }
+
+  private onFeedError(error: unknown): void {
+    this.end(error instanceof KvError && error.code === "history-restored" ? "store-lost" : "feed-failed", error)
   }
 
   /** The store may come back from an older copy, which lacks commits that the table has. */
@@ -206,7 +231,7 @@ export class Mirror {
   private async take(): Promise<Commits> {
     this.throwIfEnded()
     const feed = this.feed!
-    const commits = await runCall(feed.take).catch((error) => this.end("feed-failed", error))
+    const commits = await runCall(feed.take).catch((error) => this.onFeedError(error))
     if (feed.hasLostStore()) this.onLostStore()
     this.throwIfEnded()
     return commits!

@@ -31,7 +31,8 @@ export class Replica {
   async read<A>(
     tables: ReadonlyArray<Table>,
     call: Call,
-    use: (thread: SqlThread, ts: bigint) => Promise<A>
+    use: (thread: SqlThread, ts: bigint) => Promise<A>,
+    { isPatient = false } = {}
   ): Promise<A> {
     const older = tables.map((table) => this.mirrors.get(table))
     let isUsed = false
@@ -56,7 +57,9 @@ export class Replica {
         // An older mirror can fail on a row or a disk that was repaired before this call. A newer one would fail again.
         const failed = mirrors.find(({ ended }) => ended !== undefined && ended.error === error)
         const mayPass = failed !== undefined && (older.includes(failed) || isPassing(failed))
-        if (isUsed || !mayPass || attempt === attemptsMax) throw error
+        // One request of a build can time out on a busy cluster. A query reports that, but `ready` has more time.
+        const mayWait = isPatient && this.thread === thread && isUnanswered(error)
+        if (isUsed || !(mayPass || mayWait) || attempt === attemptsMax) throw error
       }
     }
   }
@@ -91,6 +94,9 @@ export class Replica {
     return mirror
   }
 }
+
+const isUnanswered = (error: unknown): boolean =>
+  error instanceof KvError && (error.reason === "deadline" || error.reason === "unavailable")
 
 /** True if the mirror has lost a store or a part of the history, which a new snapshot does not need. */
 const isPassing = ({ ended }: Mirror): boolean =>

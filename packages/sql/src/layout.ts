@@ -83,13 +83,16 @@ const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
     throw errorIn("sql", `each table must be a collection from collection(), got ${shown(collection)}`)
   const where = `sql: ${collection.name}`
   checkOptions(where, table, ["collection", "columns", "index", "search", "tokenize"])
-  if (!isFields(columns) || Object.values(columns).some((type) => type !== false && !columnTypes.includes(type)))
-    throw errorIn(
-      where,
-      `columns must map each name to false or one of ${columnTypes.join(", ")}, got ${shown(columns)}`
-    )
-  if (!Array.isArray(index) || index.some((one) => Array.isArray(one) && one.length === 0))
-    throw errorIn(where, `index must be an array of column names, or of arrays of them, got ${shown(index)}`)
+  const columnsRule = `columns must map each name to false or one of ${columnTypes.join(", ")}`
+  if (!isFields(columns)) throw errorIn(where, `${columnsRule}, got ${shown(columns)}`)
+  for (const [name, type] of Object.entries(columns)) {
+    if (type !== false && !columnTypes.includes(type))
+      throw errorIn(where, `${columnsRule}, got ${shown(type)} for ${shown(name)}`)
+  }
+  const indexRule = "index must be an array of column names, or of arrays of them"
+  if (!Array.isArray(index)) throw errorIn(where, `${indexRule}, got ${shown(index)}`)
+  if (index.some((one) => Array.isArray(one) && one.length === 0))
+    throw errorIn(where, `${indexRule}, but it contains an empty array`)
   if (!Array.isArray(search)) throw errorIn(where, `search must be an array of column names, got ${shown(search)}`)
   checkTokenizer(where, tokenize)
   if (table.tokenize !== undefined && table.search === undefined)

@@ -11,8 +11,9 @@ const readingStart = /^(?:explain\s+query\s+plan\s+)?(?:select|with|values)\b/i
 
 export const boundStatementOf = (statement: SqlStatement | undefined): BoundStatement => {
   const { params = [], sql } = statement ?? {}
-  if (typeof sql !== "string" || !Array.isArray(params))
+  if (typeof sql !== "string")
     throw errorIn("sql", `a statement must be { sql: string, params?: array }, got ${shown(statement)}`)
+  if (!Array.isArray(params)) throw errorIn("sql", `the params of a statement must be an array, got ${shown(params)}`)
   if (sql.includes("\0")) throw errorIn("sql", "the statement contains a NUL, after which SQLite would ignore it")
   // A PRAGMA acts while it is prepared, and SQLite calls ATTACH and BEGIN read-only. So they must not reach the thread.
   const text = sql.replace(spaceAndComments, "")

@@ -103,7 +103,11 @@ test("a lost store causes a rebuild only for a query, and the old build writes n
   loseStore()
   release()
   expect(await compared).toHaveLength(1_099)
+  const dropping = holdNext("drop")
   loseStore()
+  // The table stays until the store has answered, which proves nothing within one term.
+  const drop = await dropping
+  drop.release()
   // A query of sqlite_schema would build the table. Without tables, only the schema and the statistics have a page.
   expect(await rowsOf(sql, "select page_count - freelist_count from pragma_page_count, pragma_freelist_count")).toEqual(
     [[3]]

@@ -51,7 +51,7 @@ test("the recorded bytes contain most messages", () => {
         name
       ) &&
       !/^kvrpcpb\.(CheckedReads|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
-      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport)$/.test(
+      !/^metapb\.(CpuReport|HealthReport|LinkReport|LogPosition|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport|Lineage)$/.test(
         name
       )
   )

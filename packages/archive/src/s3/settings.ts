@@ -1,4 +1,5 @@
 /** Where a bucket is, and how requests to it are signed. */
+import { shown, shownType } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { ArchiveError, isName } from "../Archive.ts"
 import { type Environment, firstOf, invalidOption, type S3Options } from "../options.ts"
@@ -25,7 +26,8 @@ const optionNames = [
   "secretAccessKey",
   "sessionToken",
   "serverSideEncryption",
-  "kmsKeyId"
+  "kmsKeyId",
+  "credentials"
 ]
 const encryptions = ["AES256", "aws:kms", "aws:kms:dsse"]
 
@@ -66,21 +68,26 @@ const encryptionHeadersOf = Effect.fnUntraced(function* (name: string, options: 
   return { "x-amz-server-side-encryption": kind, "x-amz-server-side-encryption-aws-kms-key-id": keyId }
 })
 
+const wrongOptions = (options: S3Options): string | undefined => {
+  if (typeof options !== "object") return `The option s3 must be an object, got ${shownType(options)}`
+  for (const [name, value] of Object.entries(options)) {
+    // A misspelled `endpoint` would send the backup to Amazon.
+    if (!optionNames.includes(name))
+      return `The option s3 has ${shown(name)}, but can have only ${optionNames.join(", ")}`
+    const type = name === "credentials" ? "function" : "string"
+    if (value !== undefined && typeof value !== type)
+      return `The option s3.${name} must be a ${type}, got ${shownType(value)}`
+  }
+  return undefined
+}
+
 export const s3SettingsOf = Effect.fnUntraced(function* (
   location: string,
   options: S3Options,
   environment: Environment
 ): Effect.fn.Return<S3Settings, ArchiveError> {
-  const isKnown = ([option, value]: [string, unknown]) =>
-    option === "credentials"
-      ? value === undefined || typeof value === "function"
-      : optionNames.includes(option) && (value === undefined || typeof value === "string")
-  // A misspelled `endpoint` would send the backup to Amazon.
-  if (typeof options !== "object" || !Object.entries(options).every(isKnown)) {
-    return yield* invalidOption(
-      `The option s3 can have only ${optionNames.join(", ")}, each as a string, and the function credentials`
-    )
-  }
+  const wrong = wrongOptions(options)
+  if (wrong !== undefined) return yield* invalidOption(wrong)
   const [, bucket, path = ""] = /^s3:\/\/([a-z0-9][\w.-]{1,254})(?:\/([^?#]*?)\/*)?$/i.exec(location.trim()) ?? []
   if (bucket === undefined || (path !== "" && (!isName(path) || path.startsWith(".") || path.includes("/.")))) {
     return yield* invalidOption(

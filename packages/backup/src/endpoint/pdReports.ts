@@ -1,12 +1,20 @@
 /** TiKV's PD has no route `/backups`, so the reports of `ctl backup --follow` are records there. Their time is PD's. */
 import { learnAbility, type PdClient, updatePdRecords } from "@reefkv/client/internal"
 import { physicalMsOf } from "@reefkv/wire"
-import { type BackupReport, backupAsOf, continueReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import {
+  type BackupReport,
+  backupAsOf,
+  continueReport,
+  parseBackupReport,
+  replacedBy,
+  reportKey
+} from "@reefkv/wire/internal/backupReport"
 import { Effect, Option, Schema } from "effect"
 import { recordsBy } from "./BackupRecords.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
 const prefix = "report/"
+const nameOf = (report: BackupReport): string => prefix + reportKey(report)
 const jsonIn = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
 
 export const pdReports = (pd: PdClient) => {
@@ -18,11 +26,20 @@ export const pdReports = (pd: PdClient) => {
       .map((one) => backupAsOf(one, ms))
   )
   const save = Effect.fnUntraced(function* (report: BackupReport) {
-    const last = (yield* all).find(({ to }) => to === report.to)
-    const next = continueReport(last, { ...report, reported_ms: yield* nowMs })
-    yield* records.set(prefix + report.to, JSON.stringify(next))
+    const dated = { ...report, reported_ms: yield* nowMs }
+    const replaced = replacedBy(dated, yield* all)
+    const name = nameOf(report)
+    yield* records.update({
+      put: [{ name, text: JSON.stringify(continueReport(replaced[0], dated)) }],
+      remove: replaced.map(nameOf).filter((other) => other !== name)
+    })
   })
-  return { records, all, save, forget: (to: string) => records.set(prefix + to, undefined) }
+  return {
+    records,
+    all,
+    save,
+    forget: (reports: ReadonlyArray<BackupReport>) => records.update({ remove: reports.map(nameOf) })
+  }
 }
 export type PdReports = ReturnType<typeof pdReports>
 

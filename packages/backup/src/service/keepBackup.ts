@@ -10,6 +10,7 @@ import { Cause, Clock, Duration, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { isDamageProblem } from "../endpoint/storeDamage.ts"
 import type { Handover } from "../handover/Handover.ts"
+import type { LogHead } from "../log/LogObject.ts"
 import type { BackupStatus, WriterEvent } from "../writer/BackupStatus.ts"
 import { runWriter, type Writer } from "../writer/runWriter.ts"
 import { checkServer } from "./checkServer.ts"
@@ -56,6 +57,8 @@ export interface BackupNotice {
 
 export interface KeptBackup {
   report(): BackupReport
+  /** The number of the last object of the log, once a writer has accepted the archive. */
+  newestNumber(): number | undefined
   /** Waits briefly for a check of the server that has just begun, so that the next report has its warning. */
   readonly awaitServerCheck: Effect.Effect<void>
   /** Sends all that has committed. If the archive is refused or the database is damaged, or after `flushMsMax`, it returns the reason. */
@@ -87,6 +90,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   /** What the earlier writers have reached. */
   let currentAtMs = nowMs()
   let restorable: BackupReport["restorable"] = []
+  let newest: LogHead | undefined
   const server = yield* checkServer(
     archive,
     () => isWorking(running?.status()),
@@ -111,6 +115,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       to: archive.name,
       source,
       writer,
+      ...(archive.place !== undefined && newest !== undefined && { log: newest.log, place: archive.place }),
       state: restore !== undefined ? "restoring" : failing ? "failing" : (status?.state ?? "starting"),
       lag_ms: Math.max(0, Math.round(nowMs() - currentAtMs)),
       ...(intervalMs > backupIntervalMs.default && { interval_ms: intervalMs }),
@@ -144,7 +149,10 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const started = yield* (options.handover?.start ?? runWriter)(endpoint, server.archive, {
       intervalMs,
       keepMs,
-      onEvent
+      onEvent,
+      onTimeline: ({ last }) => {
+        newest = last
+      }
     })
     running = started
     // A writer stops if it finds an object of another one, such as the last object of the previous leader.
@@ -219,6 +227,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   const finish = Effect.tap(lastFlush, (why) => (why === undefined && options.handover?.release) || Effect.void)
   return {
     report,
+    newestNumber: () => newest?.number,
     awaitServerCheck: server.awaitEnd(checkForStatusMsMax),
     flush: inTime(flush()),
     flushAll: inTime(flush("flushAll")),

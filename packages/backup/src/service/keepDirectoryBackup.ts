@@ -38,7 +38,7 @@ export interface DirectoryBackupOptions
   /** Set with `restoreIfEmpty`. The writes of `connect` must then not pass the gate. */
   readonly handsOver: Pick<HandoverOptions, "isDurable" | "openFolder"> | undefined
   /** Called twice a second. */
-  readonly onReport: (report: BackupReport) => void
+  readonly onReport: (report: BackupReport, followers: ReadonlyArray<BackupReport>) => void
   /** The files of the reports cannot be used. It is called once for each cause. */
   readonly onFailure: (error: unknown) => void
 }
@@ -56,6 +56,8 @@ export interface DirectoryBackup {
   readonly flush: Effect.Effect<string | undefined>
   /** Soon after the start it waits until the writer has accepted or refused the archive. */
   readonly settledReport: Effect.Effect<BackupReport>
+  /** The reports of `ctl backup --follow` for other archives. */
+  readonly followers: () => ReadonlyArray<BackupReport>
   /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
   readonly finish: Effect.Effect<string | undefined>
 }
@@ -105,6 +107,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       return undefined
     }
   }
+  const followers = (): ReadonlyArray<BackupReport> =>
+    (withFiles(() => (directory === undefined ? [] : readReports(directory))) ?? [])
+      .filter(({ source, to }) => source === "follow" && to !== archive.name)
+      .map((report) => backupAsOf(report, nowMs()))
   const writerScope = yield* Scope.fork(yield* Effect.scope)
 
   const catchUpAsOwner = handover?.catchUp ?? Effect.undefined
@@ -225,7 +231,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     if (own !== undefined && directory !== undefined) answerFlushFiles(directory, own)
     // Between two owners the report is that of the last one.
     const isKnown = own !== undefined || now.state !== "stopped" || otherArchive !== undefined
-    if (isKnown || nowMs() - openedMs >= ownerStartMs) options.onReport(now)
+    if (isKnown || nowMs() - openedMs >= ownerStartMs) options.onReport(now, followers())
   })
   yield* check
   yield* Effect.forkScoped(Effect.forever(Effect.delay(check, checkEveryMs)))
@@ -307,5 +313,5 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       yield* Effect.sleep(closeCheckMs)
     }
   })
-  return { settledReport, finish, flush, isStandby, defersWork, mayBeBehind, catchUp }
+  return { settledReport, followers, finish, flush, isStandby, defersWork, mayBeBehind, catchUp }
 })

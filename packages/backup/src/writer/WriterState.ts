@@ -28,6 +28,7 @@ export interface WriterOptions {
   readonly intervalMs?: number | undefined
   /** Called when the state, the problem or the restorable times have changed. */
   readonly onStatus?: (status: BackupStatus) => void
+  readonly onTimeline?: (timeline: Timeline) => void
   readonly onEvent?: (event: WriterEvent) => void
   readonly tenure?: TenureHooks
   /** With the option `durable`, commits wait there for this writer. */
@@ -121,6 +122,7 @@ export class WriterState {
 
   onTimeline(timeline: Timeline): void {
     this.timeline = timeline
+    this.options.onTimeline?.(timeline)
     this.report()
     this.wake()
   }

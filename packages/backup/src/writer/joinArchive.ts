@@ -56,9 +56,12 @@ const beforeFirst = (log: string): LogHead => ({
 const beginLog = Effect.fnUntraced(function* (parts: WriterParts, marks: Marks): Effect.fn.Return<Joined, WriterError> {
   const { archive, endpoint } = parts
   const last = beforeFirst(yield* randomId)
-  const hasLost = marks.positionsIn(archive).some(({ log }) => marks.knows(log))
   const isManual = yield* hasPrefix(archive, manifestName)
   const hasBases = yield* hasPrefix(archive, basesPrefix)
+  // An empty folder is no loss if only other machines have written under its path.
+  const hasLost = (hasBases ? marks.positionsNamed(archive) : marks.positionsIn(archive)).some(({ log }) =>
+    marks.knows(log)
+  )
   yield* failIfOvertaken(parts, last)
   // A restore could not tell which backup is meant, and retention would delete the bases of another database.
   if (isManual) return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
@@ -127,8 +130,9 @@ const continueLog = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Joined, WriterError> {
   const { archive, endpoint } = parts
   const { noun } = endpoint
-  const positions = marks.positionsIn(archive)
-  const last = head ?? { ...(timeline?.last ?? beforeFirst(positions[0]?.log ?? "")), number, run: "", sha256: "" }
+  const positions = marks.positionsNamed(archive)
+  const [own] = positions.length === 1 ? positions : marks.positionsIn(archive)
+  const last = head ?? { ...(timeline?.last ?? beforeFirst(own?.log ?? "")), number, run: "", sha256: "" }
   const claimed = marks.highestClaim(last.log)
   const isSameKeyspace = head === undefined || head.keyspace === endpoint.data.form.keyspace?.name
   const hasClaim = isSameKeyspace && (head === undefined ? claimed >= number : marks.hasClaimed(head))

@@ -25,8 +25,10 @@ type WithRecords = Pick<BackupEndpoint, "records">
 const Position = Schema.fromJsonString(
   Schema.Struct({
     log: Schema.String,
-    /** A checksum of the archive's name. With it a writer finds its hold while the archive is away. */
+    /** A checksum of the archive's name and place. With it a writer finds its hold while the archive is away. */
     archive: Schema.String,
+    /** A checksum of the name alone, if the archive has a place. Release 0.10 ignores it, so its writers leave this hold alone. */
+    path: Schema.optional(Schema.String),
     /** The checksum of the object. */
     sha256: Schema.String,
     untilTs: Schema.BigIntFromString
@@ -40,7 +42,11 @@ export const restoredName = (log: string): string => `log/${log}/restored`
 export const lostCommitsName = (log: string): string => `log/${log}/lost-commits`
 /** The timestamp of the newest base, if a restore has found damage in it or in its log. The writer then takes a new base. */
 export const damagedBaseName = (log: string): string => `log/${log}/damaged-base`
-const idOf = ({ name }: Pick<Archive, "name">): string => createHash("sha256").update(name).digest("hex").slice(0, 16)
+const idOf = ({ name, place = "" }: Pick<Archive, "name" | "place">): string =>
+  createHash("sha256")
+    .update(name + place)
+    .digest("hex")
+    .slice(0, 16)
 
 export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(log) + run, text: String(number) })
 
@@ -55,7 +61,16 @@ export const positionAt = (
   heldTs: bigint
 ): RecordChanges => ({
   put: [
-    { name: positionName(log), text: Schema.encodeSync(Position)({ log, archive: idOf(archive), sha256, untilTs }) }
+    {
+      name: positionName(log),
+      text: Schema.encodeSync(Position)({
+        log,
+        archive: idOf(archive),
+        path: archive.place && idOf({ name: archive.name }),
+        sha256,
+        untilTs
+      })
+    }
   ],
   hold: holdOf(log, heldTs)
 })
@@ -78,7 +93,11 @@ export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) 
     knows: (log: string): boolean => claimsIn(log).length > 0,
     /** The timestamp up to which the log is complete with this object. */
     untilTsAfter: (head: LogHead): bigint => positions.find(({ sha256 }) => sha256 === head.sha256)?.untilTs ?? head.to,
-    positionsIn: (archive: Pick<Archive, "name">) => positions.filter((position) => position.archive === idOf(archive)),
+    /** Also those of the archives with this name in other places. */
+    positionsNamed: ({ name }: Pick<Archive, "name">) =>
+      positions.filter(({ archive, path = archive }) => path === idOf({ name })),
+    positionsIn: (archive: Pick<Archive, "name" | "place">) =>
+      positions.filter((position) => position.archive === idOf(archive)),
     /** The names of the claims of the runs that can write no more, because the given object of another run exists. */
     fencedBy: (head: LogHead): ReadonlyArray<string> =>
       claimsIn(head.log)
@@ -96,9 +115,18 @@ export const hasMarks = ({ records }: WithRecords) => Effect.map(records.list("l
 export const forgetLog = ({ records }: WithRecords, log: string) =>
   records.update({ remove: [positionName(log)], hold: noHoldOf(log) })
 
-/** Ends the database's hold on old versions for an archive, without contacting it. Returns false if it had none. */
-export const forgetArchive = Effect.fnUntraced(function* (endpoint: WithRecords, archive: Pick<Archive, "name">) {
-  const positions = (yield* readMarks(endpoint)).positionsIn(archive)
+/**
+ * Ends the database's holds on old versions for the archives with this name, without contacting them. Returns false if it had none.
+ * The holds of the `running` writers stay. A writer reports its log exactly if its archive has a place.
+ */
+export const forgetArchive = Effect.fnUntraced(function* (
+  endpoint: WithRecords,
+  archive: Pick<Archive, "name">,
+  running: ReadonlyArray<{ readonly log?: string | undefined }> = []
+) {
+  const isInUse = (position: Position) =>
+    running.some(({ log }) => (log === undefined ? position.path === undefined : log === position.log))
+  const positions = (yield* readMarks(endpoint)).positionsNamed(archive).filter((position) => !isInUse(position))
   for (const { log } of positions) yield* forgetLog(endpoint, log)
   return positions.length > 0
 })

@@ -98,6 +98,7 @@ const reasonOf = (lost: KvError): string => {
   if (lost.code === "range-deleted") {
     return "a client deleted a range of keys without a transaction (KvDeleteRange or UnsafeDestroyRange)"
   }
+  if (lost.code === "history-restored") return "a store has gone back to an earlier state"
   return lost.code === "history-collected" ? "the stores had deleted changes before the backup read them" : lost.message
 }
 
@@ -124,6 +125,8 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
         const consequence = `the backup to ${parts.archive.name} cannot read the commits that it has not sent yet`
         yield* state.onFeedDamage(damageProblem(consequence, damage), failures)
       } else if (error._tag === "KvError" && error.reason === "too-old") {
+        // An older copy is refused as at a start. That check reads only the newest commits, so a gap follows if it passes.
+        if (error.code === "history-restored") yield* state.retrying("log", joinArchive(parts), isFinal)
         yield* beginAfterGap(parts, log, reasonOf(error))
         yield* hold
         yield* Effect.sleep(gapPauseMs)

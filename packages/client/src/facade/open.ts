@@ -6,6 +6,7 @@
 import { resolve } from "node:path"
 import type { EmbeddedOptions, EmbeddedStore } from "@reefkv/embedded/internal"
 import { invalidArgument } from "@reefkv/network-client/internal"
+import { shownType } from "@reefkv/wire/internal"
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
@@ -37,7 +38,7 @@ export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readon
     )
   }
   if (options.directory !== undefined && typeof options.directory !== "string") {
-    throw invalidArgument(`open: directory must be a string, got ${String(options.directory)}`)
+    throw invalidArgument(`open: directory must be a string, got ${shownType(options.directory)}`)
   }
   // Engines open more files later, and the program may have changed its working directory by then.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options

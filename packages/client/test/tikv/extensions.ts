@@ -2,8 +2,9 @@
 
 /** By message. Messages that only these fields and `ownMethods` have are not listed. */
 export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "cdcpb.ChangeDataRequest": ["wants_range_deletions"],
-  "cdcpb.Error": ["range_deleted", "commits_dropped"],
+  "cdcpb.ChangeDataRequest": ["wants_range_deletions", "wants_positions", "positions", "wants_quick_resume"],
+  "cdcpb.Error": ["range_deleted", "commits_dropped", "history_lost"],
+  "cdcpb.Event": ["position", "history_kept"],
   "kvrpcpb.BatchGetRequest": ["page"],
   "kvrpcpb.BatchGetResponse": ["cut"],
   "kvrpcpb.PrewriteRequest": ["reads", "takes_timestamp"],

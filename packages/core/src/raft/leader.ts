@@ -27,7 +27,7 @@ export function openTerm(raft: Raft, role: Leader): void {
   self.match = raft.log.stable
   self.becomeReplicate()
   self.recentActive = true
-  appendEntry(raft, role, EntryKind.normal, emptyBytes)
+  appendEntry(raft, role, EntryKind.normal, raft.config.firstEntryData ?? emptyBytes)
   markAllDue(role, "evenEmpty")
 }
 

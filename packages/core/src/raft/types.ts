@@ -97,6 +97,8 @@ export interface Config {
   readonly maxInflightBytes?: number
   /** Bound on proposed bytes that are not committed; a proposal above it is refused unless all other bytes are committed. */
   readonly maxUncommittedBytes: number
+  /** The data of the entry with which a leader begins its term. Empty if absent. */
+  readonly firstEntryData?: Uint8Array
   /** Bound on the committed entries of one Ready, and on those handed out and not yet applied. */
   readonly maxCommittedBytesPerReady: number
   /** Ask for votes before raising the term, so that an isolated peer does not depose the leader later. See candidate.ts. */

@@ -120,8 +120,11 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
     })
   }
   const save = yield* makeSaver(endpoint)
-  const kept = yield* (yield* backups).keepBackup({
-    archive,
+  const { isFolder, keepBackup, placeOfFolder } = yield* backups
+  // Followers on other machines may have their own folders under this path.
+  const needsPlace = place === "cluster" && isFolder(archive.name)
+  const kept = yield* keepBackup({
+    archive: needsPlace ? { ...archive, place: placeOfFolder(archive.name) } : archive,
     connect: Effect.succeed(endpoint),
     intervalMs,
     keepMs,
@@ -180,22 +183,26 @@ const forget = Effect.fnUntraced(function* (archive: Archive) {
   const to = archive.name
   const endpoint = yield* openEndpoint()
   const reports = yield* knownReports(endpoint)
-  const found = reports.find((report) => report.to === to)
-  if (found !== undefined && found.state !== "stopped") {
+  const named = reports.filter((report) => report.to === to)
+  const stopped = named.filter(({ state }) => state === "stopped")
+  const running = named.filter(({ state }) => state !== "stopped")
+  const [found] = named
+  if (found !== undefined && stopped.length === 0) {
     return yield* new CtlError({
       message: `${found.writer} still writes the backup to ${to}: stop it, or remove its option, first`
     })
   }
-  yield* forgetArchive(endpoint, archive)
+  yield* forgetArchive(endpoint, archive, running)
   if (found === undefined) {
     const known = reports.length === 0 ? "" : `, but to ${reports.map((report) => report.to).join(" and ")}`
     return yield* new CtlError({ message: `the status has no continuous backup to ${to}${known}` })
   }
   yield* Option.isSome(data)
     ? Effect.try({ try: () => forgetReport(data.value, to), catch: failedWith(data.value) })
-    : (endpoint.reports?.forget(to) ??
-      askLeader(addressesIn(pd), { method: "DELETE", path: `/backups?to=${encodeURIComponent(to)}` }))
-  yield* print({ forgotten: to }, () => `The backup to ${to} is forgotten. The archive is unchanged.`)
+    : (endpoint.reports?.forget(stopped) ??
+      askLeader(addressesIn(pd), { method: "DELETE", path: `/backups?to=${encodeURIComponent(to)}&stopped` }))
+  const rest = running.length === 0 ? "" : " The running followers with this path continue."
+  yield* print({ forgotten: to }, () => `The backup to ${to} is forgotten. The archive is unchanged.${rest}`)
 })
 
 interface FollowFlags {

@@ -4,8 +4,11 @@ import { onUnordered } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
 import { Alarm } from "./Alarm.ts"
 import type { Lifetime } from "./Background.ts"
+import { KvError } from "./errors.ts"
 
 export const lookAgainMs = 5_000
+/** A store that reports a lost history is serving, so the next watch can begin soon. */
+const afterLossMs = 100
 
 export interface Changes {
   /** Ends after a change since the last call, or after `ms`. It can end without a reason. */
@@ -35,6 +38,7 @@ export const watch = async (
   firstSince?: bigint
 ): Promise<void> => {
   for (let given = firstSince; !signal.aborted; given = undefined) {
+    let pauseMs = lookAgainMs
     try {
       const since = given ?? (await store.snapshot().timestamp())
       const changes = store.watch({
@@ -46,9 +50,10 @@ export const watch = async (
       // The caller has to look once more: older changes are not reported.
       if (given === undefined) notify("gap")
       for await (const change of changes) notify(change)
-    } catch {
+    } catch (error) {
       // The caller looks at intervals too, so it misses nothing for long.
+      if (error instanceof KvError && error.code === "history-restored") pauseMs = afterLossMs
     }
-    await clock.pause(lookAgainMs, signal)
+    await clock.pause(pauseMs, signal)
   }
 }

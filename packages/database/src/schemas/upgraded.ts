@@ -38,14 +38,18 @@ export interface Versioned {
   readonly migrations: Migrations
 }
 
-export const isMigration = (given: unknown): boolean => {
-  if (typeof given !== "object" || given === null) return typeof given === "function"
+export const migrationProblem = (given: unknown): string | undefined => {
+  if (typeof given === "function") return undefined
+  if (typeof given !== "object" || given === null) return "expected a function or an object"
   const { down, keeps = [], renames = {}, up, ...others } = given as ReversibleMigration
-  const areFields =
-    Array.isArray(keeps) &&
-    isFields(renames) &&
-    [...keeps, ...Object.values(renames)].every((field) => typeof field === "string")
-  return typeof up === "function" && typeof down === "function" && areFields && Object.keys(others).length === 0
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) return `unknown option ${unknown}; valid options are up, down, keeps and renames`
+  if (typeof up !== "function" || typeof down !== "function") return "up and down must both be functions"
+  const isName = (field: unknown) => typeof field === "string"
+  if (!Array.isArray(keeps) || ![...keeps].every(isName)) return "keeps must be an array of field names"
+  return isFields(renames) && Object.values(renames).every(isName)
+    ? undefined
+    : "renames must map field names to field names"
 }
 
 /** The oldest version in which values can be written: the one after the last migration that has no way back. */

@@ -15,6 +15,7 @@ import {
   type TxnClient,
   withRawMembers
 } from "@reefkv/network-client/internal"
+import { shown } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
@@ -98,7 +99,7 @@ const openClient = Effect.fnUntraced(function* (
   const { directory, historyMs = historyMsDefault } = options
   // GC runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
-    return yield* invalidArgument(`historyMs must be a non-negative integer, got ${historyMs}`)
+    return yield* invalidArgument(`historyMs must be a non-negative integer, got ${shown(historyMs)}`)
   }
   yield* checkMustExist(options.mustExist, directory)
   const { timeoutMs } = yield* settingsOf(options)

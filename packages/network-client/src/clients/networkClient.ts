@@ -2,11 +2,12 @@
 
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
-import { shown } from "@reefkv/wire/internal"
+import { shown, shownType } from "@reefkv/wire/internal"
 import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { guardedListener } from "../contract/listeners.ts"
 import type { ServerKind } from "../contract/Servers.ts"
+import { wrongTls } from "../contract/tlsOption.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
 import { noV2 } from "../keyForm/refusals.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
@@ -105,7 +106,7 @@ export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
   if (options.token !== undefined) {
     const { token: given, ...others } = options
     if (typeof given !== "string" && typeof given !== "function") {
-      return yield* invalidArgument("token must be a string, or a function that returns one")
+      return yield* invalidArgument(`token must be a string, or a function that returns one, got ${shownType(given)}`)
     }
     const token = yield* Effect.mapError(
       makeTokenSource(given),
@@ -121,14 +122,6 @@ export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
   yield* warnOfCertificates(tls, guardedListener("onCertificateWarning", options.onCertificateWarning))
   return yield* Effect.provideService(work, Security, { ...provided, tls })
 })
-
-/** For programs without types. */
-const wrongTls = (files: object): string | undefined => {
-  const names = ["ca", "cert", "key"]
-  if (typeof files !== "object") return "tls must be an object with ca, cert and key"
-  const wrong = Object.entries(files).find(([name, value]) => !names.includes(name) || typeof value !== "string")
-  return wrong && `tls: ${wrong[0]} must be one of ${names.join(", ")}, with a path or the content of a PEM file`
-}
 
 const connect = Effect.fnUntraced(function* (
   options: NetworkClientOptions,
@@ -152,7 +145,9 @@ const connect = Effect.fnUntraced(function* (
   yield* settingsOf(options)
   const endpoints = endpointsOf(options.endpoints)
   if (endpoints === undefined) {
-    return yield* invalidArgument('endpoints must be an address like "127.0.0.1:2379", or an array of them')
+    return yield* invalidArgument(
+      'endpoints must be an address like "127.0.0.1:2379", or an array of them, each as a string'
+    )
   }
   const traces = options.tracing && (yield* makeCallTraces(options.tracing))
   const pd = yield* makePdClient({

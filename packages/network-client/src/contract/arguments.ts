@@ -17,7 +17,7 @@ export const defaultTimeoutMs = 15_000
 export const timeoutOf = (options: CallOptions | undefined, otherwiseMs: number): number => {
   const timeoutMs = options?.timeoutMs ?? otherwiseMs
   if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs
-  throw invalidArgument(`timeoutMs must be between 1 and ${TIMEOUT_MAX_MS}, got ${timeoutMs}`)
+  throw invalidArgument(`timeoutMs must be between 1 and ${TIMEOUT_MAX_MS}, got ${shown(timeoutMs)}`)
 }
 
 /** The column family for requests; the empty name means `default`. */
@@ -28,12 +28,12 @@ export const ttlOf = (options: PutOptions | undefined): number => {
   const ttl = options?.ttlSeconds
   if (ttl === undefined) return 0
   if (Number.isSafeInteger(ttl) && ttl > 0) return ttl
-  throw invalidArgument(`ttlSeconds must be a positive integer, got ${ttl}`)
+  throw invalidArgument(`ttlSeconds must be a positive integer, got ${shown(ttl)}`)
 }
 
 export const countOf = (name: string, count: number, least = 0): number => {
   if (Number.isSafeInteger(count) && count >= least) return count
-  throw invalidArgument(`${name} must be an integer of at least ${least}, got ${count}`)
+  throw invalidArgument(`${name} must be an integer of at least ${least}, got ${shown(count)}`)
 }
 
 /** The most entries of a scan. */

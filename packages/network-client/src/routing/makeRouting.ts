@@ -9,6 +9,7 @@
 
 import type { TokenSource } from "@reefkv/grpc"
 import type { KeyCodec } from "@reefkv/wire"
+import { shown } from "@reefkv/wire/internal"
 import { batchSize, Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } from "effect"
 import { defaultTimeoutMs, wrongIsolation } from "../contract/arguments.ts"
@@ -86,7 +87,11 @@ export const settingsOf = (given: Partial<ClientOptions>): Effect.Effect<ClientO
 const checked = (options: ClientOptions): Effect.Effect<ClientOptions, KvError> => {
   for (const name of ["timeoutMs", "attemptTimeoutMs", "regionsMax", "openCallsMax", "watchBytesMax"] as const) {
     if (!(options[name] > 0))
-      return Effect.fail(invalidArgument(`${name} must be greater than 0, got ${options[name]}`))
+      return Effect.fail(
+        invalidArgument(
+          `${name} must be ${typeof options[name] === "number" ? "greater than 0" : "a number"}, got ${shown(options[name])}`
+        )
+      )
   }
   const error = wrongIsolation(options.isolation)
   return error === undefined ? Effect.succeed(options) : Effect.fail(error)

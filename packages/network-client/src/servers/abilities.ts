@@ -42,6 +42,8 @@ const abilities = {
   readChecks: onlyReefKv,
   /** `wants_range_deletions` makes the feed report a deleted range. TiKV's feed omits those. */
   rangeDeletionEvents: onlyReefKv,
+  /** `wants_positions` and `positions` let a feed learn whether its history was kept. TiKV cannot tell. */
+  feedPositions: onlyReefKv,
   /** ReadBlock returns a block of a backup. TiKV must be scanned. */
   backupBlocks: onlyReefKv,
   /** A store that stops says which requests of a stream it has run. TiKV only ends the stream. */

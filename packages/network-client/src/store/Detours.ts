@@ -57,8 +57,10 @@ export class Detours {
     const { answers, onDetour } = this.parts
     if (yield* answers(storeId)) return
     let via = yield* this.findVia(storeId)
-    // The store is asked again, because it may only have been paused.
-    if (via === undefined || (yield* answers(storeId))) return
+    if (via === undefined) return
+    // A busy store answers in time only now and then. So only two questions at the same moment can compare the routes.
+    const [isDirect, isForwarded] = yield* Effect.all([answers(storeId), answers(storeId, via)], { concurrency: 2 })
+    if (isDirect || !isForwarded) return
     for (let directAnswers = 0; via !== undefined && directAnswers < directAnswersNeeded; ) {
       if (this.vias.get(storeId) !== via) {
         this.vias.set(storeId, via)

@@ -20,7 +20,7 @@ const behindMsMax = 1_000
 export interface SharingParts {
   readonly backlogBytesMax: number
   readonly holds: Pick<Holds, "add" | "delete">
-  readonly start: (range: Range, sinceTs: bigint, onUnordered: OnUnordered) => Watcher
+  readonly start: (range: Range, sinceTs: bigint, onUnordered: OnUnordered, positions: Watcher["positions"]) => Watcher
   readonly stop: (watcher: Watcher) => void
 }
 
@@ -82,7 +82,7 @@ export class SharedWatchers {
   }
 
   private attach(reader: WatchReader): Group {
-    const { range, sinceTs } = reader
+    const { positions, range, sinceTs } = reader
     const rangeId = idOf(range)
     const known = this.joinable.get(rangeId)
     const onUnordered: OnUnordered = (row) => {
@@ -91,7 +91,11 @@ export class SharedWatchers {
     const group: Group =
       known !== undefined && mayJoin(known.watcher, sinceTs)
         ? known
-        : { rangeId, watcher: this.parts.start(range, sinceTs, onUnordered), readers: new Set<WatchReader>() }
+        : {
+            rangeId,
+            watcher: this.parts.start(range, sinceTs, onUnordered, positions),
+            readers: new Set<WatchReader>()
+          }
     if (known?.watcher.isServed !== true) this.joinable.set(rangeId, group)
     this.join(reader, group)
     return group
@@ -118,6 +122,7 @@ export class SharedWatchers {
   }
 
   private park(reader: WatchReader): void {
+    reader.positions = this.groups.get(reader)?.watcher.positions ?? []
     this.detach(reader)
     reader.isParked = true
   }

@@ -3,10 +3,13 @@ import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
-import { learnAbility, stateOfAbility } from "../servers/abilities.ts"
+import { isKnownToHave, learnAbility, stateOfAbility } from "../servers/abilities.ts"
 import type { StoreConnection } from "../store/Stores.ts"
 import { Backoff, type BackoffSchedule, backoffs } from "../time/backoff.ts"
 import type { Span } from "./ChangeOrder.ts"
+
+/** After this many failed searches for the region of one span, the finder distrusts the cache of regions. */
+const missesMax = 12
 
 export interface SpanFinderParts {
   readonly routing: Routing
@@ -23,6 +26,7 @@ export class SpanFinder {
   private readonly attempts = new WeakMap<Span, object>()
   private readonly backoffOf = new WeakMap<Span, Backoff>()
   private readonly forgotten = new WeakSet<Span>()
+  private misses = new WeakMap<Span, number>()
   private waiting: Array<Span> = []
   private isClosed = false
 
@@ -39,6 +43,7 @@ export class SpanFinder {
   }
 
   findLater(span: Span, schedule: BackoffSchedule, minimumMs = 0): void {
+    if (schedule === backoffs.regionMiss) this.onMiss(span)
     const backoff = this.backoffOf.get(span) ?? new Backoff()
     this.backoffOf.set(span, backoff)
     const waitMs = Math.max(minimumMs, backoff.next(schedule, this.parts.random()))
@@ -52,6 +57,7 @@ export class SpanFinder {
   /** The next error of the span is a new one. */
   succeeded(span: Span): void {
     this.backoffOf.delete(span)
+    this.misses.delete(span)
   }
 
   /** Another span has taken its place. */
@@ -61,6 +67,19 @@ export class SpanFinder {
 
   close(): void {
     this.isClosed = true
+  }
+
+  /**
+   * The cache refuses a region that is older than an overlapping one. So after a return to a copy from before a split,
+   * the span would never reach the store that can report the loss.
+   */
+  private onMiss(span: Span): void {
+    const { routing } = this.parts
+    const misses = (this.misses.get(span) ?? 0) + 1
+    this.misses.set(span, misses)
+    if (misses < missesMax || !isKnownToHave(routing, "feedPositions")) return
+    this.misses = new WeakMap()
+    for (const region of routing.cache.all().toReversed()) routing.cache.drop(region)
   }
 
   private locate(span: Span): void {

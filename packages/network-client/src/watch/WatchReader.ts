@@ -4,6 +4,7 @@ import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Held, Holder } from "../txn/Holds.ts"
 import { bytesOf, lacksValue, type OnUnordered, type OrderedRow } from "./ChangeOrder.ts"
+import type { ReadPosition } from "./SpanHistories.ts"
 import { keyIn } from "./Watcher.ts"
 
 export class WatchReader implements Holder {
@@ -14,6 +15,8 @@ export class WatchReader implements Holder {
   sinceTs: bigint
   /** The reader has left its Watcher because its backlog is full, and continues at `sinceTs` when it has read that. */
   isParked = false
+  /** Those of the Watcher that the parked reader has left. Its next Watcher checks them. */
+  positions: ReadonlyArray<ReadPosition> = []
   backlogBytes = 0
   failure: KvError | undefined
   /** Set while the program waits for changes. */

@@ -5,11 +5,17 @@ import { codeOfText, droppedText } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
 import type { Registration } from "./Registration.ts"
 
+const remedy = "Read the data again, and watch from the timestamp of that snapshot"
+
 /** Undefined if the span can register again. */
 export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): KvError | undefined => {
   if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
   if (error.commitsDropped)
     return new KvError({ reason: "too-old", code: "history-restored", message: `watch: ${droppedText}` })
+  if (error.historyLost) {
+    const message = `watch: store ${stream.storeId} has gone back to an earlier state, such as an older copy. Changes up to revision ${span.resolvedTs} may be undone. ${remedy}`
+    return new KvError({ reason: "too-old", code: "history-restored", message })
+  }
   const said = error.serverIsBusy?.reason ?? ""
   if (codeOfText(said) === "damaged")
     return new KvError({ reason: "refused", code: "damaged", message: `watch: ${said}` })
@@ -26,7 +32,7 @@ export const collectedError = (sinceTs: bigint, safePoint: bigint): KvError =>
   new KvError({
     reason: "too-old",
     code: "history-collected",
-    message: `watch: the stores have deleted changes after revision ${sinceTs}; they have those after ${safePoint}. Read the data again, and watch from the timestamp of that snapshot`
+    message: `watch: the stores have deleted changes after revision ${sinceTs}; they have those after ${safePoint}. ${remedy}`
   })
 
 /** Its reason is `too-old`, because the remedy is the same. TiKV's feed skips range deletions, so a watch there misses them. */
@@ -36,5 +42,5 @@ const rangeDeletionError = (sinceTs: bigint): KvError =>
     code: "range-deleted",
     // Programs written for 0.4 have no code to compare.
     cause: "range deletion",
-    message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. Read the data again, and watch from the timestamp of that snapshot`
+    message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. ${remedy}`
   })

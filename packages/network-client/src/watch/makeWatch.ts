@@ -103,8 +103,8 @@ export const makeWatch = Effect.fnUntraced(function* (
   const shared = new SharedWatchers({
     backlogBytesMax: settings.watchBytesMax,
     holds: parts.holds,
-    start: (range, sinceTs, notify) => {
-      const watcher = new Watcher({ ...watcherParts, onLongWait, onUnordered: notify }, range, sinceTs)
+    start: (range, sinceTs, notify, positions) => {
+      const watcher = new Watcher({ ...watcherParts, onLongWait, onUnordered: notify, positions }, range, sinceTs)
       parts.holds.add(watcher)
       monitor.add(watcher)
       return watcher

@@ -3,6 +3,7 @@ import { Context, Effect, Exit, Layer } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"
 import { askLeader, askReports, sendReport, untilLeaderAnswers } from "./askLeader.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
+import { keepComparingFolder } from "./compareFolder.ts"
 
 /** The leader's answer, with its reason, must arrive before this process gives up. */
 const answerMarginMs = 500
@@ -30,7 +31,7 @@ export const attendBackup = Effect.fnUntraced(function* (
 ) {
   const archive = yield* backupArchive(values.backup)
   if (archive === undefined) return
-  const { flushMsMax, readTimeline } = yield* loadBackups
+  const { flushMsMax, isFolder, readTimeline } = yield* loadBackups
   const security = yield* Layer.build(securityLayer(values.security))
   const onIncomplete = yield* OnBackupIncomplete
 
@@ -69,6 +70,8 @@ export const attendBackup = Effect.fnUntraced(function* (
     })
   )
   yield* Effect.forkScoped(Effect.provide(checkSettings, security))
+  if (isFolder(archive.name))
+    yield* Effect.forkScoped(Effect.provide(keepComparingFolder(archive.name, address), security))
 
   const timeoutMs = flushMsMax + answerMarginMs
   const ask = askLeader([address], {

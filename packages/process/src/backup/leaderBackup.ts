@@ -6,7 +6,7 @@ import type { Archive, BackupNotice } from "@reefkv/backup/internal"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { MemberServerOptions } from "@reefkv/server"
 import { ClientGate, FlushesRawKeys } from "@reefkv/server/internal"
-import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, causeOf, findBackupProblem, reportKey } from "@reefkv/wire/internal/backupReport"
 import { Effect, Layer, Queue } from "effect"
 import { answeredTogether } from "./answeredTogether.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
@@ -34,12 +34,12 @@ const logProblems = Effect.fnUntraced(function* (scheduler: SchedulerServiceShap
     for (const one of scheduler.backups?.all() ?? []) {
       const found = findBackupProblem(one, "cluster")
       if (found?.kind === "backup-stands") {
-        const [last, cause] = [warned.get(one.to), causeOf(found.text)]
+        const [last, cause] = [warned.get(reportKey(one)), causeOf(found.text)]
         const pauseMs = last?.cause === cause ? warnEveryMs : newCauseMsMin
         if (last !== undefined && one.reported_ms - last.atMs < pauseMs) continue
-        warned.set(one.to, { atMs: one.reported_ms, cause })
+        warned.set(reportKey(one), { atMs: one.reported_ms, cause })
         yield* Effect.logWarning(`${found.text}. ${found.advice}`)
-      } else if (one.state === "following" && warned.delete(one.to)) {
+      } else if (one.state === "following" && warned.delete(reportKey(one))) {
         yield* Effect.logInfo(`the backup to ${one.to} has caught up`)
       }
     }
@@ -51,7 +51,7 @@ const reportNoWriter = Effect.fnUntraced(function* (scheduler: SchedulerServiceS
   const last = scheduler.backups?.all().find(({ source }) => source === "option")
   const problem = `${name} leads the schedulers, and has no backup.to`
   if (last !== undefined) yield* report(scheduler, { ...last, state: "stopped", problem, restorable: [] })
-  return Effect.succeed(problem)
+  return { flush: Effect.succeed(problem) }
 })
 
 /** Fails if the settings are wrong. `name` says which process this is. `gate` keeps clients away during a restore. */
@@ -85,7 +85,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     to: Archive,
     endpoint: Effect.Effect<string>
   ) {
-    const { flushMsMax, keepBackup } = yield* loadBackups
+    const { flushMsMax, isFolder, keepBackup, makeSharedFolder } = yield* loadBackups
     const connect = connectTo(scheduler, endpoint)
     // If the record cannot be read, the restore checks again that the cluster has data.
     const isChecked = yield* Effect.orElseSucceed(scheduler.getRecord(restoredRecord), () => undefined)
@@ -112,21 +112,26 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
       hasRemoteFlushes: true,
       onNotice
     })
-    const reportNow = Effect.suspend(() => report(scheduler, kept.report()))
+    const folder = isFolder(to.name) ? yield* makeSharedFolder(to.name, kept.newestNumber) : undefined
+    const reportNow = Effect.suspend(() => {
+      const others = folder?.withOtherFolder() ?? []
+      return report(scheduler, { ...kept.report(), ...(others.length > 0 && { unshared_with: others.join(" and ") }) })
+    })
     // The first report precedes the first request of the term, so `open` cannot miss a restore.
     yield* reportNow
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
     const reported = (flush: typeof kept.flush) => Effect.tap(flush, () => reportNow)
     const ofNodes = answeredTogether(reported(kept.flush), flushMsMax)
-    return FlushesRawKeys.use((withRawKeys) => (withRawKeys ? reported(kept.flushAll) : ofNodes))
+    const flush = FlushesRawKeys.use((withRawKeys) => (withRawKeys ? reported(kept.flushAll) : ofNodes))
+    return { flush, checkFolder: folder?.check }
   })
 
   const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {
-    const flush = yield* archive === undefined
+    const backup = yield* archive === undefined
       ? reportNoWriter(scheduler, name)
       : runWriter(scheduler, archive, endpoint)
     yield* Effect.forkScoped(logProblems(scheduler))
-    return flush
+    return backup
   })
   return { startBackup, gate: Layer.succeed(ClientGate, { whyClosed: () => whyClosed }) }
 })

@@ -3,22 +3,25 @@
  *
  * 1. The scheduler group has its voters, and its leader hears this node's scheduler and stores.
  * 2. No replica is left on a store that this node had before its volume was replaced.
- * 3. No region lacks a voter that this node could hold.
- * 4. Each of its voters has the entries that were committed at the first look.
+ * 3. No region lacks a voter that this node could hold. Voters are added in pairs, so while the other node of the pair is
+ *    silent or has not joined, a learner is enough.
+ * 4. Each of its voters, and each such learner, has the entries that were committed at the first look.
  * 5. The stores with which it shares regions reach it, which they may not while their DNS has its old address.
  *
  * A dead node does not keep this one waiting: the others must be able to restart and serve without it. Only routes that released
  * versions have are used, because the leader may run one during an upgrade.
  */
 import { votersAmong } from "@reefkv/scheduler"
-import type { metapb } from "@reefkv/wire"
+import { metapb } from "@reefkv/wire"
 import { Effect, Option, Schema, Semaphore } from "effect"
 import { type AskPort, type NoAnswer, whyNotReady } from "./askPort.ts"
+import { tenureOf } from "./tenure.ts"
 
 const schedulerVotersMax = 5
 const storesAskedAtOnce = 8
 
 const Status = Schema.Struct({
+  problems: Schema.optional(Schema.Array(Schema.Struct({ change: Schema.optional(Schema.String) }))),
   schedulers: Schema.Array(Schema.Struct({ address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })),
   regions: Schema.Struct({ replicas_wanted: Schema.Number })
 })
@@ -31,7 +34,11 @@ const Store = Schema.Struct({
 })
 const Stores = Schema.Struct({ stores: Schema.Array(Schema.Struct({ store: Store })) })
 const Peer = Schema.Struct({ id: Schema.Number, store_id: Schema.Number, role_name: Schema.String })
-const Region = Schema.Struct({ id: Schema.Number, peers: Schema.Array(Peer) })
+const Region = Schema.Struct({
+  id: Schema.Number,
+  peers: Schema.Array(Peer),
+  pending_peers: Schema.optional(Schema.Array(Peer))
+})
 const Regions = Schema.Struct({ regions: Schema.Array(Region) })
 const Replica = Schema.Struct({
   id: Schema.Number,
@@ -49,6 +56,8 @@ type Replica = typeof Replica.Type
 
 export interface OwnNode {
   readonly address: string
+  /** The addresses of `node.peers`. */
+  readonly peers?: ReadonlyArray<string>
   /** The node's first store, and what it has measured of its links. */
   readonly storeId: number
   readonly links: () => ReadonlyArray<Pick<metapb.LinkReport, "storeId" | "roundTripMs">>
@@ -83,6 +92,8 @@ const replicasAt = Effect.fnUntraced(function* (ask: AskPort, { status_address }
 
 /** Returns the effect that gives the reason to wait. After its first undefined it asks no more. */
 export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnNode) {
+  const { peers: listed = [] } = node
+  const isPermanent = tenureOf(node.address, listed, false) === metapb.Tenure.Permanent
   /** By the id of this node's peer. A target stays, because under load a follower is always a few entries behind. */
   const targets = new Map<number, number>()
 
@@ -91,10 +102,11 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     own: ReadonlyArray<Store>,
     others: ReadonlyArray<Store>
   ) {
-    const ownVoter = (region: Region) => votersOf(region).find(({ store_id }) => own.some(({ id }) => id === store_id))
+    const ownPeer = (region: Region) =>
+      [...votersOf(region), ...region.peers].find(({ store_id }) => own.some(({ id }) => id === store_id))
     const asked = new Set(
       regions.flatMap((region) =>
-        targets.has(ownVoter(region)?.id ?? 0) ? [] : region.peers.map((one) => one.store_id)
+        targets.has(ownPeer(region)?.id ?? 0) ? [] : region.peers.map((one) => one.store_id)
       )
     )
     // A firewall may close the status port of another store. Then it only counts that the replica here has its data.
@@ -111,8 +123,11 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
       (yield* Effect.forEach(own, (store) => replicasAt(ask, store))).flat().map((one) => [one.peer_id, one])
     )
     return regions.filter((region) => {
-      const peerId = ownVoter(region)?.id
+      const peerId = ownPeer(region)?.id
       if (peerId === undefined) return false
+      // Without an answer from another store, the scheduler's record still shows that the peer needs a snapshot.
+      const hasTarget = targets.has(peerId) || elsewhere.has(region.id)
+      if (!hasTarget && region.pending_peers?.some(({ id }) => id === peerId)) return true
       const target =
         targets.get(peerId) ?? Math.max(0, ...(elsewhere.get(region.id) ?? []).map((one) => one.commit_index))
       targets.set(peerId, target)
@@ -138,6 +153,7 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     const own = all.filter((store) => isOwn(store) && isUp(store))
     const others = all.filter((store) => !isOwn(store) && (isUp(store) || store.state_name === "Offline"))
     const { regions } = yield* ask(node.address, "/pd/api/v1/regions", Regions)
+    if (regions.length === 0) return "the cluster has no region yet"
     const isOn = (some: ReadonlyArray<Store>) => (peer: typeof Peer.Type) => some.some(({ id }) => id === peer.store_id)
 
     const former = all.filter((store) => isOwn(store) && store.state_name === "Tombstone")
@@ -152,11 +168,24 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     const short = regions.filter((region) => votersOf(region).length < wanted && !votersOf(region).some(isOn(own)))
     if (short.length > 0) return `it has no voter yet in ${regionsText(short)} with fewer than ${wanted}`
 
-    const shared = regions.filter((region) => votersOf(region).some(isOn(own)) && region.peers.some(isOn(others)))
-    const behind = yield* lagging(shared, own, others)
+    // A busy node can be silent for a moment. That must not make this one ready before it has any data.
+    const members = new Set([...nodes, ...status.schedulers.map(({ address }) => address)])
+    const planned = votersAmong(Math.min(status.regions.replicas_wanted, Math.max(members.size, listed.length)))
+    const isGrowing = (region: Region) => isPermanent && votersOf(region).length < planned
+    const unplaced = regions.filter(isGrowing).filter(({ peers }) => peers.length < planned && !peers.some(isOn(own)))
+    // The scheduler reports a replica that it cannot place, for example for lack of space.
+    const isBlocked = status.problems?.some(({ change }) => change === "missing") === true
+    if (unplaced.length > 0 && !isBlocked) return `it has no replica yet in ${regionsText(unplaced)}`
+
+    const votesIn = (region: Region) => votersOf(region).some(isOn(own))
+    const isShared = (region: Region) => votesIn(region) && region.peers.some(isOn(others))
+    const followsOthers = (region: Region) =>
+      (votesIn(region) || isGrowing(region)) && !votersOf(region).every(isOn(own))
+    const awaited = regions.filter((region) => isShared(region) || followsOthers(region))
+    const behind = yield* lagging(awaited, own, others)
     if (behind.length > 0) return `its replicas are catching up in ${regionsText(behind)}`
 
-    const ofFirst = shared.filter(({ peers }) => peers.some(isOn([first])))
+    const ofFirst = regions.filter(isShared).filter(({ peers }) => peers.some(isOn([first])))
     const unheard = others.filter(
       (store) =>
         isUp(store) &&

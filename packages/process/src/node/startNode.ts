@@ -150,7 +150,8 @@ export const startNodeWith = Effect.fnUntraced(function* (
   yield* inheritReports(directory, values.security, parts.address)
   const ask = yield* makeAskPort(values.security)
   const links = () => Context.get(first, Router).health?.().links ?? []
-  const whyBehind = yield* makeCatchUp(ask, { address: parts.address, storeId: store.storeId, links })
+  const peers = parts.member.server.initialCluster
+  const whyBehind = yield* makeCatchUp(ask, { address: parts.address, peers, storeId: store.storeId, links })
   // Last, so that the node is not ready from the first step of its stop on.
   yield* probes.follow(ask, [parts.address, store.statusAddress ?? parts.address], whyBehind)
   return {

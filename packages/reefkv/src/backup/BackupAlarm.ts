@@ -13,8 +13,18 @@ const calmMs = 60_000
 /** A new cause is reported at once, but at most this many causes are reported within one of these intervals. */
 const causesMax = 4
 
-export const statusOf = (report: BackupReport, databaseKind: DatabaseKind): BackupStatus => {
+const problemOf = (report: BackupReport, databaseKind: DatabaseKind): string | undefined => {
   const found = findBackupProblem(report, databaseKind)
+  return found?.kind === "backup-stands" ? terminalLine(`${found.text}. ${found.advice}`) : undefined
+}
+
+/** The status of one archive. Its `problem` also has those of the `others`. */
+export const statusOf = (
+  report: BackupReport,
+  databaseKind: DatabaseKind,
+  others: ReadonlyArray<BackupReport> = []
+): BackupStatus => {
+  const problem = [report, ...others].flatMap((one) => problemOf(one, databaseKind) ?? []).join(" Also, ")
   return {
     to: report.to,
     state: report.state,
@@ -23,14 +33,23 @@ export const statusOf = (report: BackupReport, databaseKind: DatabaseKind): Back
       from: new Date(from_ms),
       until: new Date(until_ms)
     })),
-    ...(found?.kind === "backup-stands" && { problem: terminalLine(`${found.text}. ${found.advice}`) }),
+    ...(problem !== "" && { problem }),
     ...(report.warning !== undefined && { warning: terminalLine(report.warning) })
   }
 }
 
-/** The backup of the option, or else one of `ctl backup --follow`. */
-export const mainReport = (reports: ReadonlyArray<BackupReport>): BackupReport | undefined =>
-  reports.find(({ source }) => source === "option") ?? reports[0]
+/** The backup of the option, or else one of `ctl backup --follow`: a stalled one, if there is any. */
+export const statusOfAll = (
+  reports: ReadonlyArray<BackupReport>,
+  databaseKind: DatabaseKind
+): BackupStatus | undefined => {
+  const main =
+    reports.find(({ source }) => source === "option") ??
+    reports.find((one) => problemOf(one, databaseKind) !== undefined) ??
+    reports[0]
+  const others = reports.filter((one) => one !== main)
+  return main && statusOf(main, databaseKind, others)
+}
 
 export class BackupAlarm {
   private readonly onEvent: OnEvent

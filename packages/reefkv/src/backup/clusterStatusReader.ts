@@ -4,7 +4,7 @@ import type { PdClient } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import type { BackupStatus } from "@reefkv/database/internal/api"
 import { makeReportReader } from "@reefkv/process/internal/backup"
-import { mainReport, statusOf } from "./BackupAlarm.ts"
+import { statusOfAll } from "./BackupAlarm.ts"
 
 /** `pd` is absent if the cluster runs in this program. */
 export const clusterStatusReader = async (
@@ -13,8 +13,5 @@ export const clusterStatusReader = async (
 ): Promise<() => Promise<BackupStatus | undefined>> => {
   const reports = pd && (await runCall((await import("@reefkv/backup/internal/reports")).reportsIfPd(pd)))
   const read = reports?.all ?? (await runCall(makeReportReader(options)))
-  return async () => {
-    const report = mainReport(await runCall(read))
-    return report && statusOf(report, "cluster")
-  }
+  return async () => statusOfAll(await runCall(read), "cluster")
 }

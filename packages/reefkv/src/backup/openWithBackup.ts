@@ -139,7 +139,7 @@ export const openWithBackup = async (
         intervalMs,
         keepMs,
         embedded: store.embedded,
-        onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
+        onReport: (report, followers) => alarm.check(statusOf(report, "directory", followers), performance.now()),
         onNotice: ({ message, type = "base" }: BackupNotice) =>
           type === "warning"
             ? alarm.warn(terminalLine(message))
@@ -170,7 +170,7 @@ export const openWithBackup = async (
       const report = closing === undefined ? await runCall(kept.settledReport) : undefined
       if (report === undefined || closing !== undefined)
         throw errorIn("backupStatus", "the database is closed", "closed")
-      const status = statusOf(report, "directory")
+      const status = statusOf(report, "directory", kept.followers())
       // The event must not come later than the status.
       alarm.check(status, performance.now())
       return status

@@ -3,7 +3,7 @@ import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
 import { errorIn } from "@reefkv/database/internal"
 import type { BackupStatus } from "@reefkv/database/internal/api"
 import { backupAsOf } from "@reefkv/wire/internal/backupReport"
-import { mainReport, statusOf } from "./BackupAlarm.ts"
+import { statusOfAll } from "./BackupAlarm.ts"
 
 /**
  * If this process owns the directory, no writer runs. That is saved, so `ctl status` and the other processes see it at once.
@@ -18,8 +18,8 @@ export const readDirectoryStatus = (
     // While this process closes, the next owner may already have started the writer.
     if (isClosing) markUnattended(directory, problem, { onlyIfClosed: true })
     else if (hasNoWriter) markUnattended(directory, problem)
-    const report = mainReport(readReports(directory))
-    return report && statusOf(backupAsOf(report, Date.now()), "directory")
+    const reports = readReports(directory).map((report) => backupAsOf(report, Date.now()))
+    return statusOfAll(reports, "directory")
   } catch (error) {
     throw errorIn("backupStatus", error instanceof Error ? error.message : String(error), "refused")
   }

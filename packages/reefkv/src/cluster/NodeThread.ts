@@ -14,8 +14,9 @@ import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
 /** Where the thread's entry is in the package, and in the sources. */
 const programs = ["./nodeWorker.js", "../nodeWorker.ts"]
-/** Far above the time that a store takes by default to hand over its leaders. Then the thread is ended as by a crash. */
-const stopTimeoutMs = 60_000
+/** A stop may take this much longer than the store has for handing over its leaders. Then the thread is ended as by a crash. */
+const stopMarginMs = 60_000
+export const timerMsMax = 2 ** 31 - 1
 
 const findProgram = (): URL => {
   const base: unknown = import.meta.url
@@ -47,6 +48,7 @@ export class NodeThread {
   /** It has ended, or is about to. */
   isEnding = false
   private readonly worker: Worker
+  private gracefulShutdownMs = 0
 
   constructor(start: NodeStart, { keepsProcess, listeners }: ThreadOptions) {
     const { flags } = start
@@ -79,6 +81,7 @@ export class NodeThread {
     }
     this.worker.on("message", (message: FromNode) => {
       if (message.type === "waits") this.waitsFor = message.reason
+      else if (message.type === "configured") this.gracefulShutdownMs = message.gracefulShutdownMs
       else if (message.type === "serves") serves.resolve(message.endpoints)
       else if (message.type === "replicated") replicated.resolve()
       else if (message.type === "log") {
@@ -109,6 +112,7 @@ export class NodeThread {
     if (!this.isEnding) {
       this.isEnding = true
       this.worker.postMessage("stop" satisfies ToNode)
+      const stopTimeoutMs = Math.min(this.gracefulShutdownMs + stopMarginMs, timerMsMax)
       const timer = setTimeout(() => void this.worker.terminate(), stopTimeoutMs)
       void this.ended.then(() => clearTimeout(timer))
     }

@@ -24,6 +24,8 @@ export type ToNode = "stop" | CredentialsAnswer
 
 export type FromNode =
   | { readonly type: "log"; readonly level: "debug" | "info" | "warning" | "error"; readonly message: string }
+  /** `server.graceful-shutdown-timeout`, which only the node's thread decodes. */
+  | { readonly type: "configured"; readonly gracefulShutdownMs: number }
   /** What the start waits for has changed. */
   | { readonly type: "waits"; readonly reason: string }
   /** The node runs, and its cluster has a scheduler and a store. */

@@ -1,6 +1,6 @@
 /** Checks the options of a node inside an application, before anything is opened, and writes them as flags of `reefkv node`. */
 import { resolve } from "node:path"
-import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
+import { checkOptions, warnOfArgument, wrongPemText } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
@@ -17,6 +17,9 @@ const isLoopback = (host: string): boolean =>
 
 const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
   const given: ReadonlyArray<unknown> = Array.isArray(peers) ? peers : [peers]
+  const wrong = given.findIndex((peer) => !isText(peer))
+  if (given.length > 1 && wrong >= 0)
+    throw invalid(`peers must name the first nodes, but peers[${wrong}] is ${shown(given[wrong])}`)
   const all = given.every(isText) ? given.flatMap((text) => text.split(",")).filter(isText) : []
   // With a variable that is not set, each machine would found a cluster of its own.
   if (all.length === 0)
@@ -36,7 +39,7 @@ const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArra
   const names = ["ca", "cert", "key"] as const
   checkOptions(`${where}.tls`, tls, names)
   const missing = names.find((name) => !isText(tls[name]))
-  if (missing !== undefined) throw invalid(`tls.${missing} must be the path of a PEM file, or its content`)
+  if (missing !== undefined) throw invalid(wrongPemText(missing, tls[missing]))
   return Object.fromEntries(names.map((name) => [`security.${name}-path`, tls[name]]))
 }
 
@@ -79,6 +82,7 @@ export const withEngine = (flags: NodeFlags, engine: unknown): NodeFlags => {
   if (engine === undefined) return flags
   if ("storage.engine" in flags) throw invalid("settings: storage.engine comes from the option engine")
   if (!isText(engine)) {
+    if (Object(engine) !== engine) throw invalid(`engine must be a name, a path or a package, got ${shown(engine)}`)
     throw invalid(
       "a node runs in its own thread, which cannot be given a factory: engine must be a name, a path or a package"
     )

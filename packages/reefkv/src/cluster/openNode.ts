@@ -11,14 +11,13 @@ import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
 import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
+import { connectUntil } from "./connectUntil.ts"
+import { timerMsMax } from "./NodeThread.ts"
 import { nodeFlags, withEngine, withMemory } from "./nodeFlags.ts"
 import { replicasWaitMs, type SharedNode } from "./SharedNode.ts"
 import { useNode } from "./useNode.ts"
 
 const startTimeoutMsDefault = 120_000
-const timerMsMax = 2 ** 31 - 1
-/** A guest may open the directory while its node moves to another process. */
-const takeoverMsMax = 30_000
 const tellEveryMs = 5_000
 
 interface NodeOptions {
@@ -63,12 +62,14 @@ export const openNode = async (
   let store: ByteStore
   let client: NetworkClientOptions
   try {
+    const deadlineMs = performance.now() + startTimeoutMs
     const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-    const patience = thread.hasServedAsGuest ? { connectTimeoutMs: Math.min(startTimeoutMs, takeoverMsMax) } : {}
-    store = await connectStore(endpoints, { ...given, ...patience, isolation, onCertificateWarning, onWatchWarning })
+    const connect = (connectTimeoutMs: number) =>
+      connectStore(endpoints, { ...given, connectTimeoutMs, isolation, onCertificateWarning, onWatchWarning })
+    store = await connectUntil(deadlineMs, thread, connect, onEvent)
     client = { ...given, endpoints }
     if (flags["backup.to"] !== undefined) store = await withBackupEvents(store, clusterReader(client), onEvent)
   } catch (error) {

@@ -33,7 +33,11 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   try {
     while (!signal.aborted) {
       const entries = await store.readKeys(keys)
-      if (sent === undefined) response.setHeader("content-type", "application/octet-stream")
+      if (sent === undefined) {
+        response.setHeader("content-type", "application/octet-stream")
+        // Otherwise nginx holds the messages back until its buffer is full.
+        response.setHeader("x-accel-buffering", "no")
+      }
       if (entries.some((entry, i) => sent === undefined || !isSame(entry, sent[i]))) {
         // Deno shows a key that is marked as unchanged as deleted, so every message has all values.
         const outputs = entries.map((entry) => denokv.WatchKeyOutput.create({ changed: true, entryIfChanged: entry }))

@@ -8,5 +8,6 @@ export interface BackupReports {
   all(): ReadonlyArray<BackupReport>
   /** The scheduler replaces `reported_ms` by its own time. */
   report(report: BackupReport): Effect.Effect<void, SchedulerError>
-  forget(to: string): Effect.Effect<void, SchedulerError>
+  /** Several machines can have an archive with this name. */
+  forget(to: string, options?: { readonly onlyStopped: boolean }): Effect.Effect<void, SchedulerError>
 }

@@ -5,7 +5,8 @@ import {
   continueReport,
   hasNewState,
   parseBackupReport,
-  replacesReport
+  replacedBy,
+  reportKey
 } from "@reefkv/wire/internal/backupReport"
 import { Effect, Result, Semaphore } from "effect"
 import { schedulerError } from "../common/SchedulerError.ts"
@@ -13,7 +14,9 @@ import type { BackupReports } from "../contract/BackupReports.ts"
 import type { Records } from "../records/Records.ts"
 
 const recordKey = "backup-reports"
-const reportsMax = 8
+const namesMax = 8
+/** Followers on several machines can use one name. */
+const reportsMax = 64
 /** The saved reports that a new leader loads are at most this old. Must be well below `backupSilentMs`. */
 const saveEveryMs = 10_000
 
@@ -38,21 +41,27 @@ export const loadBackupReports = Effect.fnUntraced(function* (records: Records, 
   const backups: BackupReports = {
     all: () => reports.map((report) => backupAsOf(report, nowUnixMs())),
     report: Effect.fnUntraced(function* (given) {
-      const last = reports.find(({ to }) => to === given.to)
-      const report = continueReport(last, { ...given, reported_ms: nowUnixMs() })
-      const others = reports.filter((one) => !replacesReport(report, one))
-      if (others.length >= reportsMax) {
-        return yield* schedulerError("refused", `the cluster has ${reportsMax} continuous backups: forget one first`)
+      const dated = { ...given, reported_ms: nowUnixMs() }
+      const replaced = replacedBy(dated, reports)
+      const last = replaced.find(({ to }) => to === given.to)
+      const report = continueReport(last, dated)
+      const others = reports.filter((one) => !replaced.includes(one))
+      if (others.length >= reportsMax || new Set([...others, report].map(({ to }) => to)).size > namesMax) {
+        return yield* schedulerError("refused", `the cluster has ${others.length} continuous backups: forget one first`)
       }
-      const next = [...others, report].sort((a, b) => (a.to < b.to ? -1 : 1))
+      const next = [...others, report].sort((a, b) => (reportKey(a) < reportKey(b) ? -1 : 1))
       if (hasNewState(last, report) || Math.abs(report.reported_ms - savedMs) >= saveEveryMs) yield* save(next)
       else reports = next
     }, change),
-    forget: Effect.fnUntraced(function* (to) {
-      const others = reports.filter((one) => one.to !== to)
-      if (others.length < reports.length) return yield* save(others)
-      return yield* schedulerError("notFound", `the cluster has no continuous backup to ${to}`)
-    }, change)
+    forget: Effect.fnUntraced(
+      function* (to: string, options?: { readonly onlyStopped: boolean }) {
+        const isSpared = (one: BackupReport) => options?.onlyStopped && backupAsOf(one, nowUnixMs()).state !== "stopped"
+        const others = reports.filter((one) => one.to !== to || isSpared(one))
+        if (others.length < reports.length) return yield* save(others)
+        return yield* schedulerError("notFound", `the cluster has no continuous backup to ${to}`)
+      },
+      (effect) => change(effect)
+    )
   }
   return backups
 })

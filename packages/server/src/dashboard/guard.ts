@@ -16,12 +16,16 @@ import { type HttpRequest, unknownHostText } from "../port/HttpServer.ts"
 export const isForeign = ({ headers: { host, origin } }: HttpRequest): boolean =>
   origin !== undefined && origin.replace(/^https?:\/\//, "") !== host
 
+/** By default nginx replaces `Host`, and its `$host` lacks the port. Both make the dashboard's own page look foreign. */
+export const proxyAdvice =
+  "A proxy must pass the browser's Host header with its port (nginx: proxy_set_header Host $http_host)"
+
 /** Why the request is refused; undefined if it is accepted. `names`: the host names of this scheduler. */
 export const foreignRequest = (request: HttpRequest, names: ReadonlyArray<string>): string | undefined => {
   const { host = "", origin } = request.headers
   if (!isKnownHost(host, [hostname(), ...names])) return unknownHostText(host)
   if (isForeign(request)) {
-    return `requests of pages from ${origin} are refused: open the dashboard at http://${host}/dashboard/`
+    return `requests of pages from ${origin} are refused: open the dashboard at http://${host}/dashboard/. ${proxyAdvice}`
   }
   if (request.method !== "POST") return undefined
   const type = request.headers["content-type"] ?? ""

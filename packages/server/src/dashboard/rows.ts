@@ -1,7 +1,7 @@
 /** The scheduler's stores, regions and operators as rows of the dashboard. */
 import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
-import type { BackupReport } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, writerNote } from "@reefkv/wire/internal/backupReport"
 import type { BackupRow, OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
 import { diskOf } from "../monitoring/diskOf.ts"
 
@@ -88,8 +88,8 @@ export const schedulerRow = ({ diagnostic, enabled, isBusy, name }: SchedulerSta
   idleBecause: isBusy ? "" : diagnostic
 })
 
-export const backupRow = ({ lag_ms, restorable, to }: BackupReport): BackupRow => ({
-  to,
-  lagMs: lag_ms,
-  restorable: restorable.map(({ from_ms, until_ms }) => ({ fromMs: from_ms, untilMs: until_ms }))
+export const backupRow = (report: BackupReport): BackupRow => ({
+  to: report.to + writerNote(report),
+  lagMs: report.lag_ms,
+  restorable: report.restorable.map(({ from_ms, until_ms }) => ({ fromMs: from_ms, untilMs: until_ms }))
 })

@@ -12,8 +12,8 @@ export const inRaft: MutantsByName = {
     what: "a new leader does not append an entry of its own term, unless it is the only voter",
     workload: "scenario/transfer_leader_safe",
     in: "openTerm",
-    from: "appendEntry(raft, role, EntryKind.normal, emptyBytes)",
-    to: "if (role.tracker.isSingleton) appendEntry(raft, role, EntryKind.normal, emptyBytes)"
+    from: "appendEntry(raft, role, EntryKind.normal, raft.config.firstEntryData ?? emptyBytes)",
+    to: "if (role.tracker.isSingleton) appendEntry(raft, role, EntryKind.normal, raft.config.firstEntryData ?? emptyBytes)"
   },
   "vote-for-shorter-log": {
     what: "a voter compares only the last term of the candidate's log, not its last index",

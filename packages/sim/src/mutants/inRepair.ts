@@ -46,7 +46,8 @@ export const inRepair: MutantsByName = {
     what: "a snapshot is sent without a check of its rows",
     workload: "scenario/lost-write/snapshot",
     in: "ChunkScan.next",
-    from: "if (this.verify !== undefined) yield* this.verify"
+    from: "this.verify !== undefined",
+    to: "false"
   },
   "snapshot-of-cleared-rows": {
     what: "a snapshot passes its check because its rows were deleted meanwhile",

@@ -23,6 +23,13 @@ export const inWatches: MutantsByName = {
     from: "(registration) => registration.version !== version",
     to: "() => version === 0"
   },
+  "term-loses-its-last-entry": {
+    what: "a lineage ends a term one entry early, so a healthy cluster reports a lost history",
+    workload: "feed-history",
+    in: "afterElection",
+    from: "index - 1",
+    to: "index - 2"
+  },
   "feed-resolves-past-locks": {
     what: "a region is resolved up to a timestamp although an older transaction has locks in it and may commit below",
     workload: "watch",

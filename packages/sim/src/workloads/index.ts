@@ -6,6 +6,7 @@ import { clusterWorkloads } from "./clusterWorkloads.ts"
 import { deploys, durable } from "./deploys/index.ts"
 import { disturbedWorkloads } from "./disturbed/index.ts"
 import { embeddedWatch } from "./embeddedWatch.ts"
+import { feedHistory } from "./feedHistory.ts"
 
 export const workloads: ReadonlyArray<Workload> = [
   ...clusterWorkloads,
@@ -13,6 +14,7 @@ export const workloads: ReadonlyArray<Workload> = [
   deploys,
   durable,
   embeddedWatch,
+  feedHistory,
   ...disturbedWorkloads
 ]
 

@@ -7,6 +7,7 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   raw: [1],
   ttl: [1],
   watch: [3],
+  "feed-history": [1, 2, 3],
   backup: [11],
   "rot-of-two": [1],
   swaps: [1],

@@ -4,6 +4,8 @@
  *   register ─▶ read the region, to check leader and epoch ─▶ between two passes of the store's loop: snapshot, and observe writes
  *     ─▶ rows since the client's timestamp, from the snapshot ─▶ INITIALIZED ─▶ rows as writes are applied
  *
+ * InitialScans.ts has the steps up to INITIALIZED.
+ *
  * Rows arrive in the order of the log, not in that of commit timestamps. So a client also needs resolved timestamps: all commits
  * of the region up to one of them have been sent. They cost a timestamp of the scheduler and a read of the region, so they are
  * sent when a client waits for them:
@@ -17,44 +19,36 @@
  * Source: tikv `components/cdc/src/{endpoint,delegate,initializer}.rs`.
  */
 import type { RegionChange, RegionObserver, RouterService, WriteCommand, WriteObserver } from "@reefkv/core"
-import { toErrorpb } from "@reefkv/core"
-import type { EngineService, ReadView } from "@reefkv/engine"
+import type { EngineService } from "@reefkv/engine"
 import {
   cdcpb,
   compareBytes,
-  compareEnds,
   epochOf,
-  type errorpb,
   findPeerById,
   type KeyRange,
   keyInRange,
   kvrpcpb,
   type metapb,
   type RegionId,
-  rangesOverlap,
-  regionError
+  rangesOverlap
 } from "@reefkv/wire"
-import { Effect, Option, Semaphore } from "effect"
+import { Effect } from "effect"
 import type { RowChecks } from "../backup/RowChecks.ts"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { ResolvedTimestamps } from "../command/ResolvedTimestamps.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
-import { answerToFailure, readFailure } from "../region/readFailure.ts"
-import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
+import { readFailure } from "../region/readFailure.ts"
+import type { Fork } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
-import { ChangeScan } from "./ChangeScan.ts"
 import { addChanges, type Change, rowOf } from "./changes.ts"
 import { DeletedRanges } from "./DeletedRanges.ts"
 import { FeedResolver } from "./FeedResolver.ts"
-import { type FeedOutput, FeedStream, feedErrorOf, type Registration } from "./FeedStream.ts"
-import { type CommitsSince, type CommitTally, RecentCommits } from "./RecentCommits.ts"
+import { type FeedOutput, FeedStream, feedErrorOf, isOver, type Registration } from "./FeedStream.ts"
+import { InitialScans } from "./InitialScans.ts"
+import { RecentCommits } from "./RecentCommits.ts"
 
 /** Registrations of all clients; further ones get ServerIsBusy. */
 const registrationsMax = 65_536
-/** Scans at the same time. Each has an engine snapshot. */
-const scansMax = 8
-/** A scan whose client has no room for so long gives its snapshot back. */
-const scanPatienceMs = 5_000
 /** Regions in the error after a split. The client finds others by itself. */
 const childrenMax = 64
 
@@ -80,13 +74,6 @@ export interface FeedInput {
   close(): void
 }
 
-interface Attached {
-  readonly view: ReadView
-  readonly region: metapb.Region
-  /** The commits that the view should have. */
-  readonly commitsSince: CommitsSince | undefined
-}
-
 interface WatchedRegion {
   /** The region's start key. */
   readonly start: Uint8Array
@@ -103,13 +90,11 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
   private readonly parts: ChangeFeedParts
   private readonly regions = new Map<RegionId, WatchedRegion>()
   private readonly streams = new Set<FeedStream>()
-  private readonly scans = Semaphore.makeUnsafe(scansMax)
+  private readonly scans: InitialScans
   /** Regions with changes that readers do not see yet. */
   private readonly unwritten = new Set<RegionId>()
   /** Work that needs such changes to be visible, as a resolved timestamp that may include them. */
   private afterWritten: Array<() => void> = []
-  /** How to close the snapshots of the scans that are under way. */
-  private readonly snapshots = new Map<Registration, Effect.Effect<void>>()
   private readonly unsent = new Set<FeedStream>()
   private readonly resolver: FeedResolver
 
@@ -133,6 +118,14 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     parts.router.observe(this.deletedRanges)
     this.recentCommits = parts.engine.digests && new RecentCommits(parts.engine, parts.router.storeId())
     if (this.recentCommits !== undefined) parts.router.observe(this.recentCommits)
+    this.scans = new InitialScans({
+      ...parts,
+      deletedRanges: this.deletedRanges,
+      recentCommits: this.recentCommits,
+      resolver: this.resolver,
+      observe: (registration, region) => this.observe(registration, region),
+      end: (registration, error) => this.end(registration, error)
+    })
   }
 
   /** Registrations, and bytes that wait for slow clients. */
@@ -205,6 +198,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       sinceTs: checkpointTs,
       form: { commitsOnly: stream.isAsking, oldValues: extraOp === kvrpcpb.ExtraOp.ReadOldValue },
       wantsRangeDeletions: request.wantsRangeDeletions,
+      wantsQuickResume: request.wantsQuickResume,
+      seen: request.wantsPositions ? request.positions : undefined,
       phase: "scanning",
       resolvedTs: checkpointTs,
       owedTs: 0n,
@@ -217,20 +212,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       return
     }
     stream.add(registration)
-    const closeSnapshot = Effect.suspend(() => {
-      const snapshot = this.snapshots.get(registration)
-      this.snapshots.delete(registration)
-      return snapshot ?? Effect.void
-    })
-    const scan = Effect.suspend(() => {
-      this.snapshots.set(registration, Effect.void)
-      return Effect.ensuring(this.scan(registration, regionEpoch), closeSnapshot)
-    })
-    this.parts.fork(
-      Effect.map(this.scans.withPermits(1)(scan), (error) => {
-        if (error !== undefined) this.end(registration, () => feedErrorOf(regionId, error))
-      })
-    )
+    this.scans.start(registration, regionEpoch)
   }
 
   private refusalOf({ kvApi }: cdcpb.ChangeDataRequest): cdcpb.Error | undefined {
@@ -243,91 +225,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     return cdcpb.Error.create({ serverIsBusy: { reason, backoffMs: 0, estimatedWaitMs: 0, appliedIndex: 0 } })
   }
 
-  /** Sends what has changed since the client's timestamp. Returns the error that ends the registration. */
-  private readonly scan = Effect.fnUntraced(
-    { self: this },
-    function* (
-      registration: Registration,
-      epoch: metapb.RegionEpoch | undefined
-    ): Effect.fn.Return<errorpb.Error | undefined> {
-      const { config, router } = this.parts
-      const { form, range, regionId, sinceTs, stream } = registration
-      if (registration.phase === "over") return undefined
-      const header = { regionId, epoch: epoch ?? { confVer: 0, version: 0 }, peer: undefined, term: 0, deadlineMs: 0 }
-      const checked = yield* router.readEffect({ header, keys: [], replicaRead: false }, () => undefined)
-      if (checked !== undefined) return toErrorpb(checked)
-      // After that read, this store has applied every deletion that was answered. Later ones end the registration.
-      const history = registration.wantsRangeDeletions ? this.deletedRanges.since(sinceTs, range) : "intact"
-      if (history !== "intact") {
-        const error = history === "deleted" ? { rangeDeleted: { regionId } } : { congested: { regionId } }
-        this.end(registration, () => cdcpb.Error.create(error))
-        return undefined
-      }
-      const attached = yield* Effect.callback<Attached | errorpb.Error>((resume) => {
-        const isAccepted = router.betweenPasses(() => resume(Effect.succeed(this.attach(registration))))
-        if (!isAccepted) resume(Effect.succeed(regionError.serverIsBusy("the store's loop has too much to do")))
-      })
-      if (!("view" in attached)) return attached
-      const { region, view } = attached
-      const clipped = {
-        start: compareBytes(range.start, region.startKey) < 0 ? region.startKey : range.start,
-        end: compareEnds(range.end, region.endKey) > 0 ? region.endKey : range.end
-      }
-      const hasNoCommits = stream.isOnDemand && this.recentCommits?.hasNoneSince(sinceTs, config.startLimitMs)
-      const scan = new ChangeScan(clipped, sinceTs, form, hasNoCommits)
-      while (!scan.over) {
-        yield* Effect.yieldNow
-        const hasRoom = yield* Effect.timeoutOption(
-          Effect.callback<void>((resume) => stream.onRoom(() => resume(Effect.void))),
-          scanPatienceMs
-        )
-        if (isOver(registration)) return undefined
-        if (Option.isNone(hasRoom)) return regionError.serverIsBusy("the client does not read its events")
-        const failure = readFailure(router, regionId, () =>
-          stream.rows(registration, scan.step(view, config.scanSliceEntries))
-        )
-        if (failure !== undefined) return failure
-      }
-      // Only the writer of a backup reads on demand. It uses no row before the next resolved timestamp.
-      if (stream.isOnDemand && this.parts.rowChecks.canCheck) {
-        const failure = yield* this.checkScan(regionId, scan, () => attached.commitsSince?.(sinceTs, clipped))
-        if (failure !== undefined) return failure
-      }
-      if (isOver(registration)) return undefined
-      stream.initialized(registration)
-      this.resolver.soon(regionId)
-      this.resolver.startIdling()
-      return undefined
-    }
-  )
-
-  /** Returns an error if the scan may have missed a commit because of a mismatch. */
-  private checkScan(
-    regionId: RegionId,
-    scan: ChangeScan,
-    expected: () => CommitTally | undefined
-  ): Effect.Effect<errorpb.Error | undefined> {
-    const { router, rowChecks } = this.parts
-    return Effect.map(rowChecks.verify(regionId, scan.rowsRead()), (error) => {
-      if (error === undefined) return undefined
-      const isOfRows = error.range !== undefined && error.cf !== "raft"
-      if (isOfRows && router.isOnlyCopy?.(regionId) && expected()?.equals(scan.found)) return undefined
-      return answerToFailure(router, regionId, error)
-    })
-  }
-
-  /** From now on the registration gets the region's writes. The snapshot has all before them. */
-  private attach(registration: Registration): Attached | errorpb.Error {
-    const { regionId, version } = registration
-    const status = this.parts.router.region(regionId)
-    if (status === undefined) return regionError.regionNotFound(regionId)
-    if (status.role !== "leader") return regionError.notLeader(regionId)
-    if (epochOf(status.region).version !== version) return regionError.epochNotMatch([status.region])
-    // The client, or the storage, has closed meanwhile.
-    if (isOver(registration) || !this.snapshots.has(registration)) return regionError.regionNotFound(regionId)
-    const snapshot = snapshotNow(this.parts.engine)
-    if (snapshot === undefined) return regionError.serverIsBusy("the store cannot take a snapshot")
-    this.snapshots.set(registration, snapshot.close)
+  /** From now on the registration gets the region's writes. */
+  private observe(registration: Registration, { id: regionId, startKey: start }: metapb.Region): void {
     const known = this.regions.get(regionId)
     if (known !== undefined) known.registrations.add(registration)
     else {
@@ -336,10 +235,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         this.onWritten()
         this.parts.observeWrites(this)
       }
-      const { startKey: start } = status.region
       this.regions.set(regionId, { start, registrations: new Set([registration]), changes: [] })
     }
-    return { view: snapshot.view, region: status.region, commitsSince: this.recentCommits?.capture() }
   }
 
   private end(registration: Registration, error: () => cdcpb.Error): void {
@@ -511,5 +408,3 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
 }
 
 const isNewLock = (write: WriteCommand): boolean => write.type === "put" && write.cf === "lock"
-
-const isOver = ({ phase }: Registration): boolean => phase === "over"

@@ -13,7 +13,7 @@
  * from the last resolved timestamp, and gets the rest from the data. Source: tikv `components/cdc/src/{channel,delegate}.rs`.
  */
 
-import { cdcpb, type errorpb, type KeyRange, type RegionId, regionError } from "@reefkv/wire"
+import { cdcpb, type errorpb, type KeyRange, type metapb, type RegionId, regionError } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
 import type { ReplyAccount } from "@reefkv/wire/internal/replies"
 import { bytesOf, type RowForm } from "./changes.ts"
@@ -41,6 +41,11 @@ export interface Registration {
   readonly form: RowForm
   /** See DeletedRanges.ts. */
   readonly wantsRangeDeletions: boolean
+  readonly wantsQuickResume?: boolean
+  /** The positions that the client has returned. Undefined if it wants none. */
+  readonly seen?: ReadonlyArray<metapb.LogPosition> | undefined
+  /** The region's current position, once the registration gets its writes. */
+  position?: (() => metapb.LogPosition | undefined) | undefined
   phase: "scanning" | "live" | "over"
   /** The last resolved timestamp that the client got. */
   resolvedTs: bigint
@@ -49,6 +54,8 @@ export interface Registration {
   /** When it gets a resolved timestamp also without a change. */
   idleDueMs: number
 }
+
+export const isOver = ({ phase }: Registration): boolean => phase === "over"
 
 export interface FeedOutput {
   /** False: there is no room for more now; `writable` must be called later. */
@@ -112,15 +119,15 @@ export class FeedStream {
     this.push(registration, { case: "entries", value: Event_Entries.create({ entries }) }, bytes)
   }
 
-  initialized(registration: Registration): void {
+  initialized(registration: Registration, historyKept = false): void {
     registration.phase = "live"
     const entries = [Event_Row.create({ type: Event_LogType.INITIALIZED })]
-    this.push(registration, { case: "entries", value: Event_Entries.create({ entries }) }, 0)
+    this.pushWithPosition(registration, { case: "entries", value: Event_Entries.create({ entries }) }, historyKept)
   }
 
   resolved(registration: Registration, ts: bigint): void {
     registration.resolvedTs = ts
-    this.push(registration, { case: "resolvedTs", value: ts }, 0)
+    this.pushWithPosition(registration, { case: "resolvedTs", value: ts }, false)
   }
 
   /** Does nothing if the registration is over. */
@@ -195,6 +202,10 @@ export class FeedStream {
 
   private push({ regionId, requestId }: Registration, event: NonNullable<cdcpb.Event["event"]>, bytes: number): void {
     this.enqueue({ event: Event.create({ regionId, requestId, event }), bytes })
+  }
+  private pushWithPosition(registration: Registration, event: cdcpb.Event["event"], historyKept: boolean): void {
+    const { position, regionId, requestId } = registration
+    this.enqueue({ event: Event.create({ regionId, requestId, event, position: position?.(), historyKept }), bytes: 0 })
   }
   private enqueue(waiting: Waiting): void {
     if (this.isClosed) return

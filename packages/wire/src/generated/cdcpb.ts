@@ -328,6 +328,8 @@ export interface Error {
   rangeDeleted: RangeDeleted | undefined
   /** ReefKV's own, only in an embedded store with backup.durable: it has dropped commits after checkpoint_ts. */
   commitsDropped: boolean
+  /** ReefKV's own: the region has lost a position of the request. */
+  historyLost: boolean
 }
 
 function makeError(partial: Partial<Error> = {}): Error {
@@ -341,11 +343,16 @@ function makeError(partial: Partial<Error> = {}): Error {
     serverIsBusy: partial.serverIsBusy,
     congested: partial.congested,
     rangeDeleted: partial.rangeDeleted,
-    commitsDropped: partial.commitsDropped ?? false
+    commitsDropped: partial.commitsDropped ?? false,
+    historyLost: partial.historyLost ?? false
   }
 }
 
 export function writeError(m: Error, w: Writer): void {
+  if (m.historyLost) {
+    w.bool(m.historyLost)
+    w.tag(16016)
+  }
   if (m.commitsDropped) {
     w.bool(m.commitsDropped)
     w.tag(16008)
@@ -417,7 +424,8 @@ export function readError(r: Reader, end: number): Error {
     serverIsBusy: undefined,
     congested: undefined,
     rangeDeleted: undefined,
-    commitsDropped: false
+    commitsDropped: false,
+    historyLost: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -479,8 +487,11 @@ export function readError(r: Reader, end: number): Error {
       case 16008:
         m.commitsDropped = r.bool()
         break
+      case 16016:
+        m.historyLost = r.bool()
+        break
       default:
-        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8, 2000, 2001])
+        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8, 2000, 2001, 2002])
     }
   }
   return m
@@ -626,6 +637,10 @@ export interface Event {
     | { readonly case: "longTxn"; readonly value: Event_LongTxn }
     | undefined
   requestId: number
+  /** ReefKV's own, with INITIALIZED and resolved_ts: the log up to this position has all that was sent. */
+  position: metapb.LogPosition | undefined
+  /** ReefKV's own, with INITIALIZED: the region has kept all positions of the request. */
+  historyKept: boolean
 }
 
 function makeEvent(partial: Partial<Event> = {}): Event {
@@ -633,11 +648,23 @@ function makeEvent(partial: Partial<Event> = {}): Event {
     regionId: partial.regionId ?? 0,
     index: partial.index ?? 0,
     event: partial.event,
-    requestId: partial.requestId ?? 0
+    requestId: partial.requestId ?? 0,
+    position: partial.position,
+    historyKept: partial.historyKept ?? false
   }
 }
 
 export function writeEvent(m: Event, w: Writer): void {
+  if (m.historyKept) {
+    w.bool(m.historyKept)
+    w.tag(16008)
+  }
+  if (m.position !== undefined) {
+    const start = w.mark()
+    metapb.writeLogPosition(m.position, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.event !== undefined) {
     switch (m.event.case) {
       case "longTxn": {
@@ -698,7 +725,9 @@ export function readEvent(r: Reader, end: number): Event {
     regionId: 0,
     index: 0,
     event: undefined,
-    requestId: 0
+    requestId: 0,
+    position: undefined,
+    historyKept: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -739,8 +768,17 @@ export function readEvent(r: Reader, end: number): Event {
       case 56:
         m.requestId = r.uint53()
         break
+      case 16002: {
+        const to = r.enter()
+        m.position = metapb.readLogPosition(r, to)
+        r.leave(to)
+        break
+      }
+      case 16008:
+        m.historyKept = r.bool()
+        break
       default:
-        r.unknown(tag, "cdcpb.Event", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "cdcpb.Event", [1, 2, 3, 4, 5, 6, 7, 8, 2000, 2001])
     }
   }
   return m
@@ -1186,6 +1224,12 @@ export interface ChangeDataRequest {
   scanPriority: ScanPriority
   /** ReefKV's own: the client understands the error range_deleted. Other clients learn nothing of range deletions, as with TiKV. */
   wantsRangeDeletions: boolean
+  /** ReefKV's own: the client wants Event.position. */
+  wantsPositions: boolean
+  /** ReefKV's own: the last positions that the client got for keys of this request. */
+  positions: metapb.LogPosition[]
+  /** ReefKV's own: queries wait for this feed, so the store may check its scan against the recent commits instead of the digests. */
+  wantsQuickResume: boolean
 }
 
 function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): ChangeDataRequest {
@@ -1202,11 +1246,28 @@ function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): Change
     kvApi: partial.kvApi ?? 0,
     filterLoop: partial.filterLoop ?? false,
     scanPriority: partial.scanPriority ?? 0,
-    wantsRangeDeletions: partial.wantsRangeDeletions ?? false
+    wantsRangeDeletions: partial.wantsRangeDeletions ?? false,
+    wantsPositions: partial.wantsPositions ?? false,
+    positions: partial.positions ?? [],
+    wantsQuickResume: partial.wantsQuickResume ?? false
   }
 }
 
 export function writeChangeDataRequest(m: ChangeDataRequest, w: Writer): void {
+  if (m.wantsQuickResume) {
+    w.bool(m.wantsQuickResume)
+    w.tag(16024)
+  }
+  for (let i = m.positions.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    metapb.writeLogPosition(m.positions[i]!, w)
+    w.lengthSince(start)
+    w.tag(16018)
+  }
+  if (m.wantsPositions) {
+    w.bool(m.wantsPositions)
+    w.tag(16008)
+  }
   if (m.wantsRangeDeletions) {
     w.bool(m.wantsRangeDeletions)
     w.tag(16000)
@@ -1304,7 +1365,10 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
     kvApi: 0,
     filterLoop: false,
     scanPriority: 0,
-    wantsRangeDeletions: false
+    wantsRangeDeletions: false,
+    wantsPositions: false,
+    positions: [],
+    wantsQuickResume: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1369,8 +1433,20 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
       case 16000:
         m.wantsRangeDeletions = r.bool()
         break
+      case 16008:
+        m.wantsPositions = r.bool()
+        break
+      case 16018: {
+        const to = r.enter()
+        m.positions.push(metapb.readLogPosition(r, to))
+        r.leave(to)
+        break
+      }
+      case 16024:
+        m.wantsQuickResume = r.bool()
+        break
       default:
-        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 2000])
+        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 2000, 2001, 2002, 2003])
     }
   }
   return m

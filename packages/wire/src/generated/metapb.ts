@@ -1451,3 +1451,86 @@ export const Peer: Codec<Peer> = {
   encode: writePeer,
   decode: readPeer
 }
+
+/** ReefKV's own: a committed entry of a region's Raft log. See docs/feed-history.md. */
+export interface LogPosition {
+  regionId: number
+  version: number
+  term: number
+  /** The random id of the process that led the term, or 0 if it is not known. */
+  runId: number
+  index: number
+}
+
+function makeLogPosition(partial: Partial<LogPosition> = {}): LogPosition {
+  return {
+    regionId: partial.regionId ?? 0,
+    version: partial.version ?? 0,
+    term: partial.term ?? 0,
+    runId: partial.runId ?? 0,
+    index: partial.index ?? 0
+  }
+}
+
+export function writeLogPosition(m: LogPosition, w: Writer): void {
+  if (m.index !== 0) {
+    w.uint53(m.index)
+    w.tag(40)
+  }
+  if (m.runId !== 0) {
+    w.uint53(m.runId)
+    w.tag(32)
+  }
+  if (m.term !== 0) {
+    w.uint53(m.term)
+    w.tag(24)
+  }
+  if (m.version !== 0) {
+    w.uint53(m.version)
+    w.tag(16)
+  }
+  if (m.regionId !== 0) {
+    w.uint53(m.regionId)
+    w.tag(8)
+  }
+}
+
+export function readLogPosition(r: Reader, end: number): LogPosition {
+  const m: LogPosition = {
+    regionId: 0,
+    version: 0,
+    term: 0,
+    runId: 0,
+    index: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.regionId = r.uint53()
+        break
+      case 16:
+        m.version = r.uint53()
+        break
+      case 24:
+        m.term = r.uint53()
+        break
+      case 32:
+        m.runId = r.uint53()
+        break
+      case 40:
+        m.index = r.uint53()
+        break
+      default:
+        r.unknown(tag, "metapb.LogPosition", [1, 2, 3, 4, 5])
+    }
+  }
+  return m
+}
+
+export const LogPosition: Codec<LogPosition> = {
+  name: "metapb.LogPosition",
+  create: makeLogPosition,
+  encode: writeLogPosition,
+  decode: readLogPosition
+}

@@ -1285,6 +1285,8 @@ export interface RaftSnapshotData {
   mergeState: MergeState | undefined
   /** ReefKV's own: set if keys of the region were deleted without a transaction. */
   deletedRange: DeletedRange | undefined
+  /** ReefKV's own. */
+  lineage: Lineage | undefined
 }
 
 function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnapshotData {
@@ -1297,11 +1299,18 @@ function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnap
     removedRecords: partial.removedRecords ?? [],
     mergedRecords: partial.mergedRecords ?? [],
     mergeState: partial.mergeState,
-    deletedRange: partial.deletedRange
+    deletedRange: partial.deletedRange,
+    lineage: partial.lineage
   }
 }
 
 export function writeRaftSnapshotData(m: RaftSnapshotData, w: Writer): void {
+  if (m.lineage !== undefined) {
+    const start = w.mark()
+    writeLineage(m.lineage, w)
+    w.lengthSince(start)
+    w.tag(16018)
+  }
   if (m.deletedRange !== undefined) {
     const start = w.mark()
     writeDeletedRange(m.deletedRange, w)
@@ -1364,7 +1373,8 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
     removedRecords: [],
     mergedRecords: [],
     mergeState: undefined,
-    deletedRange: undefined
+    deletedRange: undefined,
+    lineage: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1417,8 +1427,14 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
         r.leave(to)
         break
       }
+      case 16018: {
+        const to = r.enter()
+        m.lineage = readLineage(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7, 2000, 2001])
+        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7, 2000, 2001, 2002])
     }
   }
   return m
@@ -1429,6 +1445,64 @@ export const RaftSnapshotData: Codec<RaftSnapshotData> = {
   create: makeRaftSnapshotData,
   encode: writeRaftSnapshotData,
   decode: readRaftSnapshotData
+}
+
+/** ReefKV's own: core/src/raftstore/disk/lineage.ts. */
+export interface Lineage {
+  segments: metapb.LogPosition[]
+  /** The version after the last merge. Segments of lower versions can be missing. */
+  mergedVersion: number
+}
+
+function makeLineage(partial: Partial<Lineage> = {}): Lineage {
+  return {
+    segments: partial.segments ?? [],
+    mergedVersion: partial.mergedVersion ?? 0
+  }
+}
+
+export function writeLineage(m: Lineage, w: Writer): void {
+  if (m.mergedVersion !== 0) {
+    w.uint53(m.mergedVersion)
+    w.tag(16)
+  }
+  for (let i = m.segments.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    metapb.writeLogPosition(m.segments[i]!, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readLineage(r: Reader, end: number): Lineage {
+  const m: Lineage = {
+    segments: [],
+    mergedVersion: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.segments.push(metapb.readLogPosition(r, to))
+        r.leave(to)
+        break
+      }
+      case 16:
+        m.mergedVersion = r.uint53()
+        break
+      default:
+        r.unknown(tag, "raft_serverpb.Lineage", [1, 2])
+    }
+  }
+  return m
+}
+
+export const Lineage: Codec<Lineage> = {
+  name: "raft_serverpb.Lineage",
+  create: makeLineage,
+  encode: writeLineage,
+  decode: readLineage
 }
 
 /** ReefKV's own: storage/src/feed/DeletedRanges.ts. */

@@ -12,6 +12,12 @@ export interface BackupReport {
   readonly source: "option" | "follow"
   /** The process that runs the writer, for messages. */
   readonly writer: string
+  /** The id of the archive's log. Only a follower of a cluster reports it, for a folder, whose path other machines may use too. */
+  readonly log?: string | undefined
+  /** Comes with `log`. Equal values mean the same folder of the same machine. */
+  readonly place?: string | undefined
+  /** The addresses of the cluster's processes that have another folder than the writer, as text. */
+  readonly unshared_with?: string | undefined
   readonly state: (typeof states)[number]
   /** Transactions that are older than this are in the archive. */
   readonly lag_ms: number
@@ -42,11 +48,13 @@ export const backupIntervalsMax = 32
 const isTime = (value: unknown): value is number => typeof value === "number" && value >= 0 && value <= 8.64e15
 const fieldsOf = (value: unknown): Record<string, unknown> => (typeof value === "object" ? { ...value } : {})
 const textLengthMax = 2_000
+const isId = (value: unknown): value is string => typeof value === "string" && /^\w{1,64}$/.test(value)
 
 /** Returns undefined if the value is no report. Unknown fields are dropped, and long texts are cut. */
 export const parseBackupReport = (value: unknown): BackupReport | undefined => {
   const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, warning, writer } =
     fieldsOf(value)
+  const { log, place, unshared_with } = fieldsOf(value)
   const known = states.find((one) => one === state)
   if (known === undefined || (source !== "option" && source !== "follow")) return undefined
   if (typeof to !== "string" || to === "" || to.length > textLengthMax || typeof writer !== "string") return undefined
@@ -60,6 +68,8 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
     to,
     source,
     writer: writer.slice(0, textLengthMax),
+    ...(isId(log) && isId(place) && { log, place }),
+    ...(typeof unshared_with === "string" && { unshared_with: unshared_with.slice(0, textLengthMax) }),
     state: known,
     lag_ms,
     ...(isTime(interval_ms) && { interval_ms }),
@@ -74,6 +84,26 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
 /** A database has one option, so a report of the option also replaces that of the option's earlier archive. */
 export const replacesReport = (next: BackupReport, last: BackupReport): boolean =>
   next.to === last.to || (next.source === "option" && last.source === "option")
+
+/**
+ * The reports of a cluster that `next` replaces. A follower replaces that of its log, and that of an earlier log in its folder.
+ * At its start it also replaces a report without a log, which can be its own from release 0.10. If that report has a running writer,
+ * it returns within a second.
+ */
+export const replacedBy = (next: BackupReport, known: ReadonlyArray<BackupReport>): ReadonlyArray<BackupReport> => {
+  const named = known.filter((last) => replacesReport(next, last))
+  if (next.source === "option") return named
+  const own = named.filter(({ log, place }) => log === next.log || place === next.place)
+  const isStart = own.every((last) => backupAsOf(last, next.reported_ms).state === "stopped")
+  return [...own, ...named.filter((last) => isStart && last.log === undefined && !own.includes(last))]
+}
+
+/** Unique among the reports of a database. */
+export const reportKey = ({ log, to }: BackupReport): string => (log === undefined ? to : `${to}#${log}`)
+
+/** Tells apart the archives that have equal paths. It is empty or begins with a space. */
+export const writerNote = ({ log, writer }: BackupReport): string =>
+  log === undefined ? "" : ` (archive ${log}, ${writer})`
 
 /** The report as it holds at `nowMs`: a silent writer has stopped, and the lag of a stopped writer grows. */
 export const backupAsOf = (report: BackupReport, nowMs: number): BackupReport => {
@@ -100,6 +130,7 @@ export const hasNewState = (last: BackupReport | undefined, next: BackupReport):
   last?.to !== next.to ||
   last.state !== next.state ||
   last.warning !== next.warning ||
+  last.log !== next.log ||
   last.writer !== next.writer ||
   last.is_complete !== next.is_complete ||
   last.restorable.length !== next.restorable.length
@@ -125,8 +156,16 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
   const { lag_ms, problem, restorable, source, state, to } = report
   if (report.is_complete === true) return undefined
   const because = problem === undefined ? "" : `: ${problem}`
-  const stands = (text: string, advice: string): BackupProblem => ({ kind: "backup-stands", text, advice })
-  const begins = (text: string, advice: string): BackupProblem => ({ kind: "backup-begins", text, advice })
+  const stands = (text: string, advice: string): BackupProblem => ({
+    kind: "backup-stands",
+    text: text + writerNote(report),
+    advice
+  })
+  const begins = (text: string, advice: string): BackupProblem => ({
+    kind: "backup-begins",
+    text: text + writerNote(report),
+    advice
+  })
   if (state === "restoring") {
     const text = `the ${place} is being restored from ${to}`
     return problem === undefined
@@ -144,13 +183,20 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
     const start = source === "follow" ? "Start `ctl backup --follow` again" : option
     return stands(text, `${start}. If this backup is not wanted any more, run \`ctl backup ${to} --forget\`.`)
   }
+  const isLate = lag_ms > backupLagMsMax + (report.interval_ms ?? 0)
+  if (report.unshared_with !== undefined && (state === "base" || !isLate)) {
+    return stands(
+      `the backup's folder ${to} is not the same on all machines: the files of ${report.writer} are missing on ${report.unshared_with}, so each leader writes another archive`,
+      "Mount one shared folder on all machines, use S3, or replace backup.to by one `ctl backup --follow` on each machine."
+    )
+  }
   if (state === "base" && (restorable.length === 0 || lag_ms > backupLagMsMax)) {
     return begins(
       `the backup to ${to} writes a base, and ${behind}`,
       "New changes can be restored when the base is complete."
     )
   }
-  if (lag_ms <= backupLagMsMax + (report.interval_ms ?? 0)) return undefined
+  if (!isLate) return undefined
   return stands(
     `the backup to ${to} ${behind}${because}`,
     "Check the speed of the archive, and look for a region without a leader or a transaction that stays open."
@@ -178,4 +224,34 @@ export interface BackupAnswer {
   readonly unsentBecause?: string | undefined
   /** Why a catch-up has failed. */
   readonly behindBecause?: string | undefined
+}
+
+/** An object of the log in the leader's folder. `SharedFolder.ts` in the package `backup` has the protocol. */
+export interface FolderSample {
+  readonly number: number
+  readonly checksum: string
+  /** It changes if the folder or the object is moved or replaced. */
+  readonly version: string
+}
+
+export interface FolderCheck {
+  /** The process that asks, and its `backup.to`. */
+  readonly address: string
+  readonly to: string
+  /** The sample that the process lacks, or `found`. Without a result, the process asks for a sample. */
+  readonly result?: FolderSample | "found" | undefined
+}
+
+export const parseFolderSample = (value: unknown): FolderSample | undefined => {
+  const { checksum, number, version } = fieldsOf(value)
+  const isNumber = typeof number === "number" && Number.isSafeInteger(number) && number > 0
+  return isNumber && isId(checksum) && typeof version === "string" ? { checksum, number, version } : undefined
+}
+
+export const parseFolderCheck = (value: unknown): FolderCheck | undefined => {
+  const { address, result, to } = fieldsOf(value)
+  if (typeof address !== "string" || address.length > textLengthMax || typeof to !== "string") return undefined
+  if (result === undefined || result === "found") return { address, result, to }
+  const sample = parseFolderSample(result)
+  return sample && { address, result: sample, to }
 }

@@ -1,4 +1,4 @@
-/** Users' values in messages. Neither function throws, whatever it gets. */
+/** Users' values in messages. No function here throws, whatever it gets. */
 import { isBytes } from "../keys/bytes.ts"
 
 /** Longer values are cut: a message must not take megabytes. */
@@ -16,6 +16,17 @@ const written = (value: unknown): string => {
   if (isBytes(value)) return `0x${Buffer.from(value.subarray(0, shownLengthMax)).toString("hex")}`
   // `String` would descend into all arrays in it.
   return Array.isArray(value) ? "an array" : textOf(value)
+}
+
+/** The type alone, for a value that may be secret, or whose text would look right, as that of a URL does. */
+export const shownType = (value: unknown): string => {
+  const tag = tagOf(value).slice("[object ".length, -1)
+  if (tag === "Uint8Array") return "bytes"
+  return typeof value === "object" && value !== null
+    ? `an object of type ${tag}`
+    : value === null
+      ? "null"
+      : typeof value
 }
 
 /** `String`, which throws for an object without a prototype. */

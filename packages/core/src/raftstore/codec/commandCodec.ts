@@ -3,8 +3,8 @@
  *
  * The header names the peer that proposed the entry, and the region epoch and term at that time. The epoch is checked again
  * when the entry is applied. A data entry holds puts, deletes and range deletes; an admin entry holds one admin command. A
- * conf change is an entry of another kind with the command inside: see confChangeCodec.ts. Raft's own entries are empty: the
- * first entry of a new leader, and leave-joint.
+ * conf change is an entry of another kind with the command inside: see confChangeCodec.ts. Raft's own entries have no
+ * command: the first entry of a new leader, and leave-joint.
  *
  * `encodeWrite` is the store's hottest encoder. It writes field by field, last field first, and builds no message object. A
  * test compares its bytes with those of the generated codec. Decoded keys and values are views into the entry.
@@ -31,8 +31,8 @@ export interface CommandHeader {
 export type Command =
   | { readonly type: "write"; readonly header: CommandHeader; readonly commands: ReadonlyArray<WriteCommand> }
   | { readonly type: "admin"; readonly header: CommandHeader; readonly admin: AdminCommand }
-  /** An entry that Raft itself proposed. */
-  | { readonly type: "empty" }
+  /** An entry that Raft itself proposed. See `encodeFirstEntry` for `runId`. */
+  | { readonly type: "empty"; readonly runId?: number }
 
 /**
  * A committed entry cannot be decoded: it is corrupt, or a newer version wrote it. The peer must halt. If it skipped the entry,
@@ -179,6 +179,19 @@ export const encodeAdmin = (header: CommandHeader, admin: AdminCommand): Uint8Ar
     })
   )
 
+const runIdBytes = 8
+
+/**
+ * The first entry of a leader, with the random id of its process as the header's `uuid`. Releases up to 0.10 replicate
+ * the entry, and skip it as a write for version 0 without commands. They would drop an entry's `context`.
+ */
+export const encodeFirstEntry = (runId: number): Uint8Array => {
+  const uuid = new Uint8Array(runIdBytes)
+  new DataView(uuid.buffer).setFloat64(0, runId)
+  const header = raft_cmdpb.RaftRequestHeader.create({ uuid, regionEpoch: { confVer: 0, version: 0 } })
+  return encode(raft_cmdpb.RaftCmdRequest, raft_cmdpb.RaftCmdRequest.create({ header }))
+}
+
 // ---- reading
 
 /** The command in a normal entry's data, or in a conf change's context. Throws CommandError. */
@@ -202,6 +215,10 @@ export const decodeCommand = (data: Uint8Array): Command => {
     const admin = adminCommandOf(cmd.admin)
     if (admin === undefined) throw unknown(`unknown admin command ${cmd.admin.cmdType}, or one without a body`)
     return { type: "admin", header, admin }
+  }
+  const { uuid } = cmd.header
+  if (cmd.commands.length === 0 && uuid.length === runIdBytes) {
+    return { type: "empty", runId: new DataView(uuid.buffer, uuid.byteOffset).getFloat64(0) }
   }
   if (cmd.header.flagData.length > 0) addSafePoints(cmd.commands, decodeSafePoints(cmd.header.flagData))
   return { type: "write", header, commands: cmd.commands }

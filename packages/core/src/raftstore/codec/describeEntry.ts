@@ -48,8 +48,6 @@ const textOfEntry = ({ data, kind }: Entry): string => {
     const changes = command?.type === "admin" && command.admin.type === "changePeers" ? command.admin.changes : []
     return `members: ${describeChanges(changes)}`
   }
-  // Raft proposes an empty entry at the start of each leader's term.
-  if (data.length === 0) return "first entry of a leader"
   const command = decodeCommand(data)
   switch (command.type) {
     case "empty":

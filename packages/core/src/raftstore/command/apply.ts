@@ -16,6 +16,7 @@ import { type Entry, EntryKind } from "../../raft/index.ts"
 import { type AdminCommand, CommandError, type CommandHeader, decodeCommand } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, WriteCommand } from "../contract/Router.ts"
+import { afterElection, afterNewVersion, putLineage } from "../disk/lineage.ts"
 import { putApplyState } from "../disk/records.ts"
 import { noteAdminCommit } from "../peer/commitNotices.ts"
 import { markDamaged } from "../peer/damage.ts"
@@ -42,7 +43,12 @@ export const applyPeer = (store: StoreState, pass: ApplyPass, peer: Peer, entrie
       if (entry.index !== apply.appliedIndex + 1) {
         throw new Error(`region ${peer.regionId}: cannot apply entry ${entry.index} after entry ${apply.appliedIndex}`)
       }
+      const { region } = apply
+      if (entry.term !== apply.appliedTerm) beginTerm(store, apply, entry)
       const stop = applyEntry(store, pass, apply, entry)
+      if (epochOf(apply.region).version !== epochOf(region).version) {
+        apply.lineage = afterNewVersion(apply.lineageIn(store.engine.latest), apply.region)
+      }
       apply.appliedIndex = entry.index
       apply.appliedTerm = entry.term
       store.counters.entriesApplied++
@@ -62,7 +68,14 @@ export const applyPeer = (store: StoreState, pass: ApplyPass, peer: Peer, entrie
     writeTombstone(store, pass, peer, [apply.region], apply.region, epochOf(apply.region), removal)
   } else if (apply.appliedIndex > peer.appliedIndex) {
     putApplyState(pass.batch, peer.regionId, apply)
+    if (apply.lineage !== undefined) putLineage(pass.batch, peer.regionId, apply.lineage)
   }
+}
+
+const beginTerm = (store: StoreState, apply: PeerApply, { data, index, kind, term }: Entry): void => {
+  const command = kind === EntryKind.normal ? decodeCommand(data) : undefined
+  const runId = command?.type === "empty" ? command.runId : undefined
+  apply.lineage = afterElection(apply.lineageIn(store.engine.latest), term, index, runId ?? 0)
 }
 
 /** Returns true if later entries must wait for the next pass. A CommandError is thrown before the entry changed anything. */

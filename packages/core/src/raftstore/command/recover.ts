@@ -21,6 +21,7 @@ import { type Entry, EntryKind, emptyBytes, type HardState } from "../../raft/in
 import { type Command, CommandError, decodeCommand } from "../codec/commandCodec.ts"
 import { decodeConfChange } from "../codec/confChangeCodec.ts"
 import type { RecoveryAnswer, RecoveryDue, RecoveryRequest } from "../contract/Recovery.ts"
+import { afterRecovery, emptyLineage, putLineage, readLineage } from "../disk/lineage.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
 import { failedChecksMax } from "../disk/unreadable.ts"
@@ -83,6 +84,7 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   yield* saveHardState(store, peer, hardState, cut)
   const batch = new WriteBatch()
   putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
+  putLineage(batch, next.id, afterRecovery(readLineage(store.engine.latest, region, peer), next, peer))
   yield* store.engine.write(batch, { sync: true })
   const alone = restartPeer(store, peer, next)
   alone.raft.campaign()
@@ -215,6 +217,7 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   if (range !== undefined) deleteOwnedData(store.engine, batch, range)
   putRegionState(batch, { kind: "Normal", region, removedPeerId: 0 })
   putApplyState(batch, region.id, initialApplyState)
+  putLineage(batch, region.id, emptyLineage(region))
   yield* store.engine.write(batch, { sync: true })
   const storage = new PeerStorage(store.services.raftLog, region, initialApplyState, store.outgoing)
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: 0 })

@@ -38,6 +38,7 @@ import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import { formatDamage } from "../disk/damageRecord.ts"
 import { isDualStore } from "../disk/dataFamilies.ts"
+import { afterNewVersion, putLineage } from "../disk/lineage.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putDamage, putRegionState, readRegionState } from "../disk/records.ts"
@@ -288,6 +289,7 @@ export const applySplit = (
     return { result: refused(`region ${region.id}: the split has not one new peer id for each peer`) }
   }
   const { parent, children: regions } = cut(region, split)
+  const lineage = apply.lineageIn(store.engine.latest)
   const children = regions.map((child): Child => {
     const meta = findPeer(child, store.storeId)
     if (meta === undefined)
@@ -296,6 +298,7 @@ export const applySplit = (
     if (skip === undefined) {
       putRegionState(pass.batch, { kind: "Normal", region: child, removedPeerId: 0 })
       putApplyState(pass.batch, child.id, initialApplyState)
+      putLineage(pass.batch, child.id, afterNewVersion(lineage, child))
       // Write the child's damage record in the same batch, or the child would count as intact after a crash.
       // `publishSplit` halts the child.
       const { damaged: message, haltKind: kind } = apply.peer

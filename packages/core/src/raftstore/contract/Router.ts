@@ -200,6 +200,16 @@ export interface LogEntryText {
   readonly text: string
 }
 
+/** "kept" and "lost" are proofs: see docs/feed-history.md. */
+export type HistoryVerdict = "kept" | "lost" | "unknown"
+
+export interface RegionHistory {
+  /** Whether the region's data includes its log up to a position that a leader gave out for some of its keys. */
+  readonly judge: (seen: metapb.LogPosition) => HistoryVerdict
+  /** Covers all writes that readers can see. Valid while the region keeps its leader and version. */
+  readonly position: () => metapb.LogPosition | undefined
+}
+
 export interface RouterService {
   readonly storeId: () => StoreId
   /** Undefined until the store has started. */
@@ -242,6 +252,11 @@ export interface RouterService {
   onFailedPageCheck?(error: EngineError): Effect.Effect<void>
   /** True if no other replica can replace this store's peer. After `onDamage` such a peer keeps serving, and any other halts. */
   isOnlyCopy?(regionId: RegionId): boolean
+  /**
+   * Call it between two passes, after a read has confirmed that this store leads the region. Undefined if the peer has
+   * applied no entry of its term.
+   */
+  history?(regionId: RegionId): RegionHistory | undefined
   /** The kind of the store's engine, on which the advice in errors depends. */
   engineKind?(): string
   /** Region metadata for the status port. */

@@ -19,6 +19,7 @@
  * | `region/0000000000000042/removal`    | eraftpb.Entry without data: see ConfChangePosition; only beside a tombstone |
  * | `region/0000000000000042/damaged`    | UTF-8: why the peer was halted; only while it is halted         |
  * | `region/0000000000000042/merged`     | raft_serverpb.MergedRecord: the last region that merged into this one |
+ * | `region/0000000000000042/lineage`    | raft_serverpb.Lineage: see lineage.ts                          |
  * | `snapshot/0000000000000042/manifest` | raft_serverpb.RaftMessage: the staged snapshot's head          |
  * | `snapshot/0000000000000042/00000007` | one staged chunk, see snapshot/format.ts                       |
  *
@@ -60,6 +61,7 @@ const storeIdentKey: Uint8Array = ascii.encode("store/ident")
 const prepareBootstrapKey: Uint8Array = ascii.encode("store/bootstrap")
 export const regionStateKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "state")
 export const applyStateKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "apply")
+export const lineageKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "lineage")
 export const stagedManifestKey = (regionId: RegionId): Uint8Array => regionKey("snapshot", regionId, "manifest")
 export const stagedChunkKey = (regionId: RegionId, seq: number): Uint8Array =>
   regionKey("snapshot", regionId, String(seq).padStart(chunkDigits, "0"))

@@ -1,4 +1,5 @@
 import type { WriteBatch } from "@reefkv/engine"
+import { putLineage } from "./lineage.ts"
 import {
   type ConfChangePosition,
   deleteApplyState,
@@ -22,6 +23,7 @@ export const putTombstone = (batch: WriteBatch, { removal, ...state }: Tombstone
   deleteApplyState(batch, regionId)
   deleteDamage(batch, regionId)
   putLastSource(batch, regionId, undefined)
+  putLineage(batch, regionId, undefined)
   const staged = stagedRange(regionId)
   batch.deleteRange("raft", staged.start, staged.end)
   putRegionState(batch, { kind: "Tombstone", ...state })

@@ -30,6 +30,7 @@ import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
 import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
+import { historyOf } from "../peer/feedHistory.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
 import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
@@ -165,6 +166,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       store.mailbox.offer({ type: "result", run }, 1)
     },
     onFailedPageCheck: (error) => onFailedPageCheck(store, error),
+    history: (regionId) => historyOf(store, store.peers.get(regionId)),
     engineKind: () => store.services.engineKind,
     isOnlyCopy: (regionId) => isOnlyCopy(store, store.peers.get(regionId)),
     regions: () => store.regions.all().flatMap((region) => statusOf(store, store.peers.get(region.id))),

@@ -2,11 +2,12 @@
  * What one pass of the loop applies: committed entries of many regions in one engine batch, and the work that follows
  * the batch's write.
  */
-import { type KeyRange, WriteBatch } from "@reefkv/engine"
+import { type KeyRange, type ReadView, WriteBatch } from "@reefkv/engine"
 import type { metapb, RegionId } from "@reefkv/wire"
 import type { ConfChangeV2, Entry } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone } from "../contract/Router.ts"
+import { type Lineage, readLineage } from "../disk/lineage.ts"
 import type { Freeze } from "../disk/records.ts"
 import type { Peer } from "./Peer.ts"
 import type { Proposal } from "./proposals.ts"
@@ -59,6 +60,8 @@ export class PeerApply {
   appliedTerm: number
   truncatedIndex: number
   truncatedTerm: number
+  /** Set if an entry of this pass has changed the lineage. */
+  lineage: Lineage | undefined
   /** The last applied entry removed this peer from its region. Later entries are not applied. */
   removed = false
   /** Entries for the next pass: the batch must be written before they are applied. */
@@ -77,6 +80,11 @@ export class PeerApply {
     this.appliedTerm = appliedTerm
     this.truncatedIndex = truncatedIndex
     this.truncatedTerm = truncatedTerm
+  }
+
+  /** `view` has the state before this pass. */
+  lineageIn(view: ReadView): Lineage {
+    return this.lineage ?? readLineage(view, this.peer.region, this.peer)
   }
 }
 

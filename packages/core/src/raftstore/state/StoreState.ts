@@ -20,6 +20,7 @@ import {
 } from "@reefkv/wire"
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
+import { encodeFirstEntry } from "../codec/commandCodec.ts"
 import type { ReadCpu } from "../contract/CpuMeter.ts"
 import type { RecoveryDue } from "../contract/Recovery.ts"
 import type { WriteObserver, WriteTrace } from "../contract/Router.ts"
@@ -256,7 +257,9 @@ export class StoreState {
   attach(services: StoreServices): void {
     if (this.attached !== undefined) throw new Error("the store was started twice")
     this.attached = services
-    this.raftConfig = raftConfigOf(this.config, services.random)
+    // 0 stands for an unknown run.
+    const firstEntryData = encodeFirstEntry(services.incarnation + 1)
+    this.raftConfig = { ...raftConfigOf(this.config, services.random), firstEntryData }
   }
   get services(): StoreServices {
     if (this.attached === undefined) throw new Error("the store has not started")

@@ -43,7 +43,8 @@ export const checkDeclaredIndexes = (
     if (!Array.isArray(fields)) continue
     const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
     if (!isRight || fields.length < 2) {
-      throw refusal(name, 'an index on several fields must name distinct fields, like ["user", "at"]')
+      const advice = fields.length === 1 ? ". Write a single field without an array" : ""
+      throw refusal(name, `an index on several fields must name distinct fields, like ["user", "at"]${advice}`)
     }
   }
   if (new Set(indexes.map(nameOf).map(plainNameOf)).size < indexes.length)

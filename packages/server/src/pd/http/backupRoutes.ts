@@ -1,6 +1,12 @@
 /** The reports of continuous backups over HTTP, and their metrics. */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
-import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import {
+  type BackupReport,
+  type FolderCheck,
+  type FolderSample,
+  parseBackupReport,
+  parseFolderCheck
+} from "@reefkv/wire/internal/backupReport"
 import { Context, Effect } from "effect"
 import { type Family, gauge } from "../../monitoring/prometheus.ts"
 import { json } from "../../port/HttpServer.ts"
@@ -9,10 +15,19 @@ import { jsonBody, type Route, refuse } from "../../port/Routes.ts"
 /** Sends all committed transactions to the archive. Returns the reason if that fails. */
 export type FlushBackup = Effect.Effect<string | undefined>
 
+export interface LeaderBackup {
+  readonly flush: FlushBackup
+  /** Only if the archive is a folder. */
+  readonly checkFolder?: ((check: FolderCheck) => Effect.Effect<FolderSample | undefined>) | undefined
+}
+
 /** Tells a `FlushBackup` to send the raw keys too. */
 export const FlushesRawKeys = Context.Reference<boolean>("reefkv/FlushesRawKeys", { defaultValue: () => false })
 
-export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBackup): ReadonlyArray<Route> => {
+export const backupRoutes = (
+  { backups }: SchedulerServiceShape,
+  { checkFolder, flush }: LeaderBackup
+): ReadonlyArray<Route> => {
   const route =
     (method: Route["method"]) =>
     (path: string, handler: Route["handler"]): Route => ({ method, path, handler })
@@ -30,8 +45,21 @@ export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBac
         return json("The report is saved.")
       })
     ),
-    /** Removes the backup with the archive `to` from the status. */
-    del("/backups", ({ query }) => Effect.as(backups.forget(query.get("to") ?? ""), json("The backup is forgotten."))),
+    /** Removes the backup with the archive `to` from the status. With `stopped`, running writers stay. */
+    del("/backups", ({ query }) =>
+      Effect.as(
+        backups.forget(query.get("to") ?? "", { onlyStopped: query.has("stopped") }),
+        json("The backup is forgotten.")
+      )
+    ),
+    /** Lets a node compare its folder `backup.to` with the leader's. */
+    post("/backups/folder", (request) =>
+      Effect.gen(function* () {
+        const check = parseFolderCheck(yield* jsonBody(request))
+        if (check === undefined) return yield* refuse(400, "the body is not a check of the backup's folder")
+        return json((yield* checkFolder?.(check) ?? Effect.undefined) ?? null)
+      })
+    ),
     /**
      * Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. With `raw`, it
      * also waits for the raw keys. If `to` names another archive, the status is 409.
@@ -49,8 +77,11 @@ export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBac
 }
 
 export const backupMetrics = (reports: ReadonlyArray<BackupReport>): ReadonlyArray<Family> => {
+  // Prometheus refuses two series with equal labels, so a path shows its archive with the largest lag.
+  const byName = new Map<string, BackupReport>()
+  for (const one of reports) if (one.lag_ms >= (byName.get(one.to)?.lag_ms ?? 0)) byName.set(one.to, one)
   const seconds = (msOf: (report: BackupReport) => number | undefined) =>
-    reports.flatMap((report) => {
+    [...byName.values()].flatMap((report) => {
       const ms = msOf(report)
       return ms === undefined ? [] : [{ labels: { archive: report.to }, value: ms / 1_000 }]
     })

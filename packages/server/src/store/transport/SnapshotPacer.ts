@@ -17,6 +17,12 @@ const windowBytesMax = 1024 * 1024
 const pieceBytesMax = 64 * 1024
 /** A probe leaves the link idle for a round trip, so a tolerable delay is probed only once in this many. */
 const probeRoundTrips = 32
+/** Answers count as simultaneous within these shares of their round trip, or of their delay beyond `queueMsMax`. */
+const togetherShare = { ofRoundTrip: 1 / 50, ofExcess: 1 / 10 }
+/** The window's growth after simultaneous answers. It is less than double, because a busy process can hide a slow link. */
+const busyGrowth = 1.5
+/** The share of the window that a probe keeps while others cause long delays, which make its comparison unreliable. */
+const keptShareMin = 0.75
 
 export interface PacedLink {
   /** Returns when the bytes have been passed to the socket. */
@@ -30,6 +36,7 @@ interface Piece {
   readonly bytes: number
   /** The unconfirmed bytes when it was written, including its own. */
   readonly inFlightBytes: number
+  readonly sentMs: number
   readonly roundTripMs: Deferred.Deferred<number>
 }
 
@@ -57,8 +64,9 @@ export class SnapshotPacer {
         at += piece.length
         yield* this.link.write(piece)
         this.unconfirmedBytes += piece.length
+        const sentMs = this.link.nowMs()
         const roundTripMs = this.ping(piece.length)
-        this.unconfirmed.push({ bytes: piece.length, inFlightBytes: this.unconfirmedBytes, roundTripMs })
+        this.unconfirmed.push({ bytes: piece.length, inFlightBytes: this.unconfirmedBytes, sentMs, roundTripMs })
       }
     })
   }
@@ -98,10 +106,12 @@ export class SnapshotPacer {
       const later = this.unconfirmed.splice(0)
       let loadedMs = roundTripMs / (later.length + 1)
       let bytesPerMs = piece.inFlightBytes / roundTripMs
+      let spreadMs = Number.POSITIVE_INFINITY
       for (const one of later) {
         const ms = Math.max(1, yield* Deferred.await(one.roundTripMs))
         loadedMs += ms / (later.length + 1)
         bytesPerMs = Math.max(bytesPerMs, one.inFlightBytes / ms)
+        spreadMs = one.sentMs + ms - (piece.sentMs + roundTripMs)
       }
       this.unconfirmedBytes = 0
       const emptyMs = yield* Deferred.await(this.ping(0))
@@ -110,7 +120,13 @@ export class SnapshotPacer {
       // The next window leaves all at once, so all of it waits in the queue.
       const burstMs = Math.min(emptyMs + queueMsMax / 2, 0.75 * queueMsMax)
       const isForeign = loadedMs <= emptyMs + queueMsMax / 4
-      this.resize(isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs)
+      // The turns of a busy process vary, so the empty ping is often faster by chance. But a full link spaces its answers
+      // out, while a busy process answers the whole window at once.
+      const { ofExcess, ofRoundTrip } = togetherShare
+      const isBusy = spreadMs < Math.max(ofRoundTrip * roundTripMs, ofExcess * (queuedMs - queueMsMax))
+      const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
+      const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
+      this.resize(isForeign ? 2 * this.windowBytes : Math.max(bytesPerMs * burstMs, factorMin * this.windowBytes))
     })
   }
 

@@ -5,6 +5,7 @@
 import { compareBytes, epochOf, type metapb, type RegionId, sameEpoch } from "@reefkv/wire"
 import type { AdminCommand, CommandHeader } from "../../codec/commandCodec.ts"
 import { CommandError } from "../../codec/commandCodec.ts"
+import { beforeMerge, readLineage } from "../../disk/lineage.ts"
 import { type Freeze, putDamage, putLastSource, putRegionState } from "../../disk/records.ts"
 import { putTombstone } from "../../disk/tombstone.ts"
 import { publishDestroyed } from "../../peer/destroy.ts"
@@ -75,6 +76,12 @@ export const applyCommitMerge = (
     ...(isLeft ? { startKey: source.region.startKey } : { endKey: source.region.endKey }),
     regionEpoch: { confVer, version: Math.max(version, epochOf(source.region).version) + 1 }
   }
+  const { latest } = store.engine
+  apply.lineage = beforeMerge(
+    apply.lineageIn(latest),
+    readLineage(latest, source.region, source),
+    epochOf(region).version
+  )
   putTombstone(pass.batch, takeSource(source, region))
   putRegionState(pass.batch, { kind: "Normal", region, removedPeerId: 0 })
   putLastSource(pass.batch, region.id, source.regionId)

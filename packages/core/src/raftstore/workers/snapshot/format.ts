@@ -64,9 +64,18 @@ export interface Manifest extends MergeRecords {
   readonly estimatedBytes: number
   /** See `RegionObserver.deletedRangeIn`. */
   readonly deletedRange?: raft_serverpb.DeletedRange | undefined
+  /** Undefined from releases up to 0.10. */
+  readonly lineage?: raft_serverpb.Lineage | undefined
 }
 
-export const encodeManifest = ({ deletedRange, estimatedBytes, freeze, lastSourceId, region }: Manifest): Uint8Array =>
+export const encodeManifest = ({
+  deletedRange,
+  estimatedBytes,
+  freeze,
+  lastSourceId,
+  lineage,
+  region
+}: Manifest): Uint8Array =>
   encode(
     raft_serverpb.RaftSnapshotData,
     raft_serverpb.RaftSnapshotData.create({
@@ -74,6 +83,7 @@ export const encodeManifest = ({ deletedRange, estimatedBytes, freeze, lastSourc
       fileSize: estimatedBytes,
       version: freeze === undefined && lastSourceId === undefined ? formatVersion : mergeManifestVersion,
       deletedRange,
+      lineage,
       mergeState: freeze && mergeStateOf(freeze),
       mergedRecords: lastSourceId === undefined ? [] : [mergedRecordOf(region.id, lastSourceId)]
     })
@@ -103,7 +113,8 @@ export const decodeManifest = (bytes: Uint8Array): Manifest => {
   if (freeze === undefined && data.mergeState !== undefined) return refuse("the manifest's merge has no target")
   const lastSourceId = data.mergedRecords[0]?.sourceRegionId
   if (lastSourceId === region.id) return refuse(`region ${region.id} cannot have merged into itself`)
-  return { region, estimatedBytes: data.fileSize, freeze, lastSourceId, deletedRange: data.deletedRange }
+  const { deletedRange, lineage } = data
+  return { region, estimatedBytes: data.fileSize, freeze, lastSourceId, deletedRange, lineage }
 }
 
 // ---- totals

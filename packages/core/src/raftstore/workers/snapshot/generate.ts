@@ -7,6 +7,9 @@
  *
  * The rows are compared with their digests between the last data chunk and the end chunk. No receiver, of any release, applies a
  * snapshot without its end chunk.
+ *
+ * Both stores and the scheduler see progress only in bytes. So a slow scan sends chunks that are not full, and a slow comparison
+ * sends data chunks without entries, which every release accepts. Each follows a finished step, so a hung sender still times out.
  */
 
 import type { EngineError, EngineService, ReadView } from "@reefkv/engine"
@@ -17,10 +20,11 @@ import { confStateOf } from "../../codec/confState.ts"
 import type { DataFamily } from "../../contract/DataFamily.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"
 import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
+import { readLineage } from "../../disk/lineage.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { readApplyState, readLastSource, readRegionState } from "../../disk/records.ts"
 import { ChunkBuilder, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
-import { verifyRegion } from "./verify.ts"
+import { regionCheck } from "./verify.ts"
 
 /** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot, or has received one. */
 export class SnapshotGenerateError extends Data.TaggedError("SnapshotGenerateError")<{
@@ -41,17 +45,21 @@ export interface GeneratedSnapshot {
   readonly sent: Totals
 }
 
+/** Returns a function that says whether the chunk must be sent now, however little it holds. */
+type StartChunk = () => () => boolean
+
 export type GenerateLimits = Pick<StoreConfig, "snapshotChunkBytes" | "scanSliceEntries">
 
 /**
  * `wasCleared` returns true if the region's rows may have been deleted with their replica since the snapshot was
- * started. Such a deletion hides a mismatch.
+ * started. Such a deletion hides a mismatch. `startChunk` is called when the work on a chunk begins.
  */
 export const generateSnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
   regionId: RegionId,
   limits: GenerateLimits,
-  wasCleared: (region: metapb.Region) => boolean = () => false
+  wasCleared: (region: metapb.Region) => boolean = () => false,
+  startChunk: StartChunk = () => () => false
 ): Effect.fn.Return<GeneratedSnapshot, EngineError | SnapshotGenerateError, Scope.Scope> {
   const view = yield* engine.snapshot
   const state = yield* readEngine(() => readRegionState(view, regionId))
@@ -64,20 +72,24 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
   const { freeze, region } = state
   const lastSourceId = yield* readEngine(() => readLastSource(view, regionId))
+  const lineage = yield* readEngine(() => readLineage(view, region, apply))
   const failIfCleared = () =>
     wasCleared(region)
       ? Effect.fail(
           new SnapshotGenerateError({ regionId, message: `region ${regionId} has changed during its snapshot` })
         )
       : Effect.void
-  const verify = engine.digests && Effect.flatMap(verifyRegion(engine, region), failIfCleared)
-  const scan = new ChunkScan(view, region, limits, dataFamiliesOf(engine), verify)
+  const families = dataFamiliesOf(engine)
+  const verify =
+    engine.digests &&
+    Effect.tap(regionCheck(engine.digests, families, region), (isDone) => (isDone ? failIfCleared() : Effect.void))
+  const scan = new ChunkScan(view, region, limits, families, verify, startChunk)
   const estimatedBytes = engine.approximateSize({ start: region.startKey, end: region.endKey }).bytes
   return {
     region,
     snapshot: {
       metadata: { index: apply.appliedIndex, term: apply.appliedTerm, confState: confStateOf(region) },
-      data: encodeManifest({ region, estimatedBytes, freeze, lastSourceId })
+      data: encodeManifest({ region, estimatedBytes, freeze, lastSourceId, lineage })
     },
     chunks: Stream.unfold(scan, (self) =>
       Effect.map(self.next, (chunk) => (chunk === undefined ? undefined : ([chunk, self] as const)))
@@ -88,7 +100,8 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
 })
 
-type Verify = Effect.Effect<void, EngineError | SnapshotGenerateError>
+/** One step of the comparison. Returns true after the last one. */
+type Verify = Effect.Effect<boolean, EngineError | SnapshotGenerateError>
 
 /** Scans the data families of a region into chunks, and yields between slices. */
 class ChunkScan {
@@ -98,6 +111,7 @@ class ChunkScan {
   private readonly region: metapb.Region
   private readonly limits: GenerateLimits
   private readonly verify: Verify | undefined
+  private readonly startChunk: StartChunk
   private family = 0
   private from: Uint8Array
   private seq = 0
@@ -108,7 +122,8 @@ class ChunkScan {
     region: metapb.Region,
     limits: GenerateLimits,
     families: ReadonlyArray<DataFamily>,
-    verify: Verify | undefined
+    verify: Verify | undefined,
+    startChunk: StartChunk
   ) {
     // Throws if the region has no epoch: the receiver would reject the snapshot.
     epochOf(region)
@@ -118,6 +133,7 @@ class ChunkScan {
     this.region = region
     this.limits = limits
     this.verify = verify
+    this.startChunk = startChunk
     this.from = region.startKey
   }
 
@@ -126,15 +142,19 @@ class ChunkScan {
     { self: this },
     function* () {
       if (this.ended) return undefined
+      const isDue = this.startChunk()
       const builder = new ChunkBuilder(this.limits.snapshotChunkBytes)
       while (this.family < this.families.length && builder.bodyBytes < this.limits.snapshotChunkBytes) {
         yield* readEngine(() => this.slice(builder))
         yield* Effect.yieldNow
+        if (isDue()) return builder.finish(this.seq++)
       }
       if (builder.bodyBytes > 0) return builder.finish(this.seq++)
       if (this.family < this.families.length)
         throw new Error(`${formatRegion(this.region)}: an empty chunk before the end`)
-      if (this.verify !== undefined) yield* this.verify
+      while (this.verify !== undefined && !(yield* this.verify)) {
+        if (isDue()) return builder.finish(this.seq++)
+      }
       this.ended = true
       return encodeEndChunk(this.seq, this.totals)
     }

@@ -11,6 +11,9 @@ import { StallTimer } from "./StallTimer.ts"
 import { firstSpoolId, Spool, type SpoolError } from "./spool.ts"
 import { SnapshotAbandoned, type Transfer } from "./Transfer.ts"
 
+/** A chunk is sent after this much work on it. The time is short, because the receiver has a timeout of its own. */
+const chunkWorkMsMax = 1_000
+
 export interface SendSnapshotTask {
   readonly regionId: RegionId
   readonly toStoreId: StoreId
@@ -31,7 +34,12 @@ export const snapshotSender = (config: StoreConfig, engine: EngineService, trans
   ): Effect.fn.Return<number, SendSnapshotError, Scope.Scope> {
     const { transfer } = task
     const viewScope = yield* Scope.fork(yield* Effect.scope)
-    const made = yield* Scope.provide(generateSnapshot(engine, task.regionId, config, task.wasCleared), viewScope)
+    const startChunk = () => {
+      const dueMs = transfer.nowMs() + Math.min(chunkWorkMsMax, config.snapshotTimeoutMs / 4)
+      return () => transfer.nowMs() >= dueMs
+    }
+    const generate = generateSnapshot(engine, task.regionId, config, task.wasCleared, startChunk)
+    const made = yield* Scope.provide(generate, viewScope)
     transfer.index = made.snapshot.metadata.index
     transfer.estimatedBytes = made.estimatedBytes
     const spool = new Spool(engine, made, {

@@ -6,7 +6,6 @@ import type { ColumnFamily, EngineError, EngineService, KeyRange } from "@reefkv
 import { verifyRows } from "@reefkv/engine/internal"
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { recordsRange, storeRecordsRange } from "../../disk/records.ts"
 import { isUnreadable } from "../../disk/unreadable.ts"
 
@@ -19,20 +18,40 @@ export const findMismatch = (
   families: ReadonlyArray<ColumnFamily>,
   range: KeyRange
 ): Effect.Effect<EngineError | undefined, EngineError> =>
-  Effect.flatMap(verifyRows(engine, { families, range }), (found) => {
-    const mismatch = found.find((error) => error.range !== undefined && error.isUnreadable !== true)
-    const unreadable = found.find(isUnreadable)
-    return mismatch === undefined && unreadable !== undefined ? Effect.fail(unreadable) : Effect.succeed(mismatch)
-  })
+  Effect.flatMap(verifyRows(engine, { families, range }), firstMismatch)
 
-/** Fails if there is a mismatch in what a snapshot is made of: the region's rows and records, and the store's safe points. */
-export const verifyRegion = Effect.fnUntraced(function* (
-  engine: EngineService,
+const firstMismatch = (found: ReadonlyArray<EngineError>): Effect.Effect<EngineError | undefined, EngineError> => {
+  const mismatch = found.find((error) => error.range !== undefined && error.isUnreadable !== true)
+  const unreadable = found.find(isUnreadable)
+  return mismatch === undefined && unreadable !== undefined ? Effect.fail(unreadable) : Effect.succeed(mismatch)
+}
+
+/**
+ * Checks what a snapshot is made of: the region's rows and records, and the store's safe points. Each run of the returned effect
+ * makes one step, and returns true if that was the last one. It fails if there is a mismatch.
+ */
+export const regionCheck = (
+  digests: NonNullable<EngineService["digests"]>,
+  families: ReadonlyArray<ColumnFamily>,
   { endKey, id, startKey }: metapb.Region
-): Effect.fn.Return<void, EngineError> {
-  const mismatch =
-    (yield* findMismatch(engine, ["raft"], recordsRange(id))) ??
-    (yield* findMismatch(engine, ["raft"], storeRecordsRange)) ??
-    (yield* findMismatch(engine, dataFamiliesOf(engine), { start: startKey, end: endKey }))
-  if (mismatch !== undefined) return yield* mismatch
-})
+): Effect.Effect<boolean, EngineError> => {
+  const left: Array<{ readonly cf: ColumnFamily; readonly range: KeyRange }> = [
+    { cf: "raft", range: recordsRange(id) },
+    { cf: "raft", range: storeRecordsRange },
+    ...families.map((cf) => ({ cf, range: { start: startKey, end: endKey } }))
+  ]
+  const found: Array<EngineError> = []
+  return Effect.gen(function* () {
+    const { cf, range } = left.shift()!
+    const step = yield* digests.verify(cf, range)
+    found.push(...step.found)
+    yield* Effect.yieldNow
+    if (step.next !== undefined) left.unshift({ cf, range: { start: step.next, end: range.end } })
+    else if (cf === "raft" || left.length === 0) {
+      // The data families are judged together, so that an unreadable one does not hide a mismatch in another.
+      const mismatch = yield* firstMismatch(found)
+      if (mismatch !== undefined) return yield* mismatch
+    }
+    return left.length === 0
+  })
+}

@@ -1,0 +1,16 @@
+import type { RegionHistory } from "../contract/Router.ts"
+import { judgePosition, newestOf, readLineage } from "../disk/lineage.ts"
+import type { Peer } from "../state/Peer.ts"
+import type { StoreState } from "../state/StoreState.ts"
+
+/** See `Router.history`. */
+export const historyOf = (store: StoreState, peer: Peer | undefined): RegionHistory | undefined => {
+  if (peer === undefined || peer.appliedTerm !== peer.raft.term) return undefined
+  const lineage = readLineage(store.engine.latest, peer.region, peer)
+  const segment = newestOf(lineage)
+  return {
+    judge: (seen) => judgePosition(lineage, seen),
+    // Readers can see a write before its applied index is published. `lastWriteIndex` rises before that.
+    position: () => (segment.runId === 0 ? undefined : { ...segment, index: peer.lastWriteIndex })
+  }
+}

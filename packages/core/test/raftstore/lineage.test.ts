@@ -1,0 +1,58 @@
+import { expect, test } from "bun:test"
+import { EngineError } from "@reefkv/engine"
+import { encode, metapb, raft_serverpb } from "@reefkv/wire"
+import { decodeCommand, encodeFirstEntry } from "../../src/raftstore/codec/commandCodec.ts"
+import {
+  afterElection,
+  afterNewVersion,
+  afterRecovery,
+  beforeMerge,
+  emptyLineage,
+  judgePosition,
+  readLineage
+} from "../../src/raftstore/disk/lineage.ts"
+
+const region = (id: number, version: number) => metapb.Region.create({ id, regionEpoch: { version, confVer: 1 } })
+const applied = (appliedTerm: number, appliedIndex: number) => ({ appliedTerm, appliedIndex })
+const viewOf = (lineage) => ({ get: () => lineage && encode(raft_serverpb.Lineage, lineage) })
+/** Run 77 has led term 6 of region 1. */
+const led = afterElection(readLineage(viewOf(undefined), region(1, 1), applied(5, 5)), 6, 6, 77)
+const seen = { regionId: 1, version: 1, term: 6, runId: 77, index: 20 }
+
+test("a leader's first entry has its run", () => {
+  expect(decodeCommand(encodeFirstEntry(2 ** 32))).toEqual({ type: "empty", runId: 2 ** 32 })
+})
+
+test("a term ends before the next term's first entry, also if that names no run", () => {
+  expect([20, 21].map((first) => judgePosition(afterElection(led, 7, first, 0), seen))).toEqual(["lost", "kept"])
+})
+
+test("a record that an older release has left behind counts only within its newest segment", () => {
+  const judge = (version, term) => judgePosition(readLineage(viewOf(led), region(1, version), applied(term, 30)), seen)
+  expect([judge(1, 6), judge(1, 7), judge(2, 6)]).toEqual(["kept", "unknown", "unknown"])
+})
+
+test("a missing, malformed or unreadable record proves nothing", () => {
+  const fail = () => {
+    throw new EngineError({ reason: "io", message: "EIO" })
+  }
+  for (const get of [() => undefined, () => Uint8Array.of(10, 9), () => new Uint8Array(), fail]) {
+    expect(judgePosition(readLineage({ get }, region(1, 1), applied(6, 30)), seen)).toBe("unknown")
+  }
+})
+
+test.each([1, 9])("unsafe recovery to version %d keeps only what the replica has applied", (version) => {
+  const judge = (index: number) => {
+    const before = readLineage(viewOf(led), region(1, 1), applied(6, index))
+    return judgePosition(afterElection(afterRecovery(before, region(1, version), applied(6, index)), 9, 25, 88), seen)
+  }
+  expect([judge(19), judge(20)]).toEqual(["lost", "kept"])
+})
+
+test("an empty replacement has lost all positions, and a merge with its intact sibling does not bring them back", () => {
+  const empty = emptyLineage(region(3, 5))
+  expect(judgePosition(empty, seen)).toBe("lost")
+  const [sibling, frozen] = [afterNewVersion(led, region(1, 2)), afterNewVersion(empty, region(3, 6))]
+  const merged = afterNewVersion(beforeMerge(sibling, frozen, 7), region(1, 7))
+  expect([seen, { ...seen, version: 2 }].map((one) => judgePosition(merged, one))).toEqual(["unknown", "kept"])
+})

@@ -1,0 +1,21 @@
+/** Checks the option `tls`, for programs without types. No message shows a value, which may be a private key. */
+import { isBytes } from "@reefkv/wire"
+import { shownType } from "@reefkv/wire/internal"
+
+/** The message for a field of `tls` that has no text. */
+export const wrongPemText = (name: string, value: unknown): string => {
+  const found = typeof value === "string" ? "an empty string" : shownType(value)
+  const advice = isBytes(value) ? '. Give the path, or use readFileSync(path, "utf8")' : ""
+  return `tls.${name} must be a string with the path or the content of a PEM file, got ${found}${advice}`
+}
+
+export const wrongTls = (files: object): string | undefined => {
+  if (typeof files !== "object" || isBytes(files)) {
+    return `tls must be an object with ca, cert and key, got ${shownType(files)}`
+  }
+  for (const [name, value] of Object.entries(files)) {
+    if (!["ca", "cert", "key"].includes(name)) return `tls: unknown option ${name}; valid options are ca, cert, key`
+    if (typeof value !== "string") return wrongPemText(name, value)
+  }
+  return undefined
+}

@@ -1,0 +1,36 @@
+/** Lets the leader of the schedulers know whether this process has the same backup folder. See `SharedFolder.ts` in `backup`. */
+import { type FolderCheck, parseFolderSample } from "@reefkv/wire/internal/backupReport"
+import { Effect } from "effect"
+import { askLeader } from "./askLeader.ts"
+import { loadBackups } from "./backupArchive.ts"
+
+/** Both must be well below `backupSilentMs`, after which the leader drops a finding. */
+const pauseMs = { short: 2_000, long: 10_000 }
+
+export const keepComparingFolder = Effect.fnUntraced(function* (to: string, address: string) {
+  const { hasSample } = yield* loadBackups
+  const send = (result?: FolderCheck["result"]) =>
+    askLeader([address], { method: "POST", path: "/backups/folder", body: { address, result, to } })
+  // The leader may have a finding from before this process started.
+  let mayHaveFinding = true
+  const compare = Effect.gen(function* () {
+    const sample = parseFolderSample(yield* send())
+    if (sample === undefined) return pauseMs.short
+    if (!(yield* hasSample(to, sample))) {
+      mayHaveFinding = true
+      return yield* Effect.as(send(sample), pauseMs.short)
+    }
+    if (mayHaveFinding) yield* send("found")
+    mayHaveFinding = false
+    return pauseMs.long
+  }).pipe(
+    // An election, a leader of release 0.10 and an unreadable folder say nothing about whether the folder is shared.
+    Effect.catch(({ message, reason }) =>
+      Effect.as(
+        Effect.logDebug(`the backup's folder was not compared: ${message}`),
+        reason === "unavailable" ? pauseMs.short : pauseMs.long
+      )
+    )
+  )
+  return yield* Effect.forever(Effect.flatMap(compare, Effect.sleep))
+})

@@ -1,0 +1,56 @@
+/** Machines with their own folders under one path. Here each process has its own working directory, and all have one host name. */
+import { expect, test } from "bun:test"
+import { mkdirSync, rmSync, symlinkSync } from "node:fs"
+import { join } from "node:path"
+import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { runAt } from "../../../ctl/test/support/runCtl.ts"
+import { connect } from "../../src/index.ts"
+import { statusWith } from "./archiveChecks.ts"
+
+const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const [ofNodes, ofFollowers] = ["/proc/self/cwd/archive", "/proc/self/cwd/followed"]
+
+test.if(process.platform === "linux")(
+  "the nodes report an unshared folder until it is shared, and followers keep separate archives",
+  async () => {
+    await using stack = new AsyncDisposableStack()
+    const { directory } = stack.use(makeWorkplace())
+    const at = (name) => join(directory, name)
+    const start = (machine, ...args) => {
+      mkdirSync(at(machine), { recursive: true })
+      const started = spawnProcess({ name: `${args[0]} on ${machine}`, main, args, cwd: at(machine) })
+      return stack.adopt(started, (one) => (one.isRunning() ? one.kill() : one.ended))
+    }
+    const [host, second] = freeAddresses(2)
+    const node = (machine, own) =>
+      start(machine, "node", "--data", "db", "--host", own, "--peers", host, "--backup.to", ofNodes)
+    const leader = node("a", host)
+    node("b", second)
+    await leader.waitForLine(/is not the same on all machines: the files/)
+    const db = stack.use(await connect(host))
+    expect((await db.backupStatus()).problem).toContain(`missing on ${second}`)
+    expect(String(await runAt(host, "status"))).toContain(`missing on ${second}`)
+    symlinkSync(at("a/archive"), at("b/archive"))
+    await statusWith(db, "the report ends", ({ problem }) => problem === undefined)
+
+    const follow = (machine) => start(machine, "ctl", "--pd", host, "backup", ofFollowers, "--follow")
+    const awaitFollowers = (expected) =>
+      awaitCondition(`the followers are ${expected}`, async () => {
+        const reports = await (await fetch(`http://${host}/backups`)).json()
+        const states = reports.flatMap(({ state, to }) => (to === ofFollowers ? state : []))
+        return states.sort().join() === expected || undefined
+      })
+    const [a, b] = [follow("a"), follow("b")]
+    await awaitFollowers("following,following")
+    expect((await b.stop()).stderr).not.toContain("lost the backup")
+    expect((await db.backupStatus()).problem).toContain(`${ofFollowers} is stalled`)
+    rmSync(at("b/followed"), { recursive: true })
+    follow("b")
+    await awaitFollowers("following,following")
+    await a.stop()
+    expect(String(await runAt(host, "backup", ofFollowers, "--forget"))).toContain("running followers")
+    await awaitFollowers("following")
+    expect((await db.backupStatus()).problem).toBeUndefined()
+  },
+  180_000
+)

@@ -1,0 +1,68 @@
+/** The pace of snapshots to a process that reads its sockets only between long turns of its event loop, in virtual time. */
+import { expect, test } from "bun:test"
+import { Effect } from "effect"
+import { queueMsMax, SnapshotPacer } from "../../src/store/transport/SnapshotPacer.ts"
+
+interface Path {
+  readonly bytesPerMs: number
+  readonly roundTripMs: number
+  /** The lengths of the receiver's turns, which repeat. */
+  readonly turnsMs: ReadonlyArray<number>
+}
+
+const transfer = async (senders: number, bytes: number, { bytesPerMs, roundTripMs, turnsMs }: Path) => {
+  const result = { tookMs: 0, queuedMsMax: 0 }
+  const answers: Array<{ readonly atMs: number; readonly onAnswer: () => void }> = []
+  let drainedMs = 0
+  let turn = 0
+  let turnEndMs = 0
+  const link = {
+    nowMs: () => result.tookMs,
+    write: ({ length }: Uint8Array) =>
+      Effect.sync(() => {
+        drainedMs = Math.max(drainedMs, result.tookMs) + length / bytesPerMs
+        result.queuedMsMax = Math.max(result.queuedMsMax, drainedMs - result.tookMs)
+      }),
+    ping: (onAnswer: () => void) => {
+      const arrivalMs = Math.max(drainedMs, result.tookMs) + roundTripMs / 2
+      while (turnEndMs < arrivalMs) turnEndMs += turnsMs[turn++ % turnsMs.length]!
+      answers.push({ atMs: turnEndMs + roundTripMs / 2, onAnswer })
+    }
+  }
+  const send = () => new SnapshotPacer(link, () => {}).write(new Uint8Array(bytes))
+  const fiber = Effect.runFork(Effect.all(Array.from({ length: senders }, send), { concurrency: senders }))
+  while (fiber.pollUnsafe() === undefined) {
+    await new Promise(setImmediate)
+    const answer = answers.shift()
+    result.tookMs = answer?.atMs ?? result.tookMs
+    answer?.onAnswer()
+  }
+  return result
+}
+
+/** In this order, each empty ping meets a shorter turn than the window before it. */
+const unevenMs = [700, 480, 200, 110, 620, 340, 150]
+
+test.each([[unevenMs], [[5, 600, 110]], [[3, 800, 3, 3, 550]]])(
+  "turns of %j ms do not starve a snapshot on a fast link",
+  async (turnsMs) => {
+    const { tookMs } = await transfer(1, 10_000_000, { bytesPerMs: 100_000, roundTripMs: 1, turnsMs })
+    expect(tookMs).toBeLessThan(30_000)
+  }
+)
+
+test("a slow link to a busy receiver is used, and its queue stays below two of the receiver's turns", async () => {
+  const { queuedMsMax, tookMs } = await transfer(1, 2_000_000, { bytesPerMs: 400, roundTripMs: 1, turnsMs: unevenMs })
+  expect(tookMs).toBeLessThan(30_000)
+  expect(queuedMsMax).toBeLessThan(2 * Math.max(...unevenMs))
+})
+
+test.each([
+  [1, 300],
+  [2, 1],
+  [3, 150],
+  [4, 1]
+])("%d snapshots keep the queue of a slow link short, with a round trip of %d ms", async (senders, roundTripMs) => {
+  const { queuedMsMax } = await transfer(senders, 1_000_000, { bytesPerMs: 400, roundTripMs, turnsMs: [1] })
+  expect(queuedMsMax).toBeLessThan(2.5 * queueMsMax)
+})

@@ -1,0 +1,69 @@
+import { expect, spyOn, test } from "bun:test"
+import { errorIn } from "@reefkv/database/internal"
+import { hostOf } from "@reefkv/database/internal/rows"
+import { SpanFinder } from "../../network-client/src/watch/SpanFinder.ts"
+import { Watcher } from "../../network-client/src/watch/Watcher.ts"
+import { openSql } from "../../reefkv/src/sql.ts"
+import { advanceClock } from "../../reefkv/src/testing.ts"
+import { compare, databases, failureOf, items, many } from "./setUp.ts"
+
+const start = databases()
+
+/** Resolves when a build begins or continues its wait for the feed. */
+const nextWait = () =>
+  new Promise<void>((resolve) => {
+    const spy = spyOn(Watcher.prototype, "demand").mockImplementation(function (...args) {
+      spy.mockRestore()
+      this.demand(...args)
+      resolve()
+    })
+  })
+
+test("a build waits for a store whose first scan takes longer than several timeouts", async () => {
+  const { builds, db } = await start({ timeoutMs: 100_000 })
+  await db.in(items).putMany(many(3))
+  const registered = Promise.withResolvers<() => void>()
+  const send = spyOn(Watcher.prototype, "send").mockImplementation(function (registration) {
+    registered.resolve(() => this.send(registration))
+  })
+  const sql = openSql(db, [items])
+  const ready = failureOf(sql.ready())
+  const [endScan] = await Promise.all([registered.promise, nextWait()])
+  for (let timeouts = 0; timeouts < 5; timeouts++) {
+    const waiting = nextWait()
+    advanceClock(db, "101s")
+    expect(await Promise.race([waiting, ready])).toBeUndefined()
+  }
+  expect(send).toHaveBeenCalledTimes(1)
+  send.mockRestore()
+  endScan()
+  expect(await ready).toBe("no error")
+  expect(await compare(db, sql, items)).toHaveLength(3)
+  expect(builds).toEqual(["items first-use"])
+})
+
+test("a build still times out if its feed finds no store", async () => {
+  const { db } = await start()
+  spyOn(SpanFinder.prototype, "find").mockImplementation(() => {})
+  const failure = failureOf(openSql(db, [items], { timeoutMs: 3_600_000 })`select * from items`)
+  await nextWait()
+  advanceClock(db, "601s")
+  expect(await failure).toMatch(/^deadline.*timed out while waiting for the changes of items/)
+})
+
+test.each([
+  ["ready", "deadline", 3, "no error"],
+  ["ready", "unavailable", 3, "no error"],
+  ["ready", "unavailable", 4, "unavailable: get: failed"],
+  ["ready", "denied", 1, "denied: get: failed"],
+  ["a query", "unavailable", 1, "unavailable: get: failed"]
+])("%s, after the reason %s in %d builds: %s", async (call, reason, failures, outcome) => {
+  const { db } = await start()
+  await db.in(items).putMany(many(3))
+  const sql = openSql(db, [items])
+  const check = spyOn(hostOf.get(db.raw).shapes, "check")
+  for (let i = 0; i < failures; i++)
+    check.mockImplementationOnce(() => Promise.reject(errorIn("get", "failed", reason)))
+  expect(await failureOf(call === "ready" ? sql.ready() : sql`select * from items`)).toBe(outcome)
+  expect(await compare(db, sql, items)).toHaveLength(3)
+})
