@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { scaled } from "../packages/process/src/testing/deadlines.ts"
+import { scaled, timeScale } from "../packages/process/src/testing/deadlines.ts"
 import { quietOutput } from "./quietOutput.ts"
 import { hasNoStrayError, parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
 import { root } from "./tiers.ts"
@@ -19,8 +19,18 @@ const quietSlowestShown = 10
 export const lowPriority = 5
 /** On Linux such a process gets a ninth of the time of a normal one. */
 export const lowestPriority = 10
-/** Beside many busy processes either gets less than a tenth of a core, so its tests get longer timeouts. */
+/** Beside many busy processes `lowPriority` gets less than a tenth of a core, so its tests get longer timeouts. */
 const lowPriorityTimeScale = 5
+const lowestPriorityTimeScale = 3 * lowPriorityTimeScale
+/** The highest `TEST_TIME_SCALE` that deadlines.ts accepts. */
+const timeScaleMax = 100
+
+/** The `TEST_TIME_SCALE` of a run. A slow machine and a low priority each slow a test down, so their factors multiply. */
+export const timeScaleAt = (priority: number | undefined, machineScale = timeScale): number => {
+  if (priority === undefined) return machineScale
+  const slowdown = priority > lowPriority ? lowestPriorityTimeScale : lowPriorityTimeScale
+  return Math.min(timeScaleMax, machineScale * slowdown)
+}
 
 export const lowerPriority = (pid: number, to = lowPriority): void => setPriority(pid, Math.max(getPriority(), to))
 
@@ -114,11 +124,11 @@ export const runTests = async (
   const file = Bun.file(join(folder, "report.xml"))
   const timings = join(folder, "timings.json")
   await writeFile(timings, JSON.stringify({ version: 1, files: {} }))
-  const slowdown = priority === undefined ? 1 : lowPriorityTimeScale
+  const scale = timeScaleAt(priority)
   const flags = [
     `--timings=${timings}`,
     "--update-timings",
-    `--timeout=${slowdown * testTimeoutMs}`,
+    `--timeout=${Math.ceil((scale / timeScale) * testTimeoutMs)}`,
     "--reporter=junit",
     `--reporter-outfile=${file.name}`
   ]
@@ -129,8 +139,8 @@ export const runTests = async (
       cwd: root,
       // A process that a test starts without `env` gets these variables, not those that seed.ts sets.
       env: {
-        ...(slowdown > 1 && { TEST_TIME_SCALE: `${slowdown}` }),
         ...process.env,
+        ...(priority !== undefined && { TEST_TIME_SCALE: `${scale}` }),
         ...env,
         // Where Bun detects a coding agent, it does not name the files that pass.
         ...(quiet && { AGENT: "0" }),
