@@ -279,7 +279,8 @@ export interface Table<
   deleteMany(keys: GivenKeys<Key>): Promise<number>
   /**
    * Deletes the rows in the range, or all rows, and returns their number. Outside a transaction it deletes page by
-   * page, so an error can leave a part of the rows deleted.
+   * page, so an error can leave a part of the rows deleted. A collection that has references to it is cleared in one
+   * transaction, of up to 100,000 rows.
    */
   clear(range?: KeyRange<Key, GivenPrefix<Key>, GivenBound<Key>>): Promise<number>
   /**
