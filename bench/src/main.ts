@@ -11,8 +11,9 @@ import { costParts } from "./backup/costs.ts"
 import { restoreParts } from "./backup/restores.ts"
 import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
-import { systemNames } from "./cluster/systems.ts"
+import { etcdName, systemNames } from "./cluster/systems.ts"
 import type { OperationKind } from "./cluster/Target.ts"
+import { tikvName } from "./cluster/tikv.ts"
 import { benchEmbedded, embeddedDefaults, embeddedParts } from "./embedded/embedded.ts"
 import { benchFailover, failoverDefaults } from "./failover/failover.ts"
 import { benchFaults, faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
@@ -44,7 +45,7 @@ import { type BenchName, benchNames, tinyOptions } from "./tiny.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { usage } from "./usage.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
-import { benchYcsb, ycsbDefaults } from "./ycsb/ycsb.ts"
+import { benchYcsb, driverNames, ycsbDefaults } from "./ycsb/ycsb.ts"
 
 const flags = {
   args: process.argv.slice(2),
@@ -78,6 +79,7 @@ const flags = {
     window: { type: "string" },
     svg: { type: "string" },
     workloads: { type: "string" },
+    drivers: { type: "string" },
     records: { type: "string" },
     life: { type: "string" },
     overwrites: { type: "string" },
@@ -180,6 +182,18 @@ const engineOf = async (name: string, text: string, needs?: typeof durable): Pro
 
 const enginesOf = (name: "engine" | "engines" | "systems", usual: ReadonlyArray<string>, needs?: typeof durable) =>
   Promise.all(values[name]?.split(",").map((one) => engineOf(name, one, needs)) ?? usual)
+
+const storesMax = 9
+
+/** The flags of a benchmark that runs each system as one scheduler and its stores. */
+const besideTikv = async (usualStores: number, needs?: typeof durable) => {
+  const names = values.systems?.split(",") ?? [tikvName, "sqlite"]
+  if (names.includes(etcdName)) throw new Error("--systems: this form takes tikv and engines, but not etcd")
+  return {
+    systems: await Promise.all(names.map((name) => (name === tikvName ? name : engineOf("systems", name, needs)))),
+    stores: ifGiven(values.stores, (text) => whole("stores", text, storesMax)) ?? usualStores
+  }
+}
 
 const operations: ReadonlyArray<OperationKind> = ["put", "get", "batchPut", "batchGet"]
 
@@ -301,8 +315,12 @@ const benches = {
     }),
   ycsb: async (json: string | undefined) =>
     plan(benchYcsb, {
-      systems: await enginesOf("systems", ycsbDefaults.systems),
-      workloads: listOf("workloads", values.workloads, workloadNames),
+      // Beside other benchmarks, --stores is the option of `scheduler`.
+      ...((positionals.length === 1 && values.stores !== undefined) || values.systems?.split(",").includes(tikvName)
+        ? await besideTikv(3)
+        : { systems: await enginesOf("systems", ycsbDefaults.systems), stores: undefined }),
+      drivers: listOf("drivers", values.drivers, driverNames),
+      workloads: listOf("workloads", values.workloads, ["load", ...workloadNames]).filter((name) => name !== "load"),
       records: number("records", values.records, ycsbDefaults.records),
       concurrency: number("concurrency", values.concurrency, ycsbDefaults.concurrency),
       rounds: number("rounds", values.rounds, ycsbDefaults.rounds),

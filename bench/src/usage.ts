@@ -109,6 +109,12 @@ mixed, ycsb
   --concurrency N        requests at the same time (default ${mixedDefaults.concurrency})
   --rounds N, --seconds N
 
+ycsb
+  --systems LIST         also takes tikv, which needs pd-server and tikv-server on the PATH, and implies --stores 3
+  --stores N             one scheduler and N stores instead of three nodes; the default systems are then tikv,sqlite
+  --drivers LIST         of txn, raw (default both)
+  --workloads load       only the load, which always runs
+
 embedded
   --only LIST            start: from the import to the first write; idle: a store without calls; tasks (default: all)
   --rounds N             interleaved rounds (default ${embeddedDefaults.rounds})

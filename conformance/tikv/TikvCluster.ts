@@ -5,7 +5,7 @@
  *
  * `await using` kills the processes and deletes the folder. It rejects if a server has panicked or ended by itself.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import {
   type Flags,
@@ -26,6 +26,8 @@ export interface TikvOptions {
   readonly apiVersion?: "V1" | "V2"
   /** A folder that `ctl certs` has filled. Without it there is no TLS. */
   readonly certificates?: string
+  /** Where the new folder of TiKV and PD is created, to choose their disk. */
+  readonly parent?: string
   readonly storeSettings?: Settings
   readonly pdSettings?: Settings
   /** Starts ReefKV's scheduler with these flags, in place of PD. */
@@ -92,6 +94,13 @@ export class Server {
     this.options = options
   }
 
+  /** The process id of the last start. */
+  get pid(): number {
+    const run = this.runs.at(-1)
+    if (run === undefined) throw new Error(`${this.name} was never started`)
+    return run.pid
+  }
+
   /** Resolves when the server is ready. */
   async start(): Promise<void> {
     const { flags, logFolder, main, name, probe } = this.options
@@ -139,10 +148,12 @@ export class TikvCluster implements AsyncDisposable {
   readonly api: PdApi
   readonly pd: Server
   readonly stores: Array<Server> = []
+  private readonly folder: string
 
   private constructor(options: TikvOptions) {
     const [address = ""] = freeAddresses(1)
     this.options = options
+    this.folder = options.parent === undefined ? this.workplace.directory : mkdtempSync(join(options.parent, "tikv-"))
     this.address = address
     this.api = new PdApi(address, options.certificates)
     this.pd = options.schedulerFlags === undefined ? this.makePd() : this.makeScheduler(options.schedulerFlags)
@@ -191,6 +202,10 @@ export class TikvCluster implements AsyncDisposable {
     return store
   }
 
+  dataFolderOf(serverName: string): string {
+    return join(this.folder, serverName, "data")
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const crashes = await this.stop()
     if (crashes.length > 0) throw new Error(`a server has crashed:\n${crashes.join("\n")}`)
@@ -201,6 +216,7 @@ export class TikvCluster implements AsyncDisposable {
     await Promise.all(servers.map((server) => server.kill()))
     const crashes = servers.flatMap((server) => server.crashes())
     await this.workplace[Symbol.asyncDispose]()
+    if (this.options.parent !== undefined) rmSync(this.folder, { recursive: true, force: true })
     return crashes
   }
 
@@ -244,11 +260,11 @@ export class TikvCluster implements AsyncDisposable {
 
   /** Creates a server's folder and its configuration file. */
   private configure(name: string, settings: Settings) {
-    const folder = join(this.workplace.directory, name)
+    const folder = join(this.folder, name)
     const [config, logFolder] = [join(folder, "config.toml"), join(folder, "log")]
     mkdirSync(logFolder, { recursive: true })
     writeFileSync(config, `${tomlOf(settings)}\n`)
-    const flags = { config, "data-dir": join(folder, "data"), "log-file": join(logFolder, "server.log") }
+    const flags = { config, "data-dir": this.dataFolderOf(name), "log-file": join(logFolder, "server.log") }
     return { name, logFolder, flags }
   }
 }

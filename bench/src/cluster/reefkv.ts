@@ -28,10 +28,11 @@ export interface ReefCluster {
   readonly control: Control
   /** Starts the stopped store at this position of `stores` again, with its data and its address. */
   startAgain(index: number): Promise<void>
+  startSchedulerAgain(): Promise<void>
   stop(): Promise<void>
 }
 
-const replicas = 3
+export const replicas = 3
 const voter = 0
 
 export const ownRoot = fileURLToPath(new URL("../../..", import.meta.url))
@@ -61,12 +62,14 @@ export const untilReplicated = (control: Control, stores: number): Promise<true>
 /** Starts the cluster. It is ready when every store has a replica of every region and every region has a leader. */
 export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const { directory, engine } = options
-  const scheduler = start(options.root, "scheduler", "scheduler", {
-    "server.addr": "127.0.0.1:0",
-    "storage.engine": engine,
-    "storage.data-dir": join(directory, "scheduler"),
-    ...options.schedulerFlags
-  })
+  const startScheduler = (address: string) =>
+    start(options.root, "scheduler", "scheduler", {
+      "server.addr": address,
+      "storage.engine": engine,
+      "storage.data-dir": join(directory, "scheduler"),
+      ...options.schedulerFlags
+    })
+  let scheduler = startScheduler("127.0.0.1:0")
   const schedulerAddress = (await scheduler.line(/listening on (\S+)/))[1]!
   const startStore = async (number: number, address = "127.0.0.1:0") => {
     const child = start(
@@ -92,12 +95,18 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const control = await openControl(schedulerAddress)
   await untilReplicated(control, options.stores)
   return {
-    scheduler,
+    get scheduler() {
+      return scheduler
+    },
     schedulerAddress,
     stores,
     control,
     startAgain: async (index) => {
       stores[index] = await startStore(index + 1, stores[index]?.address)
+    },
+    startSchedulerAgain: async () => {
+      scheduler = startScheduler(schedulerAddress)
+      await scheduler.line(/listening on/)
     },
     stop: async () => {
       await control.close()

@@ -2,16 +2,15 @@
  * The systems that benchmarks of clusters measure: etcd, and ReefKV on each engine that a configuration can name. With `--against`
  * each engine is measured twice, with this version of the project and with that of another checkout.
  */
-import { rmSync } from "node:fs"
-import { mkdtemp } from "node:fs/promises"
-import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { engineKinds } from "@reefkv/config"
+import { temporaryDirectory } from "../process/temporaryDirectory.ts"
 import { startDefaultNodes } from "./defaultNodes.ts"
 import { etcdVersion, startEtcd } from "./etcd.ts"
 import type { Engine } from "./reefkv.ts"
 import { reefTarget } from "./reefTarget.ts"
 import type { Target } from "./Target.ts"
+import { tikvName } from "./tikv.ts"
 
 export const etcdName = "etcd"
 export const systemNames = [etcdName, ...engineKinds] as const
@@ -51,7 +50,8 @@ export const entrantsOf = async (
 ): Promise<ReadonlyArray<Entrant>> => {
   const entrants: Array<Entrant> = []
   for (const system of systems) {
-    if (system !== etcdName) entrants.push(...(await versionsOf(system, against)))
+    if (system === tikvName) entrants.push({ name: tikvName, system, root: undefined })
+    else if (system !== etcdName) entrants.push(...(await versionsOf(system, against)))
     else if (etcdVersion() !== undefined) entrants.push({ name: etcdName, system, root: undefined })
     else console.log("etcd is not installed: only ReefKV is measured, without a comparison.")
   }
@@ -69,18 +69,13 @@ export const withTargets = async <A>(
   { entrants, parent }: WithTargetsOptions,
   use: (targets: ReadonlyArray<Target>) => Promise<A>
 ): Promise<A> => {
-  const directory = await mkdtemp(join(parent ?? tmpdir(), "reefkv-bench-"))
-  // Also if the benchmark is interrupted: the data can be many gigabytes.
-  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
-  process.once("exit", remove)
+  using directory = temporaryDirectory(parent)
   const targets: Array<Target> = []
   try {
-    for (const entrant of entrants) targets.push(await start(entrant, directory))
+    for (const entrant of entrants) targets.push(await start(entrant, directory.path))
     return await use(targets)
   } finally {
     for (const target of targets) await target.close()
-    process.off("exit", remove)
-    remove()
   }
 }
 

@@ -48,6 +48,12 @@ export const memoryOf = (pid: number): Memory => {
   }
 }
 
+/** The sums over these processes. `residentMb` counts the pages of a shared executable once for each process. */
+export const totalMemory = (pids: ReadonlyArray<number>) => {
+  const sumMb = (field: keyof Memory) => pids.reduce((sum, pid) => sum + memoryOf(pid)[field], 0) / 1e6
+  return { residentMb: sumMb("residentBytes"), anonymousMb: sumMb("anonymousBytes") }
+}
+
 const numberIn = (path: string, name: string): number => {
   try {
     return Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(readFileSync(path, "utf8"))?.[1] ?? 0)

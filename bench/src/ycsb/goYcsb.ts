@@ -9,6 +9,8 @@ export interface YcsbRun {
   /** Transactions that have lost against another one. go-ycsb does not repeat them. */
   readonly conflicts: number
   readonly failed: number
+  /** Over all calls, including conflicts and failures. */
+  readonly p99Ms: number
   readonly clientCpuSeconds: number
 }
 
