@@ -179,7 +179,7 @@ export class Mirror {
     const open = store.txnClient && openCommitFeedOf(store.txnClient)
     if (open === undefined) throw errorIn("sql", "this database has no change feed", "refused")
     const { clients, close } = await openClients(
-      open(this.snapshotTs, () => this.onProgress(), tuplesWith(rowsOf(this.name)), { wantsQuickResume: true })
+      open(this.snapshotTs, () => this.onProgress(), tuplesWith(rowsOf(this.name)))
     )
     this.feed = clients
     this.closeFeed = close

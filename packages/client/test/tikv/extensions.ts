@@ -2,7 +2,7 @@
 
 /** By message. Messages that only these fields and `ownMethods` have are not listed. */
 export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "cdcpb.ChangeDataRequest": ["wants_range_deletions", "wants_positions", "positions", "wants_quick_resume"],
+  "cdcpb.ChangeDataRequest": ["wants_range_deletions", "wants_positions", "positions"],
   "cdcpb.Error": ["range_deleted", "commits_dropped", "history_lost"],
   "cdcpb.Event": ["position", "history_kept"],
   "kvrpcpb.BatchGetRequest": ["page"],

@@ -11,8 +11,7 @@ const { ChangeDataRequest, Event_LogType, Event_Row_OpType } = cdcpb
 export const registerRequest = (
   routing: Routing,
   { region, requestId, span }: Registration,
-  positions: Array<metapb.LogPosition>,
-  wantsQuickResume = false
+  positions: Array<metapb.LogPosition>
 ): cdcpb.ChangeDataRequest => {
   const { end, start } = routing.codec.encodeRegionRange(span.range)
   return ChangeDataRequest.create({
@@ -22,7 +21,7 @@ export const registerRequest = (
     startKey: start,
     endKey: end,
     wantsRangeDeletions: isKnownToHave(routing, "rangeDeletionEvents"),
-    ...(isKnownToHave(routing, "feedPositions") && { wantsPositions: true, positions, wantsQuickResume }),
+    ...(isKnownToHave(routing, "feedPositions") && { wantsPositions: true, positions }),
     requestId
   })
 }

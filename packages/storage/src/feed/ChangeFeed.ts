@@ -198,7 +198,6 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       sinceTs: checkpointTs,
       form: { commitsOnly: stream.isAsking, oldValues: extraOp === kvrpcpb.ExtraOp.ReadOldValue },
       wantsRangeDeletions: request.wantsRangeDeletions,
-      wantsQuickResume: request.wantsQuickResume,
       seen: request.wantsPositions ? request.positions : undefined,
       phase: "scanning",
       resolvedTs: checkpointTs,

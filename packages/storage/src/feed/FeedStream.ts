@@ -41,7 +41,6 @@ export interface Registration {
   readonly form: RowForm
   /** See DeletedRanges.ts. */
   readonly wantsRangeDeletions: boolean
-  readonly wantsQuickResume?: boolean
   /** The positions that the client has returned. Undefined if it wants none. */
   readonly seen?: ReadonlyArray<metapb.LogPosition> | undefined
   /** The region's current position, once the registration gets its writes. */

@@ -13,7 +13,7 @@ import {
   regionError
 } from "@reefkv/wire"
 import { Effect, Option, Semaphore } from "effect"
-import type { RowChecks, RowsRead } from "../backup/RowChecks.ts"
+import type { RowChecks } from "../backup/RowChecks.ts"
 import { answerToFailure, readFailure } from "../region/readFailure.ts"
 import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
@@ -126,11 +126,7 @@ export class InitialScans {
       }
       // Backups and SQL copies read on demand. They use no row before the next resolved timestamp.
       if (stream.isOnDemand && this.parts.rowChecks.canCheck) {
-        const expected = () => attached.commitsSince?.(sinceTs, clipped)
-        // The digests of all versions cost more than the scan, and each change of the leader would make queries wait for them.
-        const isComplete = this.mayResumeQuickly(registration, attached) && expected()?.equals(scan.found)
-        const reads = scan.rowsRead().filter(({ cf }) => !(isComplete && cf === "write"))
-        const failure = yield* this.checkScan(regionId, scan, reads, expected)
+        const failure = yield* this.checkScan(regionId, scan, () => attached.commitsSince?.(sinceTs, clipped))
         if (failure !== undefined) return failure
       }
       if (isOver(registration)) return undefined
@@ -141,20 +137,14 @@ export class InitialScans {
     }
   )
 
-  /** A backup does not ask for this, because the recent commits can lack one that a Raft snapshot has brought. */
-  private mayResumeQuickly({ seen = [], wantsQuickResume }: Registration, { isKept, region }: Attached): boolean {
-    return wantsQuickResume === true && seen.length > 0 && isKept && this.parts.rowChecks.ofRegion(region) === undefined
-  }
-
   /** Returns an error if the scan may have missed a commit because of a mismatch. */
   private checkScan(
     regionId: RegionId,
     scan: ChangeScan,
-    reads: ReadonlyArray<RowsRead>,
     expected: () => CommitTally | undefined
   ): Effect.Effect<errorpb.Error | undefined> {
     const { router, rowChecks } = this.parts
-    return Effect.map(rowChecks.verify(regionId, reads), (error) => {
+    return Effect.map(rowChecks.verify(regionId, scan.rowsRead()), (error) => {
       if (error === undefined) return undefined
       const isOfRows = error.range !== undefined && error.cf !== "raft"
       if (isOfRows && router.isOnlyCopy?.(regionId) && expected()?.equals(scan.found)) return undefined

@@ -1228,8 +1228,6 @@ export interface ChangeDataRequest {
   wantsPositions: boolean
   /** ReefKV's own: the last positions that the client got for keys of this request. */
   positions: metapb.LogPosition[]
-  /** ReefKV's own: queries wait for this feed, so the store may check its scan against the recent commits instead of the digests. */
-  wantsQuickResume: boolean
 }
 
 function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): ChangeDataRequest {
@@ -1248,16 +1246,11 @@ function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): Change
     scanPriority: partial.scanPriority ?? 0,
     wantsRangeDeletions: partial.wantsRangeDeletions ?? false,
     wantsPositions: partial.wantsPositions ?? false,
-    positions: partial.positions ?? [],
-    wantsQuickResume: partial.wantsQuickResume ?? false
+    positions: partial.positions ?? []
   }
 }
 
 export function writeChangeDataRequest(m: ChangeDataRequest, w: Writer): void {
-  if (m.wantsQuickResume) {
-    w.bool(m.wantsQuickResume)
-    w.tag(16024)
-  }
   for (let i = m.positions.length - 1; i >= 0; i--) {
     const start = w.mark()
     metapb.writeLogPosition(m.positions[i]!, w)
@@ -1367,8 +1360,7 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
     scanPriority: 0,
     wantsRangeDeletions: false,
     wantsPositions: false,
-    positions: [],
-    wantsQuickResume: false
+    positions: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1442,11 +1434,8 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
         r.leave(to)
         break
       }
-      case 16024:
-        m.wantsQuickResume = r.bool()
-        break
       default:
-        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 2000, 2001, 2002, 2003])
+        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 2000, 2001, 2002])
     }
   }
   return m
