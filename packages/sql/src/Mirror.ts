@@ -104,6 +104,12 @@ export class Mirror {
     if (this.nextExpiryMs <= msOf(ts)) this.nextExpiryMs = await this.write("expire", this.name, msOf(ts))
   }
 
+  /** Reads from the region that the feed waits for. No row has the key, so no lock delays the answer. */
+  async probe(): Promise<void> {
+    const start = this.feed?.slowestKey() ?? tuplesWith(rowsOf(this.name)).start
+    await this.parts.host.store.snapshot().get(Uint8Array.from([...start, 0]))
+  }
+
   throwIfEnded(): void {
     if (this.ended !== undefined) throw this.ended.error
   }

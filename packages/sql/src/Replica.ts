@@ -10,6 +10,8 @@ import { SqlThread } from "./SqlThread.ts"
 
 /** The most builds of a table that one call waits for. */
 const attemptsMax = 4
+/** While `ready` waits, it checks this often that the stores still answer. */
+const probeEveryMs = 1_000
 
 export class Replica {
   private readonly host: Host
@@ -64,10 +66,25 @@ export class Replica {
     }
   }
 
+  /** A feed waits for a dead store as for a slow one. So this fails when an ordinary read gets no answer. */
+  ready(call: Call): Promise<void> {
+    return Promise.race([this.read(this.tables, call, async () => {}, { isPatient: true }), this.probeUntilEnd(call)])
+  }
+
   async close(what: string): Promise<void> {
     this.closed ??= errorIn("sql", `${what} is closed`, "closed")
     this.calls.failAll(this.closed)
     await this.thread?.close(this.closed)
+  }
+
+  private async probeUntilEnd({ signal }: Call): Promise<void> {
+    for (;;) {
+      await this.host.background.clock.pause(probeEveryMs, signal)
+      signal.throwIfAborted()
+      const probes = await Promise.allSettled(Array.from(this.mirrors.values(), (mirror) => mirror.probe()))
+      // Any other error is an answer. The build reports it if it concerns the rows.
+      for (const probe of probes) if (probe.status === "rejected" && isUnanswered(probe.reason)) throw probe.reason
+    }
   }
 
   private usableThread(): SqlThread {

@@ -58,7 +58,7 @@ export const openSql = (
 
   const ready: Sql["ready"] = async (callOptions) => {
     checkCaller(host)
-    await withCaller(calls.run((call) => replica.read(all, call, async () => {}, { isPatient: true }), callOptions))
+    await withCaller(calls.run((call) => replica.ready(call), callOptions))
   }
 
   const { signal } = host.background

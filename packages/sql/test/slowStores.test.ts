@@ -5,6 +5,7 @@ import { SpanFinder } from "../../network-client/src/watch/SpanFinder.ts"
 import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock } from "../../reefkv/src/testing.ts"
+import { interruptFeeds } from "../../reefkv/test/interruptFeeds.ts"
 import { compare, databases, failureOf, items, many } from "./setUp.ts"
 
 const start = databases()
@@ -49,6 +50,21 @@ test("a build still times out if its feed finds no store", async () => {
   await nextWait()
   advanceClock(db, "601s")
   expect(await failure).toMatch(/^deadline.*timed out while waiting for the changes of items/)
+})
+
+test.each(["new", "built"])("ready fails with the first unanswered read while a %s copy waits", async (state) => {
+  const { db } = await start()
+  const sql = openSql(db, [items])
+  const interrupt = interruptFeeds()
+  if (state === "built") await sql.ready()
+  spyOn(Watcher.prototype, "send").mockImplementation(() => {})
+  interrupt("kept")
+  const failure = failureOf(sql.ready())
+  await nextWait()
+  const get = () => Promise.reject(errorIn("get", "no answer", "unavailable"))
+  spyOn(hostOf.get(db.raw).store, "snapshot").mockReturnValueOnce({ get })
+  advanceClock(db, "1s")
+  expect(await failure).toBe("unavailable: get: no answer")
 })
 
 test.each([
