@@ -34,6 +34,9 @@ import { benchNewest, newestDefaults } from "./newest/newest.ts"
 import { benchOwners, ownersDefaults } from "./owners/owners.ts"
 import { benchPath, pathDefaults } from "./path/path.ts"
 import { benchPressure, pressureDefaults } from "./pressure/pressure.ts"
+import { comparisonDefaults } from "./regions/comparison.ts"
+import { compareIdle, idleParts } from "./regions/idleClusters.ts"
+import { compareSplits, splitParts } from "./regions/splits.ts"
 import { withPrefix } from "./report.ts"
 import { benchRestart, restartDefaults } from "./restart/restart.ts"
 import { benchScaling } from "./scaling/scaling.ts"
@@ -185,13 +188,15 @@ const enginesOf = (name: "engine" | "engines" | "systems", usual: ReadonlyArray<
 
 const storesMax = 9
 
+const namesTikv = (): boolean => given.systems?.split(",").includes(tikvName) === true
+
 /** The flags of a benchmark that runs each system as one scheduler and its stores. */
-const besideTikv = async (usualStores: number, needs?: typeof durable) => {
+const besideTikv = async (needs?: typeof durable) => {
   const names = values.systems?.split(",") ?? [tikvName, "sqlite"]
   if (names.includes(etcdName)) throw new Error("--systems: this form takes tikv and engines, but not etcd")
   return {
     systems: await Promise.all(names.map((name) => (name === tikvName ? name : engineOf("systems", name, needs)))),
-    stores: ifGiven(values.stores, (text) => whole("stores", text, storesMax)) ?? usualStores
+    stores: ifGiven(values.stores, (text) => whole("stores", text, storesMax)) ?? comparisonDefaults.stores
   }
 }
 
@@ -215,6 +220,21 @@ const steady = async (rate: string, json: string | undefined): Promise<Run> =>
     directory: values.directory,
     json
   })
+
+const regionsMax = 100_000
+
+/** If several benchmarks run, `--systems` is meant for the others, unless it names TiKV. */
+const isComparison = (): boolean => (positionals.length === 1 && values.systems !== undefined) || namesTikv()
+
+const comparison = async <Part extends string>(parts: ReadonlyArray<Part>, json: string | undefined) => ({
+  ...(await besideTikv(durable)),
+  parts: listOf("only", values.only, parts),
+  regions: ifGiven(values.regions, (text) => whole("regions", text, regionsMax)) ?? comparisonDefaults.regions,
+  rounds: ifGiven(values.rounds, (text) => whole("rounds", text, roundsMax)) ?? comparisonDefaults.rounds,
+  against: values.against,
+  directory: values.directory,
+  json
+})
 
 const slicesMax = 10_000
 
@@ -316,8 +336,8 @@ const benches = {
   ycsb: async (json: string | undefined) =>
     plan(benchYcsb, {
       // Beside other benchmarks, --stores is the option of `scheduler`.
-      ...((positionals.length === 1 && values.stores !== undefined) || values.systems?.split(",").includes(tikvName)
-        ? await besideTikv(3)
+      ...((positionals.length === 1 && values.stores !== undefined) || namesTikv()
+        ? await besideTikv()
         : { systems: await enginesOf("systems", ycsbDefaults.systems), stores: undefined }),
       drivers: listOf("drivers", values.drivers, driverNames),
       workloads: listOf("workloads", values.workloads, ["load", ...workloadNames]).filter((name) => name !== "load"),
@@ -360,15 +380,20 @@ const benches = {
       json
     }),
   idle: async (json: string | undefined) =>
-    plan(benchIdle, {
-      regions: number("regions", values.regions, idleDefaults.regions),
-      spread: number("spread", values.spread, idleDefaults.spread),
-      engine: await engineOf("engine", values.engine ?? idleDefaults.engine),
-      windowSeconds: number("window", values.window, idleDefaults.windowSeconds),
-      against: values.against,
-      directory: values.directory,
-      json
-    }),
+    isComparison()
+      ? plan(compareIdle, {
+          ...(await comparison(idleParts, json)),
+          windowSeconds: ifGiven(values.window, (text) => positive("window", text)) ?? idleDefaults.windowSeconds
+        })
+      : plan(benchIdle, {
+          regions: number("regions", values.regions, idleDefaults.regions),
+          spread: number("spread", values.spread, idleDefaults.spread),
+          engine: await engineOf("engine", values.engine ?? idleDefaults.engine),
+          windowSeconds: number("window", values.window, idleDefaults.windowSeconds),
+          against: values.against,
+          directory: values.directory,
+          json
+        }),
   memory: async (json: string | undefined) => {
     const parts = listOf("only", values.only, memoryParts)
     return plan(benchMemory, {
@@ -396,12 +421,14 @@ const benches = {
       json
     }),
   split: async (json: string | undefined) =>
-    plan(benchSplits, {
-      engines: await enginesOf("engine", engineKinds),
-      keys: number("keys", values.keys, splitDefaults.keys),
-      directory: values.directory,
-      json
-    }),
+    isComparison()
+      ? plan(compareSplits, await comparison(splitParts, json))
+      : plan(benchSplits, {
+          engines: await enginesOf("engine", engineKinds),
+          keys: number("keys", values.keys, splitDefaults.keys),
+          directory: values.directory,
+          json
+        }),
   spread: (json: string | undefined) =>
     plan(benchSpread, {
       parts: listOf("only", values.only, spreadParts),

@@ -26,6 +26,9 @@ import { newestDefaults } from "./newest/newest.ts"
 import { ownersDefaults } from "./owners/owners.ts"
 import { pathDefaults } from "./path/path.ts"
 import { pressureDefaults } from "./pressure/pressure.ts"
+import { comparisonDefaults } from "./regions/comparison.ts"
+import { idleParts } from "./regions/idleClusters.ts"
+import { splitParts } from "./regions/splits.ts"
 import { restartDefaults } from "./restart/restart.ts"
 import { schedulerDefaults } from "./scheduler/scheduler.ts"
 import { splitDefaults } from "./split/split.ts"
@@ -64,7 +67,7 @@ app
   --rounds N             measures all systems in turn N times, and reports each row's median (default ${appDefaults.rounds})
   --seconds N            duration of the suite hot-row (default ${appDefaults.seconds})
   --profile DIR          writes a CPU profile of ReefKV's calling process for each row
-  --port N               the first of three loopback ports for servers (default: free ones)
+  --port N               the first of three loopback ports for servers (default: free ones, which tikv always takes)
   --node FILE            the Node to measure (default: the one on PATH)
   --paired               compares the CPU time with --against in alternating slices, and gives a verdict for each row;
                          each version then needs six ports
@@ -159,6 +162,14 @@ scheduler
 split
   --engine NAME          ${engineKinds.join(" or ")} (default all)
   --keys N               keys to put (default ${splitDefaults.keys})
+
+split --systems LIST, idle --systems LIST
+  --systems LIST         of tikv, sqlite, rocksdb: compares whole clusters, each with one scheduler
+  --only LIST            for split, of ${splitParts.join(", ")}; for idle, of ${idleParts.join(", ")} (default all)
+  --stores N             (default ${comparisonDefaults.stores})
+  --regions N            (default ${comparisonDefaults.regions})
+  --rounds N             interleaved rounds of the splits and the starts (default ${comparisonDefaults.rounds})
+  --against DIR, and for idle --window N
 
 spread
   --only LIST            of ${spreadParts.join(", ")} (default all)

@@ -43,7 +43,7 @@ export interface Task {
 }
 
 export interface ServerAddress {
-  readonly pid: number
+  readonly pids: ReadonlyArray<number>
   /** On 127.0.0.1. The owner of a directory has none. */
   readonly port: number | undefined
 }

@@ -84,7 +84,7 @@ const prepare = async (
   const hasReefkv = systems.some(isReefkv)
   const [reefkvModule, others, program] = await Promise.all([
     // A run of the other systems alone never imports the package.
-    hasReefkv ? own.build(join(directory, "package")) : "",
+    hasReefkv || systems.includes("tikv") ? own.build(join(directory, "package")) : "",
     hasReefkv ? buildOthers(against, directory) : [],
     buildAppProgram(directory)
   ])

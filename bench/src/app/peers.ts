@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { ownRoot } from "../cluster/reefkv.ts"
+import { tikvVersion } from "../cluster/tikv.ts"
 import type { SystemName } from "./suites.ts"
 
 export const peersFolder = join(ownRoot, "bench/peers")
@@ -30,6 +31,7 @@ export const serverVersionsFor = (systems: ReadonlyArray<SystemName>): ReadonlyA
   const folder = systems.some(needsPostgres) ? postgresFolder() : undefined
   return [
     ...(folder === undefined ? [] : [`Postgres ${firstMatch([join(folder, "postgres"), "--version"], /(\d+[.\d]*)/)}`]),
+    ...(systems.includes("tikv") ? [tikvVersion()] : []),
     ...(systems.includes("bullmq") ? [`Redis ${firstMatch(["redis-server", "--version"], /v=(\S+)/)}`] : [])
   ]
 }

@@ -3,7 +3,9 @@ import { mkdir, readFile, rm, writeFile } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
+import type { Servers } from "../cluster/Servers.ts"
 import { otherName } from "../cluster/systems.ts"
+import { startTikv } from "../cluster/tikv.ts"
 import { spawnChild } from "../process/child.ts"
 import { endedChildrenCpuMs } from "../process/procfs.ts"
 import { peersFolder } from "./peers.ts"
@@ -77,11 +79,20 @@ const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> =
   return passes.filter((pass) => pass.rows.length > 0)
 }
 
+const runProgram = (task: Task, { node, program }: Launcher): Promise<void> =>
+  spawnChild(`the phase ${task.phase}`, [...node, program, JSON.stringify(task)]).finished()
+
 /** Runs one phase in a new process, while the system's server runs. */
 export const runTask = async (task: Task, launcher: Launcher, ports: Ports): Promise<void> => {
   await using server = await startServer(task, launcher, ports)
-  const argument = JSON.stringify({ ...task, server: server?.address })
-  await spawnChild(`the phase ${task.phase}`, [...launcher.node, launcher.program, argument]).finished()
+  await runProgram({ ...task, server: server?.address }, launcher)
+}
+
+/** Like the other servers, TiKV starts again after the load. */
+const runOnTikv = async (task: Task, launcher: Launcher, tikv: Servers): Promise<void> => {
+  if (task.phase !== "load") await tikv.startAgain()
+  await runProgram({ ...task, server: { pids: tikv.pids(), port: Number(tikv.address.split(":")[1]) } }, launcher)
+  await tikv.kill()
 }
 
 const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, setup: Setup): Promise<SystemRun> => {
@@ -95,6 +106,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
   for (const { phases, rows, size } of passesOf(plan)) {
     await mkdir(dataDirectory)
     try {
+      await using tikv = system === "tikv" ? await startTikv(1, dataDirectory) : undefined
       for (const phase of phases) {
         const task: Task = {
           phase,
@@ -113,7 +125,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
           server: undefined
         }
         const beforeMs = endedChildrenCpuMs(process.pid)
-        await runTask(task, setup, ports)
+        await (tikv === undefined ? runTask(task, setup, ports) : runOnTikv(task, setup, tikv))
         const label = phase === "order-entry" ? rows.join() : phase
         totalCpuMs[label] = (totalCpuMs[label] ?? 0) + endedChildrenCpuMs(process.pid) - beforeMs
       }

@@ -55,7 +55,15 @@ const startRedis = ({ dataDirectory }: Task, port: number): Starting => {
 const startNode = (task: Task, node: Launcher["node"], [port, storePort, statusPort]: Ports): Starting => {
   const child = spawnChild("reefkv node", [
     ...[...node, join(dirname(task.reefkvModule), "reefkv.js"), "node", "--data", task.dataDirectory],
-    ...["--host", `127.0.0.1:${port}`, "--node.store-port", String(storePort), "--node.status-port", String(statusPort)]
+    ...[
+      "--host",
+      `127.0.0.1:${port}`,
+      "--node.store-port",
+      String(storePort),
+      "--node.status-port",
+      String(statusPort)
+    ],
+    ...(task.system === "reefkv-node-rocksdb" ? ["--storage.engine", "rocksdb"] : [])
   ])
   return { child, port, readyLine: new RegExp(`:${storePort}\\b`) }
 }
@@ -79,6 +87,7 @@ const start = async (task: Task, launcher: Launcher, ports: Ports): Promise<Star
     case "bullmq":
       return startRedis(task, ports[0])
     case "reefkv-node":
+    case "reefkv-node-rocksdb":
       return startNode(task, launcher.node, ports)
     case "reefkv-guest":
       return startOwner(task, launcher)
@@ -102,5 +111,5 @@ export const startServer = async (
     await child.stop()
     throw error
   }
-  return { address: { pid: child.pid, port }, [Symbol.asyncDispose]: () => child.stop() }
+  return { address: { pids: [child.pid], port }, [Symbol.asyncDispose]: () => child.stop() }
 }

@@ -5,14 +5,17 @@ export type SuiteName = (typeof suiteNames)[number]
 
 /**
  * `reefkv` opens the directory itself. `reefkv-trim` does so with a `trim()` in its schema, and `reefkv-rocksdb` with the RocksDB
- * engine. `reefkv-guest` opens a directory that another process owns.
+ * engine. `reefkv-guest` opens a directory that another process owns. `reefkv-node-rocksdb` is a node with the RocksDB engine.
+ * `tikv` is this package as the client of PD and one TiKV store.
  */
 export const appSystems = [
   "reefkv",
   "reefkv-trim",
   "reefkv-rocksdb",
   "reefkv-node",
+  "reefkv-node-rocksdb",
   "reefkv-guest",
+  "tikv",
   "sqlite",
   "sqlite-unprepared",
   "postgres",
@@ -22,9 +25,17 @@ export const appSystems = [
 export type SystemName = (typeof appSystems)[number]
 
 /** These systems are measured only if `--systems` names them. */
-export const onRequest: ReadonlyArray<SystemName> = ["reefkv-trim", "reefkv-rocksdb", "sqlite-unprepared"]
+export const onRequest: ReadonlyArray<SystemName> = [
+  "reefkv-trim",
+  "reefkv-rocksdb",
+  "reefkv-node-rocksdb",
+  "tikv",
+  "sqlite-unprepared"
+]
 
 export const isReefkv = (system: SystemName): boolean => system.startsWith("reefkv")
+
+export const isNode = (system: SystemName): boolean => system.startsWith("reefkv-node")
 
 const reads = [
   "get",
@@ -73,7 +84,11 @@ const suites = {
       "memory-write"
     ]
   },
-  server: { size: 10_000, systems: ["reefkv-node", "reefkv-guest", "postgres"], rows: ["load", ...reads, ...writes] },
+  server: {
+    size: 10_000,
+    systems: ["reefkv-node", "reefkv-node-rocksdb", "reefkv-guest", "tikv", "postgres"],
+    rows: ["load", ...reads, ...writes]
+  },
   jobs: {
     size: 100_000,
     systems: ["reefkv", "reefkv-node", "bullmq", "pg-boss"],

@@ -1,6 +1,6 @@
 /** Requests to the scheduler and the stores that are not part of a measurement: finding the regions and splitting them. */
 import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
-import { compareBytes, kvrpcpb, type metapb, pdpb, services } from "@reefkv/wire"
+import { compareBytes, type KeyMode, kvrpcpb, type metapb, pdpb, services, toRegionKey } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { until } from "../process/child.ts"
 
@@ -15,8 +15,8 @@ export interface Route {
 export interface Control {
   /** All regions in key order; empty if one of them has no leader. */
   regions(): Promise<ReadonlyArray<Route>>
-  /** Splits at these keys, in whatever regions they are. */
-  split(keys: ReadonlyArray<Uint8Array>): Promise<void>
+  /** Splits at these keys, in whatever regions they are. The keys are raw by default. `pauseMs` separates the requests. */
+  split(keys: ReadonlyArray<Uint8Array>, mode?: KeyMode, pauseMs?: number): Promise<void>
   close(): Promise<void>
 }
 
@@ -64,7 +64,7 @@ export const openControl = async (schedulerAddress: string): Promise<Control> =>
   }
   return {
     regions,
-    split: async (keys) => {
+    split: async (keys, mode = "raw", pauseMs = 100) => {
       let left = [...keys].sort(compareBytes)
       while (left.length > 0) {
         const routes = await until("leaders of all regions", settleTimeoutMs, async () => {
@@ -72,11 +72,11 @@ export const openControl = async (schedulerAddress: string): Promise<Control> =>
           return all.length === 0 ? undefined : all
         })
         const rest: Array<Uint8Array> = []
-        for (const { keys: inside, route } of byRegion(routes, left)) {
+        for (const { keys: inside, route } of byRegion(routes, left, mode)) {
           const request = kvrpcpb.SplitRegionRequest.create({
             context: contextOf(route),
             splitKeys: inside.slice(0, splitKeysPerRequest),
-            isRawKv: true
+            isRawKv: mode === "raw"
           })
           const call = storeChannel(route.address).unary(services.Tikv.methods.SplitRegion, request)
           const reply = await Effect.runPromise(call)
@@ -84,7 +84,7 @@ export const openControl = async (schedulerAddress: string): Promise<Control> =>
           else rest.push(...inside.slice(splitKeysPerRequest))
         }
         left = rest
-        if (left.length > 0) await Bun.sleep(100)
+        if (left.length > 0) await Bun.sleep(pauseMs)
       }
     },
     close: () => Effect.runPromise(Scope.close(scope, Exit.void))
@@ -97,12 +97,13 @@ const splitKeysPerRequest = 256
 export const contextOf = ({ leader, region }: Route): kvrpcpb.Context =>
   kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer: leader })
 
-const byRegion = (routes: ReadonlyArray<Route>, keys: ReadonlyArray<Uint8Array>) => {
+const byRegion = (routes: ReadonlyArray<Route>, keys: ReadonlyArray<Uint8Array>, mode: KeyMode) => {
   const found = new Map<Route, Array<Uint8Array>>()
   for (const key of keys) {
-    const route = routes[routeOf(routes, key)]
+    const regionKey = toRegionKey("V1", mode, key)
+    const route = routes[routeOf(routes, regionKey)]
     // Skip keys that are already the start of a region.
-    if (route === undefined || compareBytes(route.region.startKey, key) === 0) continue
+    if (route === undefined || compareBytes(route.region.startKey, regionKey) === 0) continue
     const inside = found.get(route)
     if (inside === undefined) found.set(route, [key])
     else inside.push(key)

@@ -1,6 +1,7 @@
 /** Starts TiKV or ReefKV with the same processes and the same number of replicas. */
 import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
+import type { Child } from "../process/child.ts"
 import { replicas, startReef } from "./reefkv.ts"
 import type { Servers } from "./Servers.ts"
 import type { Entrant } from "./systems.ts"
@@ -14,7 +15,15 @@ export const startServers = async ({ root, system }: Entrant, stores: number, pa
   const cluster = await startReef({ engine: system, directory, stores, root, schedulerFlags })
   await cluster.control.close()
   const children = () => [cluster.scheduler, ...cluster.stores.map(({ child }) => child)]
-  const kill = async () => void (await Promise.all(children().map((child) => child.stop("SIGKILL"))))
+  const killed = new Set<Child>()
+  const kill = async () => {
+    const expected = children().filter((child) => !killed.has(child))
+    const ended = expected.find((child) => !child.isRunning())
+    for (const child of expected) killed.add(child)
+    await Promise.all(expected.map((child) => child.stop("SIGKILL")))
+    // A server that has crashed would look cheap, so the run fails with its last output.
+    await ended?.finished()
+  }
   return {
     address: cluster.schedulerAddress,
     dataDirectories: [directory],

@@ -28,6 +28,7 @@ export interface Child {
   next(pattern: RegExp): Promise<RegExpExecArray>
   /** Waits without a timeout until the process ends. Fails with its last output, unless the exit code is 0. */
   finished(): Promise<void>
+  isRunning(): boolean
   stop(signal?: "SIGTERM" | "SIGKILL"): Promise<void>
 }
 
@@ -90,6 +91,7 @@ export const spawnChild = (
       const [code] = await Promise.all([child.exited, outputEnded])
       if (code !== 0) throw new Error(`${name} ended with ${child.signalCode ?? code}:\n${said.join("\n")}`)
     },
+    isRunning: () => child.exitCode === null && child.signalCode === null,
     stop: async (signal = "SIGTERM") => {
       child.kill(signal)
       const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
@@ -111,12 +113,17 @@ export const freePort = (): Promise<number> =>
     })
   })
 
-export const until = async <A>(what: string, timeoutMs: number, attempt: () => Promise<A | undefined>): Promise<A> => {
+export const until = async <A>(
+  what: string,
+  timeoutMs: number,
+  attempt: () => Promise<A | undefined>,
+  pauseMs = 50
+): Promise<A> => {
   const endMs = performance.now() + timeoutMs
   for (;;) {
     const found = await attempt()
     if (found !== undefined) return found
     if (performance.now() > endMs) throw new Error(`${what}: not after ${timeoutMs} ms`)
-    await Bun.sleep(50)
+    await Bun.sleep(pauseMs)
   }
 }

@@ -6,11 +6,13 @@
  * With `stores`, each system is one scheduler and that many stores, and TiKV can take part. Each driver then gets new clusters,
  * because TiKV's default API version cannot hold raw and transactional keys together.
  */
+
+import { readdirSync, statSync } from "node:fs"
 import { mkdtemp } from "node:fs/promises"
 import { join } from "node:path"
-import { diskMb } from "../aging/Subject.ts"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
+import { ownRoot } from "../cluster/reefkv.ts"
 import { startServers } from "../cluster/startServers.ts"
 import { type Entrant, entrantsOf, etcdName, otherName, type SystemName } from "../cluster/systems.ts"
 import { tikvName, tikvVersion } from "../cluster/tikv.ts"
@@ -105,6 +107,12 @@ const start = async (
   )
 }
 
+/** Counts neither holes nor the blocks that are reserved past a file's end, of which an empty TiKV has hundreds of megabytes. */
+const filledMb = (directory: string): number =>
+  readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .flatMap((name) => statSync(join(directory, name), { throwIfNoEntry: false }) ?? [])
+    .reduce((sum, { blocks, size }) => sum + Math.min(size, blocks * 512), 0) / 1e6
+
 const measure = async (
   ycsb: GoYcsb,
   contestants: ReadonlyArray<Contestant>,
@@ -125,7 +133,7 @@ const measure = async (
       serverCpuSeconds: after - before,
       deferredCpuSeconds: cpuSeconds(pids) - after,
       othersCpuSeconds: othersAfter - othersBefore,
-      diskMb: dataDirectories.reduce((sum, directory) => sum + diskMb(directory), 0)
+      diskMb: dataDirectories.reduce((sum, directory) => sum + filledMb(directory), 0)
     }
   }
   const rows: Array<Row> = []
@@ -191,7 +199,8 @@ export const benchYcsb = async (options: YcsbOptions): Promise<void> => {
   if (Bun.which("go") === null) return console.log("Go is not installed, so go-ycsb cannot be built.")
   const env = environment(etcdVersion())
   using directory = temporaryDirectory(options.directory)
-  const ycsb = await buildGoYcsb(directory.path)
+  // Go does not link the program again if it is up to date.
+  const ycsb = await buildGoYcsb(join(ownRoot, "node_modules/.cache/go-ycsb"))
   console.log(`${environmentLine(env)}, go-ycsb ${ycsb.version}${tikv === undefined ? "" : `, ${tikv}`}`)
   const entrants = await entrantsOf(systems, options.against)
   const rows: Array<Row> = []

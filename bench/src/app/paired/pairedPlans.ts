@@ -1,6 +1,6 @@
 /** The rows that can be paired, and how each is cut into slices. */
 import { sized } from "../../tiny.ts"
-import { type Choice, isReefkv, type Plan, plansOf, type RowName, type SystemName } from "../suites.ts"
+import { type Choice, isNode, isReefkv, type Plan, plansOf, type RowName, type SystemName } from "../suites.ts"
 
 export interface Pairing {
   /** The slices of a row before its measurement. */
@@ -54,7 +54,7 @@ const slicesPerScan = 4
 
 export const canPair = (row: RowName): boolean => row in callsPerSlice
 
-const hasServer = (system: SystemName): boolean => system === "reefkv-node" || system === "reefkv-guest"
+const hasServer = (system: SystemName): boolean => isNode(system) || system === "reefkv-guest"
 
 export interface Slicing extends Pick<Pairing, "slices" | "warmUp"> {
   readonly calls: number

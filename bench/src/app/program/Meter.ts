@@ -31,7 +31,7 @@ export class Meter {
 
   constructor(task: Task) {
     this.#task = task
-    this.#otherPids = task.server === undefined ? [] : [task.server.pid]
+    this.#otherPids = task.server === undefined ? [] : [...task.server.pids]
   }
 
   wants(row: RowName): boolean {

@@ -8,7 +8,9 @@ export const importShop = async (task: Task): Promise<OpenShop> => {
     case "reefkv-trim":
     case "reefkv-rocksdb":
     case "reefkv-node":
+    case "reefkv-node-rocksdb":
     case "reefkv-guest":
+    case "tikv":
       return (await import("./reefkvShop.ts")).reefkvShop(task)
     case "sqlite":
     case "sqlite-unprepared":
