@@ -45,6 +45,8 @@ export interface Registration {
   readonly seen?: ReadonlyArray<metapb.LogPosition> | undefined
   /** The region's current position, once the registration gets its writes. */
   position?: (() => metapb.LogPosition | undefined) | undefined
+  /** The index of the last position that the client got. */
+  sentIndex?: number | undefined
   phase: "scanning" | "live" | "over"
   /** The last resolved timestamp that the client got. */
   resolvedTs: bigint
@@ -203,8 +205,12 @@ export class FeedStream {
     this.enqueue({ event: Event.create({ regionId, requestId, event }), bytes })
   }
   private pushWithPosition(registration: Registration, event: cdcpb.Event["event"], historyKept: boolean): void {
-    const { position, regionId, requestId } = registration
-    this.enqueue({ event: Event.create({ regionId, requestId, event, position: position?.(), historyKept }), bytes: 0 })
+    const { regionId, requestId, sentIndex } = registration
+    const current = registration.position?.()
+    registration.sentIndex = current?.index
+    // One commit resolves all regions of a watch, and most of them have not changed.
+    const position = current?.index === sentIndex ? undefined : current
+    this.enqueue({ event: Event.create({ regionId, requestId, event, position, historyKept }), bytes: 0 })
   }
   private enqueue(waiting: Waiting): void {
     if (this.isClosed) return
