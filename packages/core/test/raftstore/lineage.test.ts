@@ -56,3 +56,16 @@ test("an empty replacement has lost all positions, and a merge with its intact s
   const merged = afterNewVersion(beforeMerge(sibling, frozen, 7), region(1, 7))
   expect([seen, { ...seen, version: 2 }].map((one) => judgePosition(merged, one))).toEqual(["unknown", "kept"])
 })
+
+test("a term that another run or another region repeats is lost", () => {
+  const later = afterElection(led, 7, 30, 88)
+  const verdicts = [{}, { runId: 78 }, { regionId: 2 }].map((other) => judgePosition(later, { ...seen, ...other }))
+  expect(verdicts).toEqual(["kept", "lost", "lost"])
+})
+
+test("a merge keeps the source's last range, and reports no loss for the segments that it drops", () => {
+  const source = afterElection(readLineage(viewOf(undefined), region(2, 4), applied(5, 5)), 6, 6, 77)
+  const merged = afterNewVersion(beforeMerge(led, afterNewVersion(source, region(2, 5)), 6), region(1, 6))
+  const verdicts = [3, 4, 5].map((version) => judgePosition(merged, { ...seen, regionId: 2, version }))
+  expect(verdicts).toEqual(["unknown", "kept", "unknown"])
+})
