@@ -1,7 +1,4 @@
 # docs/guide/monitoring.md says what to do about each alert.
-# Only the schedulers' leader serves the cluster's metrics, so a change of leader can leave a gap of one scrape interval
-# plus the election. `last_over_time` bridges 30 s, here and in grafana.json. Raise that if you scrape less often than
-# every 15 s. After a longer gap, SchedulerLeaderMissing fires instead of these alerts.
 groups:
   - name: reefkv
     rules:
@@ -12,7 +9,7 @@ groups:
         annotations:
           summary: "{{ $value }} regions cannot be read or written: most of their replicas are lost or do not answer"
       - alert: SchedulerLeaderMissing
-        expr: max by (job) (etcd_server_is_leader) == 0 or label_replace(absent(etcd_server_is_leader), "job", "pd", "", "")
+        expr: max by (job) (etcd_server_is_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -24,58 +21,58 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} ({{ $labels.job }}) does not answer"
       - alert: DiskFull
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="disk-full",severity="critical"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="disk-full",severity="critical"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} stores reject writes, because their disks are full"
       - alert: ReplicaDiskFull
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="disk-full",severity="warning"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="disk-full",severity="warning"}) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} stores have full disks; other stores take their writes"
       - alert: OnlyReplicaDamaged
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="damaged-replica",severity="critical"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="damaged-replica",severity="critical"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} regions have corrupt data on their only voter"
       - alert: StoreSilent
-        expr: last_over_time(sum by (store) (pd_cluster_status{type=~"store_disconnected_count|store_unhealth_count|store_down_count"})[30s:1s]) > 0
+        expr: sum by (store) (pd_cluster_status{type=~"store_disconnected_count|store_unhealth_count|store_down_count"}) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "store {{ $labels.store }} sends no heartbeats to the scheduler"
       - alert: SchedulerSilent
-        expr: last_over_time(max by (name) (reefkv_scheduler_member_up)[30s:1s]) == 0
+        expr: max by (name) (reefkv_scheduler_member_up) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "scheduler {{ $labels.name }} does not answer its leader"
       - alert: MachineHalfBroken
-        expr: last_over_time(sum by (kind) (reefkv_cluster_problems{kind=~"slow-disk|slow-process|unreachable|bad-network"})[30s:1s]) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"slow-disk|slow-process|unreachable|bad-network"}) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "a machine runs, but has a fault ({{ $labels.kind }}): `reefkv ctl status` names it"
       - alert: StoreLagging
-        expr: last_over_time(sum by (kind) (reefkv_cluster_problems{kind="lagging-store"})[30s:1s]) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind="lagging-store"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "a store has been behind its leaders for ten minutes"
       - alert: ClockWrong
-        expr: last_over_time(sum by (kind) (reefkv_cluster_problems{kind="wrong-clock"})[30s:1s]) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind="wrong-clock"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "the clock of a machine differs from the others: `reefkv ctl status` names it"
       - alert: ProcessNeedsCare
-        expr: last_over_time(sum by (kind) (reefkv_cluster_problems{kind="refuses-connections"})[30s:1s]) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind="refuses-connections"}) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "a port refuses connections: `reefkv ctl status` names it"
       - alert: MachineIndispensable
-        expr: last_over_time(sum by (kind) (reefkv_cluster_problems{kind=~"schedulers-on-one-machine|replicas-on-one-machine|few-replicas"})[30s:1s]) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"schedulers-on-one-machine|replicas-on-one-machine|few-replicas"}) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -87,18 +84,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no leader for {{ $value }} of its regions"
       - alert: ReplicaDamaged
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="damaged-replica"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="damaged-replica"}) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} regions have a replica with corrupt data"
       - alert: ReplicasMissing
-        expr: last_over_time(sum(reefkv_cluster_problems{kind=~"missing-replica|down-replica"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind=~"missing-replica|down-replica"}) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} regions have had too few working replicas for half an hour"
       - alert: ChangeStalled
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="stalled-change"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="stalled-change"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -116,13 +113,13 @@ groups:
         annotations:
           summary: "old versions are not deleted ({{ $labels.kind }}): `reefkv ctl status` says why"
       - alert: BackupStandsStill
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="backup-stands"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="backup-stands"}) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "the continuous backup fails, lags, or has no writer: `reefkv ctl status` says why"
       - alert: BackupFarBehind
-        expr: last_over_time(max by (archive) (reefkv_backup_lag_seconds)[30s:1s]) > 3600
+        expr: max by (archive) (reefkv_backup_lag_seconds) > 3600
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -157,48 +154,48 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in half an hour"
       - alert: SchedulingHalted
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="scheduling-halted"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="scheduling-halted"}) > 0
         for: 6h
         labels: { severity: warning }
         annotations:
           summary: "scheduling has been halted for six hours: no replica is repaired or moved"
       - alert: CertificateEnds
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="certificate-ends"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="certificate-ends"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "a certificate of the cluster expires within weeks"
       - alert: CertificateLastDays
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="certificate-last-days"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="certificate-last-days"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "a certificate of the cluster expires within days, or has expired"
       - alert: FileUnusable
-        expr: last_over_time(sum(reefkv_cluster_problems{kind="unusable-file"})[30s:1s]) > 0
+        expr: sum(reefkv_cluster_problems{kind="unusable-file"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "a file with certificates, rights or token keys is invalid or missing"
       - alert: QueueStuck
-        expr: last_over_time(max by (queue) (reefkv_queue_oldest_waiting_seconds)[30s:1s]) > 600
+        expr: max by (queue) (reefkv_queue_oldest_waiting_seconds) > 600
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "a message of the queue {{ $labels.queue }} has waited {{ $value | humanizeDuration }}: `reefkv ctl status` names the held groups and their blocking messages"
       - alert: QueueFailing
-        expr: last_over_time(max by (queue) (reefkv_queue_failing)[30s:1s]) > 0
+        expr: max by (queue) (reefkv_queue_failing) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "the jobs of the queue {{ $labels.queue }} keep failing: `reefkv ctl status` shows the error"
       - alert: QueueHasDeadLetters
-        expr: last_over_time(max by (queue) (reefkv_queue_dead_letters)[30s:1s]) > 0
+        expr: max by (queue) (reefkv_queue_dead_letters) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "the queue {{ $labels.queue }} has {{ $value }} dead letters"
       - alert: QueueHandlerHung
-        expr: last_over_time(max by (queue) (reefkv_queue_hung_handlers)[30s:1s]) > 0
+        expr: max by (queue) (reefkv_queue_hung_handlers) > 0
         for: 5m
         labels: { severity: warning }
         annotations:

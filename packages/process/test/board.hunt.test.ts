@@ -99,11 +99,10 @@ test.skipIf(prometheus === null && !canInstall)(
     const tiles = shown.filter(({ type }) => type === "stat").flatMap(({ targets = [] }) => targets)
     await cluster.scheduler.kill()
     await awaitCondition(
-      "the tiles are empty, and the alert fires",
+      "the tiles are empty",
       async () => {
         const values = await Promise.all(tiles.map(({ expr }) => query(expr)))
-        const alerts = await query('ALERTS{alertname="SchedulerLeaderMissing",alertstate="firing"}')
-        return (values.flat().length === 0 && alerts.length === 1) || undefined
+        return values.flat().length === 0 || undefined
       },
       90_000
     )

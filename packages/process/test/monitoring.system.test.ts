@@ -56,7 +56,7 @@ const unknownIn = (query: string): ReadonlyArray<string> => {
   const found: Array<string> = []
   const known = new Set(labelsOfPrometheus)
   const grouping = [...query.matchAll(/\b(?:by|ignoring) ?\(([^)]*)\)/g)].flatMap(([, list = ""]) => list.split(/, ?/))
-  const selectors = query.replace(/\b(?:by|ignoring) ?\([^)]*\)/g, "").replace(/\[[^\]]*\]|, "\w*"/g, "")
+  const selectors = query.replace(/\b(?:by|ignoring) ?\([^)]*\)/g, "").replace(/\[[^\]]*\]/g, "")
   for (const [, name = "", matchers = ""] of selectors.matchAll(/\b([a-z]\w+)\b(?! *\()(?:\{([^}]*)\})?/g)) {
     if (name === "or" || name === "up") continue
     const labels = served.get(name)
