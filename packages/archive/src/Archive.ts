@@ -59,7 +59,7 @@ export interface OverlapCheck {
 export interface Archive {
   /** The folder or `s3://bucket/prefix`, for messages. */
   readonly name: string
-  /** Set if other machines may have their own archives with this name: see `placeOfFolder`. */
+  /** The id of the machine, if other machines have their own archives with this name (`ctl backup --machine`). */
   readonly place?: string
   /** Only S3 needs it. */
   readonly overlapCheck?: OverlapCheck

@@ -11,15 +11,11 @@ export interface MountTables {
 /** Deno would ask the user for the permission to read them. */
 const ownTables = "Deno" in globalThis ? undefined : { declared: "/etc/fstab", mounted: "/proc/self/mounts" }
 
-/** The tables write spaces as octal escapes. */
-export const mountPointOf = (point: string): string =>
-  resolve(point.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))))
-
 /** Undefined if the system does not have the table, or does not let this process read it. */
 const mountPointsIn = (table: string): Array<string> | undefined => {
   try {
     return Array.from(readFileSync(table, "utf8").matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point = ""]) =>
-      mountPointOf(point)
+      resolve(point.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))))
     )
   } catch (error) {
     if (isDenied(error) || codeOf(error) === "ENOENT") return undefined

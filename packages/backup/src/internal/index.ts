@@ -1,5 +1,5 @@
 /** Backups and restores. Import this entry on first use only. */
-export { type Archive, placeOfFolder, tellingSilence } from "@reefkv/archive/internal"
+export { type Archive, tellingSilence } from "@reefkv/archive/internal"
 export { type Base, checkBase, readBase } from "../base/readBase.ts"
 export { restoreBase } from "../base/restoreBase.ts"
 export { writeBase } from "../base/writeBase.ts"

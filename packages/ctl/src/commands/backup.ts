@@ -49,8 +49,8 @@ export const backup = Command.make(
         yield* warnOfUnused("for a folder", { "s3-endpoint": flags.s3Endpoint, "s3-region": flags.s3Region })
       }
       if (Option.isSome(verified)) {
-        const { follow, forget, keep } = flags
-        yield* warnOfUnused("by backup verify", { follow, forget, keep, "keep-hours": keepHours > 0, since })
+        const { follow, forget, keep, machine } = flags
+        yield* warnOfUnused("by backup verify", { follow, forget, keep, "keep-hours": keepHours > 0, machine, since })
         if (folder === "verify") return yield* verifyBackup(verified.value, yield* accessOf(flags))
         return yield* new CtlError({
           message: "backup takes one folder. To check a backup, run: ctl backup verify ARCHIVE",

@@ -1,4 +1,5 @@
 /** `backup --follow` and `backup --forget`: a continuous backup whose writer is this command. */
+import { createHash } from "node:crypto"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
 import type { Archive, BackupEndpoint } from "@reefkv/backup/internal"
@@ -40,6 +41,13 @@ export const followFlags = {
   ),
   interval: Flag.String("interval").pipe(
     Flag.withDescription("With --follow: the time between two uploads of changes. The default is 750ms"),
+    Flag.optional
+  ),
+  // This cannot be detected: an empty folder on a second machine looks like an emptied folder in a new container.
+  machine: Flag.String("machine").pipe(
+    Flag.withDescription(
+      "With --follow: a permanent name for this machine, if others have their own folders under the same path"
+    ),
     Flag.optional
   ),
   forget: switchFlag(
@@ -85,7 +93,7 @@ const makeSaver = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
     Effect.try({ try: () => saver.save(report), catch: failedWith("the directory's status cannot show this backup") })
 })
 
-const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }: FollowFlags) {
+const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, machine }: FollowFlags) {
   const keepMs = Option.isSome(keep) ? parseDuration(keep.value) : keepMsDefault
   if (keepMs === undefined || keepMs < 1_000) {
     return yield* new CtlError({
@@ -120,16 +128,15 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }
     })
   }
   const save = yield* makeSaver(endpoint)
-  const { isFolder, keepBackup, placeOfFolder } = yield* backups
-  // Followers on other machines may have their own folders under this path.
-  const needsPlace = place === "cluster" && isFolder(archive.name)
-  const kept = yield* keepBackup({
-    archive: needsPlace ? { ...archive, place: placeOfFolder(archive.name) } : archive,
+  const kept = yield* (yield* backups).keepBackup({
+    archive: Option.isSome(machine)
+      ? { ...archive, place: createHash("sha256").update(machine.value).digest("hex") }
+      : archive,
     connect: Effect.succeed(endpoint),
     intervalMs,
     keepMs,
     source: "follow",
-    writer: `\`ctl backup --follow\` on ${hostname()}`,
+    writer: `\`ctl backup --follow\` on ${Option.getOrElse(machine, hostname)}`,
     onNotice: ({ isWarning, message }) => console.error(terminalLine(isWarning ? `warning: ${message}` : message))
   })
   // A wrong archive or key is an error of the command. Only a backup that has begun waits for its archive.
@@ -210,10 +217,11 @@ interface FollowFlags {
   readonly forget: boolean
   readonly interval: Option.Option<string>
   readonly keep: Option.Option<string>
+  readonly machine: Option.Option<string>
 }
 
 export const isContinuous = (flags: FollowFlags): boolean =>
-  flags.follow || flags.forget || Option.isSome(flags.keep) || Option.isSome(flags.interval)
+  flags.follow || flags.forget || [flags.keep, flags.interval, flags.machine].some(Option.isSome)
 
 /** `hasManualFlags`: the command line also has flags of a manual backup. */
 export const continuousBackup = Effect.fnUntraced(function* (
@@ -225,8 +233,13 @@ export const continuousBackup = Effect.fnUntraced(function* (
   if (flags.follow && flags.forget) return yield* usage("--follow and --forget cannot be used together")
   if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
   if (!flags.follow && Option.isSome(flags.interval)) return yield* usage("--interval needs --follow")
+  if (!flags.follow && Option.isSome(flags.machine)) return yield* usage("--machine needs --follow")
+  if (Option.getOrUndefined(flags.machine) === "") return yield* usage("--machine needs a name")
   if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")
-  const { continuousLocation, openLocation } = yield* backups
+  const { continuousLocation, isFolder, openLocation } = yield* backups
+  if (Option.isSome(flags.machine) && (Option.isSome((yield* root).data) || !isFolder(location))) {
+    return yield* usage("--machine is only for the backup of a cluster to a folder")
+  }
   const access = yield* accessOf(flags)
   const parsed = continuousLocation(location, Option.getOrUndefined((yield* root).data))
   const opening = Effect.flatMap(Effect.fromResult(parsed), (absolute) => openLocation(absolute, access))

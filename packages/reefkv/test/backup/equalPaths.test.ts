@@ -1,9 +1,8 @@
 /** Followers on several machines, each with its own folder under the same path. */
 import { expect, test } from "bun:test"
-import { mkdirSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { forgetArchive, placeOfFolder } from "@reefkv/backup/internal"
+import { forgetArchive } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { writeReport } from "../../../backup/src/service/reportFiles.ts"
@@ -36,7 +35,7 @@ test.each(["b", undefined])("a stopped follower keeps its hold when one in the p
 )
 
 test(
-  "an upgrade, a reboot and an emptied folder leave no hold behind, and forgetting spares running followers",
+  "an upgrade, a new name and an emptied folder leave no hold behind, and forgetting spares running followers",
   inWorld(function* ({ archive, store }) {
     const holds = new Set()
     const { records } = store.endpoint
@@ -45,8 +44,8 @@ test(
       return records.update(changes)
     }
     const watched = { endpoint: { ...store.endpoint, records: { ...records, update } } }
-    for (const place of [undefined, "a", "rebooted"]) yield* visit(watched, archive, place)
-    expect(yield* visit(watched, makeMemoryArchive(), "rebooted")).toContain("gap")
+    for (const place of [undefined, "a", "renamed"]) yield* visit(watched, archive, place)
+    expect(yield* visit(watched, makeMemoryArchive(), "renamed")).toContain("gap")
     expect(holds.size).toBe(1)
     const [log] = holds
     for (const place of [undefined, "b"]) yield* visit(watched, makeMemoryArchive(), place)
@@ -80,8 +79,8 @@ test("each archive has one report, and a stalled one shows until it is forgotten
       ["b reports", undefined, undefined, "old a1"],
       ["a reports", "a1", "a", "old a1"],
       ["b is upgraded", "b1", "b", "a1 b1"],
-      ["a reboots", "a1", "rebooted", "a1 b1"],
-      ["a is emptied", "a2", "rebooted", "a2 b1"]
+      ["a is renamed", "a1", "renamed", "a1 b1"],
+      ["a is emptied", "a2", "renamed", "a2 b1"]
     ]) {
       yield* backups.report({ ...following, log, place })
       expect(
@@ -93,7 +92,7 @@ test("each archive has one report, and a stalled one shows until it is forgotten
       ).toBe(expected)
     }
     nowMs = 60_000
-    yield* backups.report({ ...following, log: "a2", place: "rebooted" })
+    yield* backups.report({ ...following, log: "a2", place: "renamed" })
     const problem = expect.stringContaining("archive b1")
     expect(statusOfAll(backups.all(), "cluster")).toMatchObject({ state: "stopped", problem })
     expect(backupMetrics(backups.all())[0].samples).toEqual([{ labels: { archive: "/backup" }, value: 60 }])
@@ -109,18 +108,4 @@ test("the option of a directory does not hide its stalled follower", async () =>
   await using db = await open(directory, { backup: { to }, onEvent() {} })
   writeReport(directory, following)
   expect(await db.backupStatus()).toMatchObject({ to, problem: expect.stringContaining("/backup is stalled") })
-})
-
-test.if(process.platform === "linux")("a place belongs to the real folder, whether that exists or not", async () => {
-  await using workplace = makeWorkplace()
-  const at = (name) => join(workplace.directory, name)
-  const [a, b] = ["a", "b"].map((name) => {
-    const before = placeOfFolder(at(`${name}/archive`))
-    mkdirSync(at(`${name}/archive`), { recursive: true })
-    rmSync(at("link"), { force: true })
-    symlinkSync(at(name), at("link"))
-    expect(placeOfFolder(at("link/archive"))).toBe(before)
-    return before
-  })
-  expect(a).not.toBe(b)
 })

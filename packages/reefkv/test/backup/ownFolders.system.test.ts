@@ -3,12 +3,12 @@ import { expect, test } from "bun:test"
 import { mkdirSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { runAt } from "../../../ctl/test/support/runCtl.ts"
+import { runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { connect } from "../../src/index.ts"
 import { statusWith } from "./archiveChecks.ts"
 
 const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
-const [ofNodes, ofFollowers] = ["/proc/self/cwd/archive", "/proc/self/cwd/followed"]
+const ofNodes = "/proc/self/cwd/archive"
 
 test.if(process.platform === "linux")(
   "the nodes report an unshared folder until it is shared, and followers keep separate archives",
@@ -33,24 +33,38 @@ test.if(process.platform === "linux")(
     symlinkSync(at("a/archive"), at("b/archive"))
     await statusWith(db, "the report ends", ({ problem }) => problem === undefined)
 
-    const follow = (machine) => start(machine, "ctl", "--pd", host, "backup", ofFollowers, "--follow")
+    const to = at("followed")
     const awaitFollowers = (expected) =>
       awaitCondition(`the followers are ${expected}`, async () => {
         const reports = await (await fetch(`http://${host}/backups`)).json()
-        const states = reports.flatMap(({ state, to }) => (to === ofFollowers ? state : []))
+        const states = reports.flatMap((report) => (report.to === to ? report.state : []))
         return states.sort().join() === expected || undefined
       })
-    const [a, b] = [follow("a"), follow("b")]
-    await awaitFollowers("following,following")
-    expect((await b.stop()).stderr).not.toContain("lost the backup")
-    expect((await db.backupStatus()).problem).toContain(`${ofFollowers} is stalled`)
-    rmSync(at("b/followed"), { recursive: true })
-    follow("b")
-    await awaitFollowers("following,following")
-    await a.stop()
-    expect(String(await runAt(host, "backup", ofFollowers, "--forget"))).toContain("running followers")
+    // Each follower finds an empty folder, as on another machine or in a new container.
+    let follower: ReturnType<typeof startAt> | undefined
+    stack.defer(() => follower?.stop())
+    for (const [flags, expected] of [
+      [[], "following"],
+      [[], "following"],
+      [["--machine", "a"], "following"],
+      [["--machine", "b"], "following,stopped"],
+      [["--machine", "b"], "following,stopped"]
+    ]) {
+      await follower?.stop()
+      rmSync(to, { recursive: true, force: true })
+      follower = startAt(host, "backup", to, "--follow", ...flags)
+      await awaitFollowers(expected)
+    }
+    expect((await db.backupStatus()).problem).toContain("on a was stopped")
+    expect(String(await runAt(host, "backup", to, "--forget"))).toContain("running followers")
     await awaitFollowers("following")
     expect((await db.backupStatus()).problem).toBeUndefined()
+
+    expect(await runAt(host, "backup", to, "--machine", "a")).toContain("--machine needs --follow")
+    expect(await runAt(host, "backup", to, "--follow", "--machine", "")).toContain("--machine needs a name")
+    expect(await runAt(host, "--data", at("a/db"), "backup", to, "--follow", "--machine", "a")).toContain(
+      "only for the backup of a cluster"
+    )
   },
   180_000
 )

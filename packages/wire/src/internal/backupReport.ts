@@ -12,9 +12,9 @@ export interface BackupReport {
   readonly source: "option" | "follow"
   /** The process that runs the writer, for messages. */
   readonly writer: string
-  /** The id of the archive's log. Only a follower of a cluster reports it, for a folder, whose path other machines may use too. */
+  /** The id of the archive's log. Only a follower with `--machine` reports it. */
   readonly log?: string | undefined
-  /** Comes with `log`. Equal values mean the same folder of the same machine. */
+  /** Comes with `log`. Equal values mean the same machine. */
   readonly place?: string | undefined
   /** The addresses of the cluster's processes that have another folder than the writer, as text. */
   readonly unshared_with?: string | undefined
@@ -87,8 +87,8 @@ export const replacesReport = (next: BackupReport, last: BackupReport): boolean 
 
 /**
  * The reports of a cluster that `next` replaces. A follower replaces that of its log, and that of an earlier log in its folder.
- * At its start it also replaces a report without a log, which can be its own from release 0.10. If that report has a running writer,
- * it returns within a second.
+ * At its start it also replaces a report without a log, which can be its own from a run without `--machine`. If that report has
+ * a running writer, it returns within a second.
  */
 export const replacedBy = (next: BackupReport, known: ReadonlyArray<BackupReport>): ReadonlyArray<BackupReport> => {
   const named = known.filter((last) => replacesReport(next, last))
@@ -187,7 +187,7 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
   if (report.unshared_with !== undefined && (state === "base" || !isLate)) {
     return stands(
       `the backup's folder ${to} is not the same on all machines: the files of ${report.writer} are missing on ${report.unshared_with}, so each leader writes another archive`,
-      "Mount one shared folder on all machines, use S3, or replace backup.to by one `ctl backup --follow` on each machine."
+      "Mount one shared folder on all machines, use S3, or replace backup.to by one `ctl backup --follow --machine NAME` on each machine."
     )
   }
   if (state === "base" && (restorable.length === 0 || lag_ms > backupLagMsMax)) {
