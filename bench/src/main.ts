@@ -4,7 +4,7 @@ import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { appDefaults, benchApp } from "./app/app.ts"
 import { pairedDefaults, slicesMin } from "./app/paired/pairedPlans.ts"
-import { appRows, appSystems, suiteNames } from "./app/suites.ts"
+import { appRows, appSystems, isReefkv, suiteNames } from "./app/suites.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
 import { benchContinuous, continuousParts } from "./backup/continuous.ts"
 import { costParts } from "./backup/costs.ts"
@@ -59,6 +59,7 @@ const flags = {
     json: { type: "string" },
     directory: { type: "string" },
     against: { type: "string" },
+    "against-systems": { type: "string" },
     package: { type: "string" },
     paired: { type: "boolean" },
     "warm-up": { type: "string" },
@@ -186,6 +187,11 @@ const engineOf = async (name: string, text: string, needs?: typeof durable): Pro
 const enginesOf = (name: "engine" | "engines" | "systems", usual: ReadonlyArray<string>, needs?: typeof durable) =>
   Promise.all(values[name]?.split(",").map((one) => engineOf(name, one, needs)) ?? usual)
 
+const againstSystems = (allowed: ReadonlyArray<string>) =>
+  values.against === undefined
+    ? undefined
+    : ifGiven(values["against-systems"], (text) => listOf("against-systems", text, allowed))
+
 const storesMax = 9
 
 const namesTikv = (): boolean => given.systems?.split(",").includes(tikvName) === true
@@ -196,6 +202,7 @@ const besideTikv = async (needs?: typeof durable) => {
   if (names.includes(etcdName)) throw new Error("--systems: this form takes tikv and engines, but not etcd")
   return {
     systems: await Promise.all(names.map((name) => (name === tikvName ? name : engineOf("systems", name, needs)))),
+    againstSystems: againstSystems(engineKinds),
     stores: ifGiven(values.stores, (text) => whole("stores", text, storesMax)) ?? comparisonDefaults.stores
   }
 }
@@ -261,6 +268,7 @@ const benches = {
       rounds: ifGiven(unlessPaired("rounds"), (text) => whole("rounds", text, roundsMax)) ?? appDefaults.rounds,
       node: values.node,
       against: values.against?.split(",") ?? [],
+      againstSystems: values.paired ? undefined : againstSystems(appSystems.filter(isReefkv)),
       package: values.package,
       paired: values.paired ? pairing() : undefined,
       profile: unlessPaired("profile"),

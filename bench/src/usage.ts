@@ -50,6 +50,7 @@ export const usage = `bun run bench [${benchNames.join("|")}] [options]
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
                          micro, mixed, embedded, burst, idle, memory, pressure, spread, txn, ycsb
+  --against-systems LIST measures only these systems of that checkout; for app, and the comparisons with TiKV
 
 Where an option takes an engine's name, it also takes the path or package of your own engine.
 An option that none of the chosen benchmarks uses is an error.

@@ -33,6 +33,8 @@ export interface AppOptions extends Choice {
   readonly paired: Pairing | undefined
   /** The directories of other checkouts or built packages, which are measured as further systems. */
   readonly against: ReadonlyArray<string>
+  /** The systems that `against` applies to. Default: all. */
+  readonly againstSystems?: ReadonlyArray<string> | undefined
   /** The directory for CPU profiles. */
   readonly profile: string | undefined
   readonly directory: string | undefined
@@ -95,6 +97,7 @@ const prepare = async (
     firstPort,
     reefkvModule,
     others,
+    againstSystems: options.againstSystems,
     directory,
     profileDirectory,
     rounds,

@@ -25,6 +25,8 @@ import type { Phase, Result, Task } from "./Task.ts"
 export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkvModule" | "scale" | "seconds"> {
   /** The packages of the other checkouts. */
   readonly others: ReadonlyArray<Pick<Subject, "label"> & Pick<Task, "reefkvModule">>
+  /** The systems that `others` applies to. Default: all. */
+  readonly againstSystems?: ReadonlyArray<string> | undefined
   readonly rounds: number
   readonly directory: string
   readonly onProgress: (line: string) => void
@@ -164,10 +166,12 @@ export const medianRun = (subject: Subject, rounds: ReadonlyArray<SystemRun>): S
 
 const subjectsOf = (system: SystemName, setup: Setup): ReadonlyArray<readonly [Subject, reefkvModule: string]> => [
   [{ system, name: system, isOther: false }, setup.reefkvModule],
-  ...(isReefkv(system) ? setup.others : []).map(({ label, reefkvModule }) => {
-    const name = label === undefined ? otherName(system) : `${system}, ${label}`
-    return [{ system, name, isOther: true, label }, reefkvModule] as const
-  })
+  ...(isReefkv(system) && (setup.againstSystems?.includes(system) ?? true) ? setup.others : []).map(
+    ({ label, reefkvModule }) => {
+      const name = label === undefined ? otherName(system) : `${system}, ${label}`
+      return [{ system, name, isOther: true, label }, reefkvModule] as const
+    }
+  )
 ]
 
 export const runPlan = async (plan: Plan, setup: Setup): Promise<PlanRun> => {

@@ -46,12 +46,14 @@ export const versionsOf = async (engine: Engine, against: string | undefined): P
 
 export const entrantsOf = async (
   systems: ReadonlyArray<SystemName>,
-  against: string | undefined
+  against: string | undefined,
+  againstSystems: ReadonlyArray<SystemName> = systems
 ): Promise<ReadonlyArray<Entrant>> => {
   const entrants: Array<Entrant> = []
   for (const system of systems) {
     if (system === tikvName) entrants.push({ name: tikvName, system, root: undefined })
-    else if (system !== etcdName) entrants.push(...(await versionsOf(system, against)))
+    else if (system !== etcdName)
+      entrants.push(...(await versionsOf(system, againstSystems.includes(system) ? against : undefined)))
     else if (etcdVersion() !== undefined) entrants.push({ name: etcdName, system, root: undefined })
     else console.log("etcd is not installed: only ReefKV is measured, without a comparison.")
   }

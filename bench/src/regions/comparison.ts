@@ -7,6 +7,9 @@ import { environment, environmentLine, table, writeJson } from "../report.ts"
 
 export const comparisonDefaults = { stores: 3, regions: 1_000, rounds: 3 } as const
 
+/** Longer than the client's default, so that a long pause is measured to its end. */
+export const timeoutMs = 120_000
+
 export interface ComparisonOptions<Part> {
   readonly systems: ReadonlyArray<SystemName>
   readonly parts: ReadonlyArray<Part>
@@ -14,6 +17,8 @@ export interface ComparisonOptions<Part> {
   readonly regions: number
   readonly rounds: number
   readonly against: string | undefined
+  /** The systems that `against` applies to. Default: all. */
+  readonly againstSystems?: ReadonlyArray<string> | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
@@ -52,7 +57,7 @@ export const compare = async (
   const env = environment(undefined)
   console.log(`${environmentLine(env)}${tikv === undefined ? "" : `, ${tikv}`}; stores: ${options.stores}\n`)
   using directory = temporaryDirectory(options.directory)
-  const entrants = await entrantsOf(options.systems, options.against)
+  const entrants = await entrantsOf(options.systems, options.against, options.againstSystems)
   const samples: Array<Sample> = []
   try {
     await measure({

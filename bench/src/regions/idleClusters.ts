@@ -10,7 +10,7 @@ import { startServers } from "../cluster/startServers.ts"
 import { cpuSeconds, totalMemory } from "../process/procfs.ts"
 import { keyOf } from "../process/seeded.ts"
 import { sized } from "../tiny.ts"
-import { type Comparison, type ComparisonOptions, compare } from "./comparison.ts"
+import { type Comparison, type ComparisonOptions, compare, timeoutMs } from "./comparison.ts"
 import { splitAt } from "./splitAt.ts"
 
 export const idleParts = ["start-empty", "start-regions", "idle-empty", "idle-regions"] as const
@@ -27,8 +27,6 @@ interface Subject {
 
 /** Regions hibernate after 10 s in ReefKV, and after 20 s in TiKV. */
 const settleMs = sized(30_000, 0)
-/** After a restart, TiKV's elections can take longer than the client's default timeout. */
-const timeoutMs = 120_000
 
 /** Returns the time at which a new client's first transaction has committed. */
 const firstWriteAt = async ({ address }: Servers, key: Uint8Array): Promise<number> => {

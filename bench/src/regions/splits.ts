@@ -6,7 +6,7 @@ import { startServers } from "../cluster/startServers.ts"
 import type { Entrant } from "../cluster/systems.ts"
 import { keyOf, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { sized } from "../tiny.ts"
-import { type Comparison, type ComparisonOptions, compare } from "./comparison.ts"
+import { type Comparison, type ComparisonOptions, compare, timeoutMs } from "./comparison.ts"
 import { longestWrite } from "./longestWrite.ts"
 import { splitAt } from "./splitAt.ts"
 
@@ -24,7 +24,7 @@ const measure = async (entrant: Entrant, { parts, regions, stores }: Options, { 
   const { address } = stack.use(await startServers(entrant, stores, directory))
   await keepRegions({ schedulerAddress: address })
   const control = stack.adopt(await openControl(address), (one) => one.close())
-  const kv = stack.adopt(await connect(address), (one) => one.close())
+  const kv = stack.adopt(await connect(address, { timeoutMs }), (one) => one.close())
   const random = seededRandom(seedDefault)
   const nextValue = valuesOf(random, valueBytes)
   let lastSplit = 0

@@ -38,6 +38,8 @@ export interface YcsbOptions {
   readonly rounds: number
   readonly seconds: number
   readonly against?: string | undefined
+  /** The systems that `against` applies to. Default: all. */
+  readonly againstSystems?: ReadonlyArray<string> | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
@@ -202,7 +204,7 @@ export const benchYcsb = async (options: YcsbOptions): Promise<void> => {
   // Go does not link the program again if it is up to date.
   const ycsb = await buildGoYcsb(join(ownRoot, "node_modules/.cache/go-ycsb"))
   console.log(`${environmentLine(env)}, go-ycsb ${ycsb.version}${tikv === undefined ? "" : `, ${tikv}`}`)
-  const entrants = await entrantsOf(systems, options.against)
+  const entrants = await entrantsOf(systems, options.against, options.againstSystems)
   const rows: Array<Row> = []
   for (const drivers of stores === undefined ? [options.drivers] : options.drivers.map((driver) => [driver])) {
     await using stack = new AsyncDisposableStack()
