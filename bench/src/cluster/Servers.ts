@@ -2,6 +2,7 @@
 export interface Servers extends AsyncDisposable {
   /** The address of the scheduler. */
   readonly address: string
+  /** Only those of the stores, because PD reserves 128 MB whatever the data is. */
   readonly dataDirectories: ReadonlyArray<string>
   pids(): ReadonlyArray<number>
   /** Sends SIGKILL to all processes. */

@@ -26,7 +26,7 @@ export const startServers = async ({ root, system }: Entrant, stores: number, pa
   }
   return {
     address: cluster.schedulerAddress,
-    dataDirectories: [directory],
+    dataDirectories: cluster.stores.map((_, i) => join(directory, `store-${i + 1}`)),
     pids: () => children().map(({ pid }) => pid),
     kill,
     startAgain: async () => {

@@ -17,7 +17,7 @@ export const startTikv = async (stores: number, directory: string): Promise<Serv
   const all = [cluster.pd, ...cluster.stores]
   return {
     address: cluster.address,
-    dataDirectories: all.map(({ name }) => cluster.dataFolderOf(name)),
+    dataDirectories: cluster.stores.map(({ name }) => cluster.dataFolderOf(name)),
     pids: () => all.map(({ pid }) => pid),
     kill: async () => void (await Promise.all(all.map((server) => server.kill()))),
     startAgain: async () => {

@@ -109,7 +109,7 @@ const start = async (
   )
 }
 
-/** Counts neither holes nor the blocks that are reserved past a file's end, of which an empty TiKV has hundreds of megabytes. */
+/** Counts neither holes nor the blocks that are reserved past a file's end, of which an empty TiKV has about 150 MB. */
 const filledMb = (directory: string): number =>
   readdirSync(directory, { recursive: true, encoding: "utf8" })
     .flatMap((name) => statSync(join(directory, name), { throwIfNoEntry: false }) ?? [])
