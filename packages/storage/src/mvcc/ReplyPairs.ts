@@ -72,12 +72,20 @@ export class ReplyPairs {
     return !this.fill.isFull
   }
 
-  /** Copies the rows out of the engine's buffers. Call it before the view changes. Throws EngineError. */
-  endStep(view: ReadView): boolean {
+  /** Reads the values that the pairs still lack. Throws EngineError. */
+  readValues(view: ReadView): boolean {
     if (this.refusal === undefined) this.longValues.read(view, this.takeValue)
     if (this.refusal !== undefined) return false
-    this.page.copyPending()
+    this.page.copyIfLarge()
     return !this.fill.isFull
+  }
+
+  /** Copies the rows out of the engine's buffers. Call it before the view changes. Throws EngineError. */
+  endStep(view: ReadView): boolean {
+    const hasRoom = this.readValues(view)
+    if (this.refusal !== undefined) return false
+    this.page.copyPending()
+    return hasRoom
   }
 
   private beginPair({ keyEnd, keyStart, keys }: RowCursor): boolean {

@@ -142,7 +142,12 @@ export class ScanWalk implements Walk {
   }
 
   step(view: ReadView, entries: number): number {
-    const seen = this.advance(view, entries)
+    let seen = 0
+    // Each step copies its pairs, and a page of several steps is copied again. So a step does all the reads that it may.
+    do {
+      seen += Math.max(this.advance(view, entries - seen), 1)
+      if (!this.reply.readValues(view)) this.over = true
+    } while (!this.over && seen < entries && !this.reply.budget.isSliceFull)
     if (!this.reply.endStep(view)) this.over = true
     // The engine may overwrite the record before the next step.
     this.visible?.setValue(new Uint8Array(this.visible.value()))
