@@ -1,0 +1,26 @@
+import { expect, test } from "bun:test"
+import { kvrpcpb, services } from "@reefkv/wire"
+import { Effect, Queue } from "effect"
+import { bytes, makeStore, openBatch, run } from "../support/store.ts"
+
+const ids = [1, 2, 3, 4, 5, 6]
+
+test.each([
+  [300_000, 1],
+  [100_000, 3],
+  [1_000, 6]
+])("replies of %d bytes are sent in groups of %d before more commands start", (length, group) =>
+  run(
+    Effect.gen(function* () {
+      const store = yield* makeStore()
+      const row = { context: store.context(), key: bytes("k"), value: new Uint8Array(length) }
+      yield* store.channel.unary(services.Tikv.methods.RawPut, kvrpcpb.RawPutRequest.create(row))
+      const batch = yield* openBatch(store.channel)
+      batch.send(ids.map((id) => [id, { case: "rawGet", value: kvrpcpb.RawGetRequest.create(row) }]))
+      batch.stream.end()
+      // Later groups depend on how fast the client reads.
+      expect((yield* Queue.take(batch.frames)).requestIds).toEqual(ids.slice(0, group))
+      expect([...(yield* batch.take(ids.length - group)).keys()]).toEqual(ids.slice(group))
+    })
+  )
+)
