@@ -51,10 +51,15 @@ test.each([[unevenMs], [[5, 600, 110]], [[3, 800, 3, 3, 550]]])(
   }
 )
 
-test("a slow link to a busy receiver is used, and its queue stays below two of the receiver's turns", async () => {
+test("a slow link to a busy receiver is used, and its queue stays below half of the longest turn", async () => {
   const { queuedMsMax, tookMs } = await transfer(1, 2_000_000, { bytesPerMs: 400, roundTripMs: 1, turnsMs: unevenMs })
   expect(tookMs).toBeLessThan(30_000)
-  expect(queuedMsMax).toBeLessThan(2 * Math.max(...unevenMs))
+  expect(queuedMsMax).toBeLessThan(Math.max(...unevenMs) / 2)
+})
+
+test("a receiver's pauses do not fill the queue of a slow link", async () => {
+  const { queuedMsMax } = await transfer(1, 2_000_000, { bytesPerMs: 400, roundTripMs: 1, turnsMs: [5, 600, 110] })
+  expect(queuedMsMax).toBeLessThan(2 * queueMsMax)
 })
 
 test.each([

@@ -23,6 +23,8 @@ const togetherShare = { ofRoundTrip: 1 / 50, ofExcess: 1 / 10 }
 const busyGrowth = 1.5
 /** The share of the window that a probe keeps while others cause long delays, which make its comparison unreliable. */
 const keptShareMin = 0.75
+/** A busy receiver gets extra bytes only up to a window that the link is known to carry in this time. */
+const busyQueueMsMax = 2 * queueMsMax
 
 export interface PacedLink {
   /** Returns when the bytes have been passed to the socket. */
@@ -47,6 +49,10 @@ export class SnapshotPacer {
   private unconfirmedBytes = 0
   private windowBytes = 2 * windowBytesMin
   private nextProbeMs = 0
+  /** The share of the window that remains without the extra bytes for a busy receiver. */
+  private plainShare = 1
+  /** The highest rate that answers have confirmed. */
+  private provenBytesPerMs = 0
   private leastRoundTripMs = Number.POSITIVE_INFINITY
 
   /** `onSent` gets the size of each piece that has arrived. */
@@ -92,6 +98,7 @@ export class SnapshotPacer {
       const roundTripMs = yield* Deferred.await(piece.roundTripMs)
       this.unconfirmedBytes -= piece.bytes
       this.leastRoundTripMs = Math.min(this.leastRoundTripMs, roundTripMs)
+      this.provenBytesPerMs = Math.max(this.provenBytesPerMs, piece.inFlightBytes / Math.max(1, roundTripMs))
       const queuedMs = roundTripMs - this.leastRoundTripMs
       // The window doubles with each round trip until a queue forms, and then grows only up to half the allowed delay.
       const fittingBytes =
@@ -126,7 +133,13 @@ export class SnapshotPacer {
       const isBusy = spreadMs < Math.max(ofRoundTrip * roundTripMs, ofExcess * (queuedMs - queueMsMax))
       const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
       const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
-      this.resize(isForeign ? 2 * this.windowBytes : Math.max(bytesPerMs * burstMs, factorMin * this.windowBytes))
+      this.provenBytesPerMs = Math.max(this.provenBytesPerMs, bytesPerMs)
+      const provenBytes = this.provenBytesPerMs * busyQueueMsMax
+      const fittedBytes = isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs
+      // A busy receiver also hides a slow link, so the extra bytes must not double beyond their bound.
+      const plainBytes = Math.max(windowBytesMin, this.plainShare * fittedBytes)
+      this.resize(Math.max(plainBytes, Math.min(provenBytes, Math.max(fittedBytes, factorMin * this.windowBytes))))
+      this.plainShare = Math.min(1, plainBytes / this.windowBytes)
     })
   }
 
