@@ -11,6 +11,7 @@
  */
 import { RaftLog } from "@reefkv/engine"
 import type { ClusterId, grouppb } from "@reefkv/wire"
+import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Clock, Context, Effect } from "effect"
 import { addressesText, askPeers, silenceText } from "./askPeers.ts"
 import {
@@ -193,6 +194,6 @@ export const saveMoves = ({ identity, save, view }: LocalMember): Effect.Effect<
     // Earlier releases read only `members`, and prefer them to the roster.
     return save({ group: { ...group, members: group.members.map(newest), moved } })
   }).pipe(
-    Effect.delay(helloIntervalMs),
+    (saving) => Effect.andThen(nextPeriod(helloIntervalMs), saving),
     Effect.catch(({ message }) => Effect.logDebug(`the members' addresses are saved later: ${message}`))
   )

@@ -2,6 +2,7 @@
 
 import { SchedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
+import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Effect } from "effect"
 import { StartError } from "../settings/command.ts"
 
@@ -16,7 +17,7 @@ export const untilNodeRemoved = Effect.fnUntraced(function* (
   isRemoved: () => boolean,
   directory: string
 ): Effect.fn.Return<never, StartError> {
-  while (!isRemoved()) yield* Effect.sleep(lookMs)
+  while (!isRemoved()) yield* nextPeriod(lookMs)
   const message = `this node was removed from its cluster: disable its service, and delete ${directory}. With an empty directory it joins again`
   return yield* Object.assign(new StartError({ message }), { exitCode: removedExitCode })
 })

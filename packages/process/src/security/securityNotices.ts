@@ -4,6 +4,7 @@ import { isIP } from "node:net"
 import type { Tls } from "@reefkv/grpc"
 import { endWarnings } from "@reefkv/grpc/internal"
 import { type Notice, Notices } from "@reefkv/scheduler/internal"
+import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect, type Scope } from "effect"
 
 /** A process without requests looks at its files this often. */
@@ -66,5 +67,5 @@ export const watchSecurity = Effect.fnUntraced(function* ({
   })
   yield* look
   yield* (yield* Notices).add(() => all)
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(lookEveryMs), look)))
+  yield* Effect.forkScoped(periodically(Effect.andThen(nextPeriod(lookEveryMs), look)))
 })

@@ -5,9 +5,10 @@
  * The rules are those of TiKV (`components/health_controller/src/slow_score.rs`), which measures its disk.
  */
 import { kvrpcpb } from "@reefkv/wire"
+import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect } from "effect"
 
-const probeMs = 250
+const probeMs = 200
 /** A probe that is this late counts as slow. */
 const lateMs = 500
 const windowMs = 10_000
@@ -62,7 +63,7 @@ export class StoreHealth {
     const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     let lastMs = nowMs()
     for (;;) {
-      yield* Effect.sleep(probeMs)
+      yield* nextPeriod(probeMs)
       const now = nowMs()
       this.onProbe(now - lastMs, now)
       lastMs = now

@@ -1,0 +1,61 @@
+import { expect, test } from "bun:test"
+import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
+import { Clock, Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import { keepMemoryTarget } from "../../src/runtime/memoryTarget.ts"
+import { layerSharedTimer } from "../../src/runtime/sharedTimer.ts"
+
+const run = (program) =>
+  Effect.gen(program).pipe(
+    Effect.scoped,
+    Effect.provide(layerSharedTimer()),
+    Effect.provide(TestClock.layer()),
+    Effect.runPromise
+  )
+
+const wait = Effect.fnUntraced(function* (ms: number) {
+  for (let passedMs = 0; passedMs < ms; passedMs += 10) yield* Effect.andThen(Effect.yieldNow, TestClock.adjust(10))
+})
+
+const startTask = Effect.fnUntraced(function* (periodMs: number, workMs = 0) {
+  const times: Array<number> = []
+  const task = Effect.gen(function* () {
+    yield* nextPeriod(periodMs)
+    times.push(yield* Clock.currentTimeMillis)
+    if (workMs > 0) yield* Effect.sleep(workMs)
+  })
+  return { times, fiber: yield* Effect.forkScoped(periodically(task)) }
+})
+
+test("tasks get in step and keep their periods, until they are interrupted", () =>
+  run(function* () {
+    yield* wait(30)
+    const [tick, call, slow, odd] = yield* Effect.all([
+      startTask(100),
+      startTask(500, 20),
+      startTask(500, 450),
+      startTask(750)
+    ])
+    yield* wait(300)
+    yield* Fiber.interrupt(tick.fiber)
+    yield* wait(1_300)
+    expect(tick.times).toEqual([100, 200, 300])
+    expect(call.times).toEqual([400, 900, 1_400])
+    expect(slow.times).toEqual([400, 1_400])
+    expect(odd.times).toEqual([780, 1_530])
+  }))
+
+test.each([
+  ["an idle", 0, 10],
+  ["a busy", 40, 20]
+])("%s process with %d ms of work checks its memory %d times a second", (_, workMs, expected) =>
+  run(function* () {
+    let looks = 0
+    const heap = { residentBytes: () => ++looks, cpuMs: () => looks * workMs }
+    yield* keepMemoryTarget(0, heap, {})
+    yield* wait(200)
+    const before = looks
+    yield* wait(1_000)
+    expect(looks - before).toBe(expected)
+  })
+)
