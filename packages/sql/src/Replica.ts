@@ -12,6 +12,7 @@ import { SqlThread } from "./SqlThread.ts"
 const attemptsMax = 4
 /** While `ready` waits, it checks this often that the stores still answer. */
 const probeEveryMs = 1_000
+const firstProbeMs = 100
 
 export class Replica {
   private readonly host: Host
@@ -78,8 +79,8 @@ export class Replica {
   }
 
   private async probeUntilEnd({ signal }: Call): Promise<void> {
-    for (;;) {
-      await this.host.background.clock.pause(probeEveryMs, signal)
+    for (let pauseMs = firstProbeMs; ; pauseMs = probeEveryMs) {
+      await this.host.background.clock.pause(pauseMs, signal)
       signal.throwIfAborted()
       const probes = await Promise.allSettled(Array.from(this.mirrors.values(), (mirror) => mirror.probe()))
       // Any other error is an answer. The build reports it if it concerns the rows.
