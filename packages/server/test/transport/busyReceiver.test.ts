@@ -62,6 +62,12 @@ test("a receiver's pauses do not fill the queue of a slow link", async () => {
   expect(queuedMsMax).toBeLessThan(2 * queueMsMax)
 })
 
+test("the extra bytes for a busy receiver do not double when an empty ping is slow by chance", async () => {
+  const turnsMs = [20, 600, 110, 300, 500, 400, 200]
+  const { queuedMsMax } = await transfer(1, 4_000_000, { bytesPerMs: 400, roundTripMs: 1, turnsMs })
+  expect(queuedMsMax).toBeLessThan(2.5 * queueMsMax)
+})
+
 test.each([
   [1, 300],
   [2, 1],
