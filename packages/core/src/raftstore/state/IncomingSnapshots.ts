@@ -22,6 +22,7 @@ import type { KeyRange } from "@reefkv/engine"
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
 import type { Ready, Snapshot } from "../../raft/index.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
+import type { Lineage } from "../disk/lineage.ts"
 import type { ApplyState, Freeze } from "../disk/records.ts"
 import type { MergeRecords } from "../workers/snapshot/format.ts"
 import type { ReservedRange } from "../workers/snapshot/overlap.ts"
@@ -50,6 +51,7 @@ export interface IncomingSnapshot extends MergeRecords {
   readonly region: metapb.Region
   /** As in the Raft message: metadata and manifest. */
   readonly snapshot: Snapshot
+  readonly lineage: Lineage | undefined
   readonly progress: IncomingProgress
 }
 
@@ -68,13 +70,15 @@ class Incoming implements IncomingSnapshot {
   readonly snapshot: Snapshot
   readonly freeze: Freeze | undefined
   readonly lastSourceId: RegionId | undefined
+  readonly lineage: Lineage | undefined
   readonly fromStoreId: StoreId | undefined
   progress: IncomingProgress = { state: "receiving" }
 
-  constructor({ freeze, lastSourceId, region, snapshot }: SnapshotHead, fromStoreId: StoreId | undefined) {
+  constructor({ freeze, lastSourceId, lineage, region, snapshot }: SnapshotHead, fromStoreId: StoreId | undefined) {
     this.fromStoreId = fromStoreId
     this.freeze = freeze
     this.lastSourceId = lastSourceId
+    this.lineage = lineage
     this.regionId = region.id
     this.region = region
     this.snapshot = snapshot

@@ -33,7 +33,7 @@ import {
 } from "../../disk/records.ts"
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
 import { failedChecksMax, isFailedRead, isProvenDamage, retryDelayMs } from "../../disk/unreadable.ts"
-import { decodeChunk, decodeManifest, putEntries, SnapshotFormatError } from "./format.ts"
+import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
 import { findMismatch } from "./verify.ts"
 
@@ -79,7 +79,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
   const done = new WriteBatch()
   putRegionState(done, { kind: "Normal", region, removedPeerId: 0, freeze: staged.freeze })
   putLastSource(done, regionId, staged.lastSourceId)
-  putLineage(done, regionId, decodeManifest(snapshot.data).lineage)
+  putLineage(done, regionId, staged.lineage)
   putApplyState(done, regionId, applyState)
   // The removal record belongs to the tombstone of an earlier peer, which this region state has replaced.
   deleteRemoval(done, regionId)

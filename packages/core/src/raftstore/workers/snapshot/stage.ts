@@ -30,6 +30,7 @@ import { fromEraftSnapshot } from "../../codec/messageCodec.ts"
 import type { DataFamily } from "../../contract/DataFamily.ts"
 import type { SnapshotRefused } from "../../contract/Router.ts"
 import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
+import type { Lineage } from "../../disk/lineage.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { allStagedRange, parseRegionKey, stagedChunkKey, stagedManifestKey, stagedRange } from "../../disk/records.ts"
 import {
@@ -49,6 +50,7 @@ export interface StagedSnapshot extends MergeRecords {
   readonly region: metapb.Region
   /** As in the Raft message: metadata and manifest. */
   readonly snapshot: Snapshot
+  readonly lineage?: Lineage | undefined
   readonly chunks: number
   /** Keys plus values: exact after the stream was received, the sender's estimate after a restart. */
   readonly bytes: number
@@ -60,6 +62,7 @@ const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused",
 export interface SnapshotHead extends MergeRecords {
   readonly region: metapb.Region
   readonly snapshot: Snapshot
+  readonly lineage?: Lineage | undefined
   readonly estimatedBytes: number
 }
 
@@ -93,7 +96,7 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
 export const receiveSnapshot = (
   engine: EngineService,
   head: raft_serverpb.RaftMessage,
-  { freeze, lastSourceId, region, snapshot }: Omit<SnapshotHead, "estimatedBytes">,
+  { freeze, lastSourceId, lineage, region, snapshot }: Omit<SnapshotHead, "estimatedBytes">,
   chunks: Stream.Stream<Uint8Array, unknown>
 ): Effect.Effect<StagedSnapshot, EngineError | SnapshotRefused> =>
   Effect.gen(function* () {
@@ -113,7 +116,8 @@ export const receiveSnapshot = (
     if (!checker.ended) return yield* Effect.fail(refused("the stream ended before its end chunk"))
     const manifest = encode(raft_serverpb.RaftMessage, head)
     yield* engine.write(new WriteBatch().put("raft", stagedManifestKey(region.id), manifest), { sync: false })
-    return { regionId: region.id, region, snapshot, freeze, lastSourceId, chunks: checker.chunks, bytes: checker.bytes }
+    const totals = { chunks: checker.chunks, bytes: checker.bytes }
+    return { regionId: region.id, region, snapshot, freeze, lastSourceId, lineage, ...totals }
   }).pipe(
     Effect.onExit((exit) =>
       // Report the first failure. If this deletion fails too, the next receiver or the next start deletes the chunks.
@@ -225,6 +229,7 @@ export const readStaged = (view: ReadView, regionId: RegionId): StagedSnapshot |
     snapshot: known.snapshot,
     freeze: known.freeze,
     lastSourceId: known.lastSourceId,
+    lineage: known.lineage,
     chunks: chunks - 1,
     bytes: known.estimatedBytes
   }
