@@ -6,8 +6,8 @@ import { bytes, makeStore, openBatch, run } from "../support/store.ts"
 const ids = [1, 2, 3, 4, 5, 6]
 
 test.each([
-  [300_000, 1],
-  [100_000, 3],
+  [600_000, 1],
+  [200_000, 3],
   [1_000, 6]
 ])("replies of %d bytes are sent in groups of %d before more commands start", (length, group) =>
   run(
