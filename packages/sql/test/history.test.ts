@@ -2,6 +2,7 @@ import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { interruptFeeds } from "../../reefkv/test/interruptFeeds.ts"
 import { RowChecks } from "../../storage/src/backup/RowChecks.ts"
@@ -50,5 +51,17 @@ test("a copy is rebuilt after an interruption of its build, even if the history 
   interrupt("kept")
   release()
   await ready
+  expect(builds).toEqual(["items first-use", "items store-lost"])
+})
+
+test("a copy is rebuilt if the client cancels its stream, and the store is still in the same term", async () => {
+  const { builds, db } = await start()
+  const { mock } = spyOn(Watcher.prototype, "streamTo")
+  const sql = openSql(db, [items])
+  await sql.ready()
+  for (const watcher of new Set(mock.contexts))
+    for (const stream of [...watcher.streams.values()]) watcher.cancel(stream)
+  await db.in(items).put(1, { n: 1 })
+  expect(await compare(db, sql, items)).toHaveLength(1)
   expect(builds).toEqual(["items first-use", "items store-lost"])
 })
