@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { forgetArchive } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
+import { replacedBy } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import { writeReport } from "../../../backup/src/service/reportFiles.ts"
 import { loadBackupReports } from "../../../scheduler/src/state/BackupReports.ts"
@@ -101,6 +102,11 @@ test("each archive has one report, and a stalled one shows until it is forgotten
     yield* backups.forget("/backup", { onlyStopped: true })
     expect(backups.all().map(({ state }) => state)).toEqual(["following", "following"])
   }).pipe(Effect.runPromise))
+
+test("the option of a cluster replaces the reports of all followers with its path", () => {
+  const known = ["a", "b"].map((place) => ({ ...following, log: `${place}1`, place }))
+  expect(replacedBy({ ...following, source: "option" }, [...known, { ...following, to: "/other" }])).toEqual(known)
+})
 
 test("the option of a directory does not hide its stalled follower", async () => {
   await using workplace = makeWorkplace()
