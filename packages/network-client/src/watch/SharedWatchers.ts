@@ -5,6 +5,7 @@
  * - A reader whose backlog is full is parked. It holds its versions, and starts again when it has read its backlog. So a
  *   slow reader never delays another one.
  * - A reader that starts before the position of the shared Watcher gets its own. When that has caught up, the two merge.
+ *   So does a parked reader with log positions, because only a new registration lets the stores check them.
  */
 import { mapKey, physicalMsOf } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
@@ -89,7 +90,7 @@ export class SharedWatchers {
       for (const one of group.readers) if (row === undefined || row.commitTs > one.sinceTs) one.onUnordered?.(row)
     }
     const group: Group =
-      known !== undefined && mayJoin(known.watcher, sinceTs)
+      known !== undefined && positions.length === 0 && mayJoin(known.watcher, sinceTs)
         ? known
         : {
             rangeId,
