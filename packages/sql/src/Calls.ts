@@ -17,9 +17,9 @@ export interface Call {
   activity: string
 }
 
-export const checkTimeout = (where: string, ms: unknown): void => {
+export const checkTimeout = (where: string, ms: unknown, name = "timeoutMs"): void => {
   if (ms === undefined || (typeof ms === "number" && ms > 0 && ms <= timerMsMax)) return
-  throw errorIn(where, `timeoutMs must be between 1 and ${timerMsMax}, got ${shown(ms)}`)
+  throw errorIn(where, `${name} must be between 1 and ${timerMsMax}, got ${shown(ms)}`)
 }
 
 const abortedError = ({ reason }: AbortSignal): Error =>

@@ -13,6 +13,7 @@ const attemptsMax = 4
 /** While `ready` waits, it checks this often that the stores still answer. */
 const probeEveryMs = 1_000
 const firstProbeMs = 100
+const retryPauseMs = 1_000
 
 export class Replica {
   private readonly host: Host
@@ -30,16 +31,20 @@ export class Replica {
     this.rounds = new Rounds(() => host.store.snapshot().timestamp())
   }
 
-  /** Calls `use` once, when the tables are at a timestamp that was taken after this call. */
+  /**
+   * Calls `use` once, when the tables are at a timestamp that was taken after this call. Only `ready` passes
+   * `retryUntilMs`. Until then its unanswered attempts do not count.
+   */
   async read<A>(
     tables: ReadonlyArray<Table>,
     call: Call,
     use: (thread: SqlThread, ts: bigint) => Promise<A>,
-    { isPatient = false } = {}
+    retryUntilMs?: number
   ): Promise<A> {
     const older = tables.map((table) => this.mirrors.get(table))
+    const { clock } = this.host.background
     let isUsed = false
-    for (let attempt = 1; ; attempt++) {
+    for (let attempts = 0; ; ) {
       call.signal.throwIfAborted()
       const thread = this.usableThread()
       const mirrors = tables.map((table) => this.mirrorOf(table, thread))
@@ -61,15 +66,18 @@ export class Replica {
         const failed = mirrors.find(({ ended }) => ended !== undefined && ended.error === error)
         const mayPass = failed !== undefined && (older.includes(failed) || isPassing(failed))
         // One request of a build can time out on a busy cluster. A query reports that, but `ready` has more time.
-        const mayWait = isPatient && this.thread === thread && isUnanswered(error)
-        if (isUsed || !(mayPass || mayWait) || attempt === attemptsMax) throw error
+        const mayWait = retryUntilMs !== undefined && this.thread === thread && isUnanswered(error)
+        if (isUsed || !(mayPass || mayWait)) throw error
+        if (mayWait && clock.nowMs() < retryUntilMs) await clock.pause(retryPauseMs, call.signal)
+        else if (++attempts === attemptsMax) throw error
       }
     }
   }
 
   /** A feed waits for a dead store as for a slow one. So this fails when an ordinary read gets no answer. */
-  ready(call: Call): Promise<void> {
-    return Promise.race([this.read(this.tables, call, async () => {}, { isPatient: true }), this.probeUntilEnd(call)])
+  ready(call: Call, retryForMs = 0): Promise<void> {
+    const untilMs = this.host.background.clock.nowMs() + retryForMs
+    return Promise.race([this.read(this.tables, call, async () => {}, untilMs), this.probeUntilEnd(call, untilMs)])
   }
 
   async close(what: string): Promise<void> {
@@ -78,10 +86,12 @@ export class Replica {
     await this.thread?.close(this.closed)
   }
 
-  private async probeUntilEnd({ signal }: Call): Promise<void> {
+  private async probeUntilEnd({ signal }: Call, retryUntilMs: number): Promise<void> {
+    const { clock } = this.host.background
     for (let pauseMs = firstProbeMs; ; pauseMs = probeEveryMs) {
-      await this.host.background.clock.pause(pauseMs, signal)
+      await clock.pause(pauseMs, signal)
       signal.throwIfAborted()
+      if (clock.nowMs() < retryUntilMs) continue
       const probes = await Promise.allSettled(Array.from(this.mirrors.values(), (mirror) => mirror.probe()))
       // Any other error is an answer. The build reports it if it concerns the rows.
       for (const probe of probes) if (probe.status === "rejected" && isUnanswered(probe.reason)) throw probe.reason

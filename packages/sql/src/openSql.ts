@@ -56,9 +56,12 @@ export const openSql = (
     return objectsOf(results[0]!) as Array<Row>
   }
 
-  const ready: Sql["ready"] = async (callOptions) => {
+  const ready: Sql["ready"] = async (readyOptions = {}) => {
     checkCaller(host)
-    await withCaller(calls.run((call) => replica.ready(call), callOptions))
+    checkOptions("sql", readyOptions, ["retryForMs", "signal", "timeoutMs"])
+    const { retryForMs, ...callOptions } = readyOptions
+    checkTimeout("sql", retryForMs, "retryForMs")
+    await withCaller(calls.run((call) => replica.ready(call, retryForMs), callOptions))
   }
 
   const { signal } = host.background

@@ -56,6 +56,14 @@ export interface SqlCallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface SqlReadyOptions extends SqlCallOptions {
+  /**
+   * For this many milliseconds after the call, a cluster that does not answer is no error, and an interrupted build
+   * starts again. By default, `ready` fails when an ordinary read times out.
+   */
+  readonly retryForMs?: number | undefined
+}
+
 export interface Sql extends AsyncDisposable {
   /** Runs one SELECT. The values in `${}` are bound as parameters. `in (${list})` takes an array or a Set. */
   <Row = Record<string, unknown>>(text: TemplateStringsArray, ...params: ReadonlyArray<unknown>): Promise<Array<Row>>
@@ -65,7 +73,7 @@ export interface Sql extends AsyncDisposable {
     options?: SqlCallOptions
   ): Promise<{ results: Array<SqlResult>; timestamp: bigint }>
   /** Builds all tables ahead of the first query. It has no timeout unless `options` sets one. */
-  ready(options?: SqlCallOptions): Promise<void>
+  ready(options?: SqlReadyOptions): Promise<void>
   /** Frees the copy, and fails waiting queries with `closed`. Closing the database does this too. */
   close(): Promise<void>
 }

@@ -6,6 +6,7 @@ import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock } from "../../reefkv/src/testing.ts"
 import { interruptFeeds } from "../../reefkv/test/interruptFeeds.ts"
+import { Mirror } from "../src/Mirror.ts"
 import { compare, databases, failureOf, items, many } from "./setUp.ts"
 
 const start = databases()
@@ -82,4 +83,60 @@ test.each([
     check.mockImplementationOnce(() => Promise.reject(errorIn("get", "failed", reason)))
   expect(await failureOf(call === "ready" ? sql.ready() : sql`select * from items`)).toBe(outcome)
   expect(await compare(db, sql, items)).toHaveLength(3)
+})
+
+/** Lets seconds pass until the call ends. Returns its outcome, and the seconds. */
+const passSeconds = async (db, call: Promise<string>, onSecond = (_second: number) => {}) => {
+  let outcome: string | undefined
+  void call.then((ended) => {
+    outcome = ended
+  })
+  const { clock } = hostOf.get(db.raw).background
+  const startMs = clock.nowMs()
+  for (let second = 0; outcome === undefined && second < 100; second++) {
+    onSecond(second)
+    await db.in(items).get(0)
+    await new Promise(setImmediate)
+    advanceClock(db, "1s")
+  }
+  return { outcome: await call, seconds: (clock.nowMs() - startMs) / 1_000 }
+}
+
+const unanswered = () => Promise.reject(errorIn("get", "no answer", "unavailable"))
+
+test("ready with retryForMs outlasts an outage of many builds and probes", async () => {
+  const { db } = await start()
+  await db.in(items).putMany(many(3))
+  const sql = openSql(db, [items])
+  const spies = [spyOn(Mirror.prototype, "checkDefinition"), spyOn(Mirror.prototype, "probe")]
+  for (const spy of spies) spy.mockImplementation(unanswered)
+  let builds = 0
+  const { outcome } = await passSeconds(db, failureOf(sql.ready({ retryForMs: 600_000 })), (second) => {
+    if (second !== 20) return
+    builds = spies[0].mock.calls.length
+    for (const spy of spies) spy.mockRestore()
+  })
+  expect(outcome).toBe("no error")
+  expect(builds).toBeWithin(5, 25)
+  expect(await compare(db, sql, items)).toHaveLength(3)
+})
+
+test.each([
+  ["builds", Mirror.prototype, "checkDefinition", unanswered],
+  ["probes", Watcher.prototype, "send", () => {}]
+])("ready fails after retryForMs if its %s get no answer", async (_, prototype, method, replacement) => {
+  const { db } = await start()
+  spyOn(prototype, method).mockImplementation(replacement)
+  spyOn(Mirror.prototype, "probe").mockImplementation(unanswered)
+  const { outcome, seconds } = await passSeconds(db, failureOf(openSql(db, [items]).ready({ retryForMs: 10_000 })))
+  expect(outcome).toBe("unavailable: get: no answer")
+  expect(seconds).toBeGreaterThanOrEqual(10)
+})
+
+test("retryForMs hides no other error, and must be a duration", async () => {
+  const { db } = await start()
+  const sql = openSql(db, [items])
+  spyOn(Mirror.prototype, "checkDefinition").mockImplementation(() => Promise.reject(errorIn("get", "no", "denied")))
+  expect(await failureOf(sql.ready({ retryForMs: 600_000 }))).toBe("denied: get: no")
+  expect(await failureOf(sql.ready({ retryForMs: "1m" }))).toMatch(/retryForMs must be between 1 and \d+, got "1m"/)
 })

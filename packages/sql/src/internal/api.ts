@@ -9,6 +9,7 @@ export type {
   SqlCallOptions,
   SqlCollection,
   SqlOptions,
+  SqlReadyOptions,
   SqlResult,
   SqlStatement,
   SqlTable

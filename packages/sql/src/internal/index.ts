@@ -13,6 +13,7 @@ export type {
   SqlCallOptions,
   SqlCollection,
   SqlOptions,
+  SqlReadyOptions,
   SqlResult,
   SqlStatement,
   SqlTable

@@ -1,18 +1,21 @@
 /** One instance, written as docs/guide/embedded-cluster.md teaches. It prints each event as a line of JSON. */
 import { EventEmitter, once } from "node:events"
+import { readFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { json } from "node:stream/consumers"
 import { open } from "reefkv"
 import { openSql } from "reefkv/sql"
 import { items, picks, shipments, toShip } from "./schema.mjs"
 
+const { version } = JSON.parse(readFileSync(new URL("node_modules/reefkv/package.json", import.meta.url), "utf8"))
 const { address, cluster, directory } = JSON.parse(process.argv[2])
 const onEvent = (event) => console.log(JSON.stringify({ at: new Date(), ...event, error: event.error?.message }))
 
 const db = await open(directory, { cluster, onEvent })
 onEvent({ type: "opened" })
 const sql = openSql(db, [items, picks])
-await sql.ready()
+// Release 0.10 lacks the option.
+await sql.ready(version.startsWith("0.10.") ? {} : { retryForMs: 600_000 })
 
 const consumer = db.in(toShip).consume(
   (job) =>
