@@ -3,8 +3,8 @@ import { availableParallelism, cpus, freemem, totalmem } from "node:os"
 import { setTimeout } from "node:timers/promises"
 
 /** macOS counts its file cache as used, so it reports almost no free memory. A container can have a limit of its own. */
-const freeBytes = (): number =>
-  Math.min(process.platform === "darwin" ? totalmem() / 2 : freemem(), process.constrainedMemory() || totalmem())
+export const freeBytes = (limitBytes = process.constrainedMemory()): number =>
+  Math.min(process.platform === "darwin" ? totalmem() / 2 : freemem(), limitBytes || totalmem())
 
 export interface MemoryNeed {
   readonly workerBytes: number

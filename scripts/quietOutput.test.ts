@@ -58,3 +58,19 @@ test.each(['test("exits", () => process.exit(0))', "process.exit(0)"])("with one
   expect(output).toMatch(/^failed: .* exit code 0; .*1\.test\.ts$/m)
   expect(output).toEndWith("\n0 passed, 1 failed\n")
 })
+
+test("a run that broke off, or has no failed test, shows all files", () => {
+  const files = new Set(["a", "b"])
+  expect(outputOfFailures("a:\n(fail) one\nb:\nlog 1", files)).toContain("log 1")
+  expect(outputOfFailures("a:\nlog 1\nb:\nRan 2 tests across 2 files.\n", files)).toContain("log 1")
+})
+
+test("an error between tests counts as a failure of its file", () => {
+  const output = "a:\n# Unhandled error between tests\nb:\nlog 1\nRan 2 tests across 2 files.\n"
+  expect(outputOfFailures(output, new Set(["a", "b"]))).toBe("a:\n# Unhandled error between tests\n")
+})
+
+test("Bun's short output for coding agents is turned off, because it does not name the files that pass", () => {
+  const output = run(1, ['test("variable", () => expect(process.env.AGENT).toBe("0"))'], { AGENT: "1" })
+  expect(output).toEndWith("\n1 passed, 0 failed\n")
+})
