@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
-import { outputOfFailures } from "./quietOutput.ts"
+import { outputOfFailures, progressOf } from "./quietOutput.ts"
 import { root } from "./tiers.ts"
 
 /** Returns all that a quiet run prints. Each file logs its number before it runs its code. */
@@ -73,4 +73,10 @@ test("an error between tests counts as a failure of its file", () => {
 test("Bun's short output for coding agents is turned off, because it does not name the files that pass", () => {
   const output = run(1, ['test("variable", () => expect(process.env.AGENT).toBe("0"))'], { AGENT: "1" })
   expect(output).toEndWith("\n1 passed, 0 failed\n")
+})
+
+test("the progress names the newest file, and those that have failed", () => {
+  const files = new Set(["a", "b", "c"])
+  expect(progressOf("bun test\na:\n(pass) one\n", files)).toBe("1 of 3 files  a")
+  expect(progressOf("a:\n(fail) one\nb:\n(pass) two\n", files)).toBe("2 of 3 files  b\n  1 with failures: a")
 })

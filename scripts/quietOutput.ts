@@ -2,6 +2,7 @@
 import { closeSync, openSync, readFileSync } from "node:fs"
 
 const progressIntervalMs = 10_000
+const failedShownMax = 3
 
 /** Bun prints a file's name whenever the output turns to that file. The text before the first name has the key "". */
 const byFile = (output: string, files: ReadonlySet<string>): ReadonlyMap<string, ReadonlyArray<string>> => {
@@ -34,6 +35,15 @@ export const outputOfFailures = (output: string, files: ReadonlySet<string>): st
   return texts.join("\n").replace(/\n{3,}/g, "\n\n")
 }
 
+/** It names the first failed files, because a run that is interrupted prints nothing else about them. */
+export const progressOf = (output: string, files: ReadonlySet<string>): string => {
+  const begun = [...byFile(output, files)].filter(([file]) => file !== "")
+  const failed = begun.filter(([, lines]) => lines.some(isFailure)).map(([file]) => file)
+  const progress = `${begun.length} of ${files.size} files  ${begun.at(-1)?.[0] ?? ""}`
+  if (failed.length === 0) return progress
+  return `${progress}\n  ${failed.length} with failures: ${failed.slice(0, failedShownMax).join(", ")}`
+}
+
 export interface QuietOutput {
   /** For both stdout and stderr, so that their lines stay in order. */
   readonly descriptor: number
@@ -47,11 +57,7 @@ export interface QuietOutput {
 export const quietOutput = (path: string, files: ReadonlySet<string>): QuietOutput => {
   const descriptor = openSync(path, "a")
   const text = (): string => readFileSync(path, "utf8")
-  const timer = setInterval(() => {
-    const begun = [...byFile(text(), files)].filter(([file]) => file !== "")
-    const failed = begun.filter(([, lines]) => lines.some(isFailure)).length
-    console.log(`${begun.length} of ${files.size} files, ${failed} with failures  ${begun.at(-1)?.[0] ?? ""}`)
-  }, progressIntervalMs)
+  const timer = setInterval(() => console.log(progressOf(text(), files)), progressIntervalMs)
   return {
     descriptor,
     text,
