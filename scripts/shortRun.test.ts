@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { filesOfPart, slowFiles } from "./shortRun.ts"
+import { filesOfPart, selectsNothing, slowFiles } from "./shortRun.ts"
 import { filesOf, root, testFiles } from "./tiers.ts"
 
 const quick = filesOf("quick")
@@ -42,4 +42,10 @@ test("the short run covers every package, and the core", () => {
     "reefkv/test/guide/readmeExample"
   ]
   expect(required.filter((name) => !short.includes(`packages/${name}.test.ts`))).toEqual([])
+})
+
+test("flags without a folder, a file or a name select nothing", () => {
+  const refused = [["--al"], ["--bail", "--timeout=5"]]
+  const accepted = [[], ["--bail", "packages/core"], ["-t", "split"], ["--test-name-pattern=split"]]
+  expect([...refused, ...accepted].filter(selectsNothing)).toEqual(refused)
 })

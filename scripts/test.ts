@@ -28,7 +28,7 @@ import {
   quickRuntime,
   runTests
 } from "./runTests.ts"
-import { filesOfPart, type Part } from "./shortRun.ts"
+import { filesOfPart, type Part, selectsNothing } from "./shortRun.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
 import { filesOf, root } from "./tiers.ts"
 
@@ -156,6 +156,12 @@ if (args.includes("--changed") && (selection.length > 0 || args.includes("--syst
 }
 if (args.includes("--slow") && args.some((argument) => !["--slow", "--conformance"].includes(argument))) {
   console.error("--slow runs what the plain command leaves out. It can be combined only with --conformance.")
+  process.exit(2)
+}
+if (selectsNothing(selection)) {
+  console.error(
+    `The flags of this command are ${ownFlags.join(", ")}. To pass ${selection.join(" ")} to \`bun test\`, also name a folder or a file.`
+  )
   process.exit(2)
 }
 const part = args.includes("--all") || args.includes("--changed") ? "all" : args.includes("--slow") ? "slow" : "short"
