@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
+import { Idleness } from "@reefkv/engine/internal"
 import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
-import { Clock, Effect, Fiber } from "effect"
+import { Clock, Duration, Effect, Fiber, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { keepMemoryTarget } from "../../src/runtime/memoryTarget.ts"
 import { layerSharedTimer } from "../../src/runtime/sharedTimer.ts"
@@ -59,3 +60,41 @@ test.each([
     expect(looks - before).toBe(expected)
   })
 )
+
+/** Runs a task under a timer that fires `lateMs(timeMs)` late. Returns the times between its runs. */
+const gapsOf = (pause, lateMs: (timeMs: number) => number) =>
+  Effect.gen(function* () {
+    const clock = yield* Clock.Clock
+    const sleep = (duration) =>
+      clock.sleep(Duration.sum(duration, Duration.millis(lateMs(clock.currentTimeMillisUnsafe()))))
+    const timer = yield* Effect.provideService(Layer.build(layerSharedTimer()), Clock.Clock, { ...clock, sleep })
+    const times: Array<number> = []
+    const task = Effect.map(pause, () => times.push(clock.currentTimeMillisUnsafe()))
+    yield* Effect.forkScoped(Effect.provideContext(periodically(task), timer))
+    yield* wait(4_000)
+    return times.slice(1).map((time, i) => time - times[i])
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
+
+const tickOf = (ms: number) => Effect.withFiber((fiber) => fiber.getRef(Idleness).pause(ms))
+
+test.each([
+  ["a task", nextPeriod(500)],
+  ["a Raft tick", tickOf(500)]
+])("the delays of late steps do not add up in the period of %s", async (_, pause) => {
+  expect(new Set(await gapsOf(pause, () => 300))).toEqual(new Set([800]))
+})
+
+test.each([100, 200, 500])("Raft ticks of %d ms do not come faster after late steps", async (tickMs) => {
+  for (const untilMs of [300, 700, 1_100]) {
+    const gaps = await gapsOf(tickOf(tickMs), (timeMs) => (timeMs < untilMs ? 300 : 0))
+    expect(Math.min(...gaps)).toBe(tickMs)
+  }
+})
+
+test("a task that throws does not stop the others", () =>
+  run(function* () {
+    yield* Effect.forkScoped(periodically(Effect.map(nextPeriod(100), () => JSON.parse("{"))))
+    const { times } = yield* startTask(100)
+    yield* wait(1_000)
+    expect(times.length).toBeGreaterThanOrEqual(9)
+  }))
