@@ -7,6 +7,7 @@ import { Effect, Fiber, type Scope, Stream } from "effect"
 import fc from "fast-check"
 import { MessageType, makeMessage } from "../../../src/raft/index.ts"
 import { toRaftMessage } from "../../../src/raftstore/codec/messageCodec.ts"
+import { putLineage, readLineage } from "../../../src/raftstore/disk/lineage.ts"
 import { putApplyState, putRegionState, readApplyState, readRegionState } from "../../../src/raftstore/disk/records.ts"
 import { applySnapshot, clearRange } from "../../../src/raftstore/workers/snapshot/applySnapshot.ts"
 import { ChunkBuilder, encodeEndChunk } from "../../../src/raftstore/workers/snapshot/format.ts"
@@ -118,6 +119,25 @@ describe("transferring a snapshot", () => {
         expect(stagedRegionIds(engine.latest)).toEqual([])
       })
     ))
+
+  test.each([false, true])("the lineage arrives too (read from the staged snapshot after a restart: %p)", (restarts) =>
+    runTest(
+      Effect.gen(function* () {
+        const from = yield* source
+        const [newest] = readLineage(from.latest, region, applied).segments
+        const segments = [
+          { ...newest, term: 7, index: 30, runId: 11 },
+          { ...newest, runId: 12 }
+        ]
+        yield* write(from, (batch) => putLineage(batch, region.id, { segments, mergedVersion: 0 }))
+        const made = yield* generateSnapshot(from, region.id, limits)
+        const engine = makeMemoryEngine()
+        const received = yield* receive(engine, headFor(made), made.chunks)
+        yield* applySnapshot(engine, restarts ? readStaged(engine.latest, region.id) : received, { alsoClear: [] })
+        expect(readLineage(engine.latest, region, applied).segments).toEqual(segments)
+      })
+    )
+  )
 
   test("an empty region is a snapshot with an end chunk only", () =>
     runTest(
