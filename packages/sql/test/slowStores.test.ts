@@ -140,3 +140,19 @@ test("retryForMs hides no other error, and must be a duration", async () => {
   expect(await failureOf(sql.ready({ retryForMs: 600_000 }))).toBe("denied: get: no")
   expect(await failureOf(sql.ready({ retryForMs: "1m" }))).toMatch(/retryForMs must be between 1 and \d+, got "1m"/)
 })
+
+test("ready with retryForMs waits a second between builds that fail at once", async () => {
+  const { db } = await start()
+  const { mock } = spyOn(Mirror.prototype, "checkDefinition").mockImplementation(unanswered)
+  const sql = openSql(db, [items])
+  const ready = failureOf(sql.ready({ retryForMs: 600_000 }))
+  const { clock } = hostOf.get(db.raw).background
+  const startMs = clock.nowMs()
+  while (mock.calls.length < 3) {
+    await new Promise(setImmediate)
+    advanceClock(db, "100ms")
+  }
+  expect(clock.nowMs() - startMs).toBeGreaterThanOrEqual(2_000)
+  await sql.close()
+  expect(await ready).toStartWith("closed")
+})
