@@ -98,3 +98,28 @@ test("a task that throws does not stop the others", () =>
     yield* wait(1_000)
     expect(times.length).toBeGreaterThanOrEqual(9)
   }))
+
+test.each([
+  [30, 70],
+  [90, 50]
+])("after a step of %d ms the timer sleeps for %d ms", (workMs, expectedMs) =>
+  Effect.gen(function* () {
+    const clock = yield* Clock.Clock
+    const sleeps: Array<number> = []
+    let workedMs = 0
+    const timer = yield* Effect.provideService(Layer.build(layerSharedTimer()), Clock.Clock, {
+      ...clock,
+      monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + BigInt(workedMs * 1e6),
+      sleep: (duration) => {
+        sleeps.push(Duration.toMillis(duration))
+        return clock.sleep(duration)
+      }
+    })
+    const task = Effect.map(nextPeriod(100), () => {
+      workedMs += workMs
+    })
+    yield* Effect.forkScoped(Effect.provideContext(periodically(task), timer))
+    yield* wait(400)
+    expect(sleeps.at(-1)).toBe(expectedMs)
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
+)
