@@ -42,3 +42,29 @@ for (const reverse of [false, true]) {
     expect(await scan(reverse, 270)).toEqual([270, expect.any(Number)])
   })
 }
+
+/** Scans with a first read that ends early, because each key has an old version. */
+const scanOldVersions = async (reply: ReplyPairs) => {
+  const world = await makeTxnWorld()
+  for (const ts of [10, 20]) {
+    await world.prewrite(ts - 1, Object.fromEntries(keys.map((key) => [key, valueAt(ts, key)])))
+    await world.commit(ts - 1, ts, keys)
+  }
+  const all = { start: bytes(""), end: bytes("") }
+  const options = { reverse: false, keyOnly: false, limit: 60 }
+  const walk = new ScanWalk(readOf(undefined, 30n), all, options, reply, new BlockSummary().forScan(1))
+  walk.step(world.engine.latest, 2_048)
+  await world.close()
+  return { isOver: walk.over, found: reply.pairs.map(({ key }) => Buffer.from(key).toString()) }
+}
+
+test("a step ends when it has read the bytes of a slice", async () => {
+  const reservation = { limit: { bytes: 1e6 }, take: () => true }
+  const { found, isOver } = await scanOldVersions(new ReplyPairs(new ReplyBudget(10_000, reservation)))
+  expect([isOver, found.length]).toEqual([false, 31])
+})
+
+test("a step reads no further once long values have filled the page", async () => {
+  const reply = new ReplyPairs(new ReplyBudget(1e6), "forward", undefined, { bytes: 5_000 })
+  expect(await scanOldVersions(reply)).toEqual({ isOver: true, found: keys.slice(0, 5) })
+})
