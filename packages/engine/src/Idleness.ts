@@ -2,7 +2,7 @@
 import { Context, Effect } from "effect"
 
 export interface IdlenessService {
-  /** Keeps a period of at least `ms`, for work that only writes can make urgent. A server waits on its shared timer. */
+  /** Waits for at least `ms`, between two steps of work that only writes can make urgent. */
   readonly pause: (ms: number) => Effect.Effect<void>
   readonly onWrite: () => void
 }

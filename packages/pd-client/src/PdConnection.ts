@@ -12,7 +12,6 @@
 import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
 import { type ClusterId, pdpb, services } from "@reefkv/wire"
 import { CallerId } from "@reefkv/wire/internal/CallerId"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
 import { addressOf, isAddress } from "./address.ts"
 import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"
@@ -248,7 +247,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
     if (isProbing || !members.hasSeveral) return
     isProbing = true
     const iteration = Effect.suspend(() => (members.hasSeveral ? probe : Effect.void))
-    fork(periodically(Effect.andThen(nextPeriod(probeMs), iteration)))
+    fork(Effect.forever(Effect.andThen(Effect.sleep(probeMs), iteration)))
   }
 
   return {

@@ -13,7 +13,6 @@ import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfS
 import { startNodeWith } from "./node/startNode.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
 import { layerProcessLog } from "./runtime/processLog.ts"
-import { layerSharedTimer } from "./runtime/sharedTimer.ts"
 import { tellReach } from "./security/security.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./servers/schedulerProcess.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProcess.ts"
@@ -56,7 +55,6 @@ export const storeCommand = (env: Env) =>
             Effect.provide(serveStore(values, Effect.andThen(watch, reach)), storeProcess(values))
           )
         ),
-        Effect.provide(layerSharedTimer()),
         Effect.provide(layerProcessLog(values.log))
       )
     },
@@ -71,7 +69,7 @@ export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
         Effect.andThen(tellNodeOfServing, serveStore(values, watch)),
         storeProcess(values, nodeAddress, tenure)
       )
-    ).pipe(Effect.provide(layerSharedTimer()), Effect.provide(layerProcessLog(values.log)))
+    ).pipe(Effect.provide(layerProcessLog(values.log)))
   )
 )
 
@@ -120,7 +118,6 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
         )
       }).pipe(
         Effect.provideService(Memory, planOfMemory(values.storage.memory)),
-        Effect.provide(layerSharedTimer()),
         Effect.provide(layerProcessLog(values.log))
       ),
     memoryAlias
@@ -154,7 +151,7 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
           return yield* failed
         }, Effect.scoped),
         ["scheduler", "store"]
-      ).pipe(Effect.provide(layerSharedTimer()), Effect.provide(layerProcessLog(values.log))),
+      ).pipe(Effect.provide(layerProcessLog(values.log))),
     {
       ...memoryAlias,
       "node.data-dir": "data",

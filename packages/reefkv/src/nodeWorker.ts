@@ -3,13 +3,7 @@ import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
-import {
-  BackupSecrets,
-  explainingVanished,
-  layerSharedTimer,
-  OnBackupIncomplete,
-  type Watch
-} from "@reefkv/process/internal"
+import { BackupSecrets, explainingVanished, OnBackupIncomplete, type Watch } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
@@ -76,7 +70,6 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     Effect.provideService(OnBackupIncomplete, (message) =>
       Effect.sync(() => send({ type: "backup-incomplete", message }))
     ),
-    Effect.provide(layerSharedTimer()),
     Effect.provide(layerLogTo(values.log.level, makeLogSender()))
   )
 })

@@ -13,7 +13,6 @@ import { mayBeFailedRead } from "@reefkv/engine/internal"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { damageNotice, Notices } from "@reefkv/scheduler/internal"
 import type { ClusterId, grouppb, StoreId } from "@reefkv/wire"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Cause, Context, Deferred, Effect, Fiber, type Scope } from "effect"
 import { discover } from "./discover.ts"
 import type { GroupHealth } from "./GroupHealth.ts"
@@ -90,7 +89,7 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
         isFailedRead(error) ? Effect.sync(() => router.onDamage(error, regionId)) : Effect.die(error)
       ),
       Effect.andThen(health.update),
-      Effect.andThen(nextPeriod(helloIntervalMs))
+      Effect.andThen(Effect.sleep(helloIntervalMs))
     )
   })
 
@@ -112,7 +111,7 @@ const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMe
   }
   yield* notices.add(current)
   for (let logged: string | undefined; ; ) {
-    yield* nextPeriod(helloIntervalMs)
+    yield* Effect.sleep(helloIntervalMs)
     unreadableMs = engine.digests?.mismatches().some((one) => one.isUnreadable) ? unreadableMs + helloIntervalMs : 0
     const [notice] = current()
     // The advice tells the two kinds of notices apart, and stays the same while further ranges are found.
@@ -164,12 +163,12 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     const duties: ReadonlyArray<Effect.Effect<void, MemberError>> = [
       store.stopped,
       own.failed,
-      periodically(watchReplica(member, router)),
-      periodically(saveMoves(member)),
-      periodically(Effect.andThen(nextPeriod(helloIntervalMs), reportMinority)),
-      periodically(Effect.andThen(nextPeriod(tendIntervalMs), resignIfFaulty(member, own))),
+      Effect.forever(watchReplica(member, router)),
+      Effect.forever(saveMoves(member)),
+      Effect.forever(Effect.delay(reportMinority, helloIntervalMs)),
+      Effect.forever(Effect.delay(resignIfFaulty(member, own), tendIntervalMs)),
       Effect.forever(Effect.delay(followPriorities(member, own), preferIntervalMs)),
-      periodically(greetOthers(member))
+      Effect.forever(greetOthers(member))
     ]
     const fail = (cause: Cause.Cause<MemberError>) =>
       Cause.hasInterruptsOnly(cause) ? Effect.void : Deferred.failCause(failure, cause)

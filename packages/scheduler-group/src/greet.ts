@@ -3,7 +3,6 @@
  * tell it which members are healthy, and whether it must end.
  */
 import { type ClusterId, grouppb } from "@reefkv/wire"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Effect, Result } from "effect"
 import { GroupError, helloIntervalMs, helloTimeoutMs, removedError } from "./GroupLinks.ts"
 import type { LocalMember } from "./LocalMember.ts"
@@ -73,5 +72,5 @@ export const greetOthers = Effect.fnUntraced(function* (member: LocalMember): Ef
       message: `the data directory belongs to cluster ${clusterId}, but ${first.address} and most other members to cluster ${first.clusterId}: start with this member's own directory, or with an empty one`
     })
   }
-  yield* nextPeriod(helloIntervalMs)
+  yield* Effect.sleep(helloIntervalMs)
 })

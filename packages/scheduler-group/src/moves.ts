@@ -11,7 +11,6 @@
  */
 import { RaftLog } from "@reefkv/engine"
 import type { ClusterId, grouppb } from "@reefkv/wire"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Clock, Context, Effect } from "effect"
 import { addressesText, askPeers, silenceText } from "./askPeers.ts"
 import {
@@ -194,6 +193,6 @@ export const saveMoves = ({ identity, save, view }: LocalMember): Effect.Effect<
     // Earlier releases read only `members`, and prefer them to the roster.
     return save({ group: { ...group, members: group.members.map(newest), moved } })
   }).pipe(
-    (saving) => Effect.andThen(nextPeriod(helloIntervalMs), saving),
+    Effect.delay(helloIntervalMs),
     Effect.catch(({ message }) => Effect.logDebug(`the members' addresses are saved later: ${message}`))
   )

@@ -10,7 +10,6 @@ import {
 } from "@reefkv/scheduler"
 import { findDamage } from "@reefkv/scheduler/internal"
 import { foldProblems } from "@reefkv/scheduler/internal/health"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect, type Scope } from "effect"
 import { clockProblems, readClocks } from "./clocks.ts"
 import type { LocalMember } from "./LocalMember.ts"
@@ -80,8 +79,8 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
   const removals = makeNodeRemovals(scheduler, view)
   yield* membership.tend.pipe(
     Effect.catch(({ message }) => Effect.logDebug(`the group's members: ${message}`)),
-    Effect.andThen(nextPeriod(tendIntervalMs)),
-    periodically,
+    Effect.andThen(Effect.sleep(tendIntervalMs)),
+    Effect.forever,
     Effect.forkScoped
   )
   health.config = scheduler.config

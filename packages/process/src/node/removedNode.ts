@@ -2,7 +2,6 @@
 
 import { SchedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Effect } from "effect"
 import { StartError } from "../settings/command.ts"
 
@@ -17,7 +16,7 @@ export const untilNodeRemoved = Effect.fnUntraced(function* (
   isRemoved: () => boolean,
   directory: string
 ): Effect.fn.Return<never, StartError> {
-  while (!isRemoved()) yield* nextPeriod(lookMs)
+  while (!isRemoved()) yield* Effect.sleep(lookMs)
   const message = `this node was removed from its cluster: disable its service, and delete ${directory}. With an empty directory it joins again`
   return yield* Object.assign(new StartError({ message }), { exitCode: removedExitCode })
 })

@@ -2,8 +2,6 @@
  * Keeps a process with stores near the memory that it needs. Bun starts a full garbage collection only when the heap has doubled,
  * and counts the buffers of caches as heap. So each byte of a cache would take two, although a GC does not visit buffers.
  */
-
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 
@@ -11,8 +9,6 @@ const mib = 1024 * 1024
 /** The runtime, the code and the regions of a store. */
 const baseBytes = 144 * mib
 const lookEveryMs = 50
-/** A process that has used less CPU time since the last look makes little garbage, so it waits for the shared timer. */
-const idle = { cpuMs: 10, lookEveryMs: 100 } as const
 /** The share of the process's CPU time that each kind of GC may take. So an idle process has hardly any. */
 const cpuShareMax = { full: 0.05, young: 0.1 } as const
 const gcKinds = ["full", "young"] as const
@@ -88,12 +84,6 @@ export const keepMemoryTarget = (
     last[kind] = { startCpuMs, cpuMs: heap.cpuMs() - startCpuMs, bufferBytes }
     last.young = { ...last.young, bufferBytes }
   })
-  let lookedCpuMs = 0
-  const pause = Effect.suspend(() => {
-    const usedMs = heap.cpuMs() - lookedCpuMs
-    lookedCpuMs += usedMs
-    return usedMs < idle.cpuMs ? nextPeriod(idle.lookEveryMs) : Effect.sleep(lookEveryMs)
-  })
   // Large replies make garbage faster than the timer looks. Building them takes much longer than this GC, so it needs no share.
   const afterReplies = (): void => {
     if (heap.residentBytes() > baseBytes + cacheBytes && heap.objectBytes() <= objectBytesMax) heap.collect("replies")
@@ -103,7 +93,7 @@ export const keepMemoryTarget = (
       replies.onGarbage = listener
     })
   return Effect.acquireRelease(listen(afterReplies), () => listen(undefined)).pipe(
-    Effect.andThen(Effect.forkScoped(periodically(Effect.andThen(pause, look)))),
+    Effect.andThen(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs)))),
     Effect.asVoid
   )
 }

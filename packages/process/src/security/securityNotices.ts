@@ -4,7 +4,6 @@ import { isIP } from "node:net"
 import type { Tls } from "@reefkv/grpc"
 import { endWarnings } from "@reefkv/grpc/internal"
 import { type Notice, Notices } from "@reefkv/scheduler/internal"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect, type Scope } from "effect"
 
 /** A process without requests looks at its files this often. */
@@ -67,5 +66,5 @@ export const watchSecurity = Effect.fnUntraced(function* ({
   })
   yield* look
   yield* (yield* Notices).add(() => all)
-  yield* Effect.forkScoped(periodically(Effect.andThen(nextPeriod(lookEveryMs), look)))
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(lookEveryMs), look)))
 })

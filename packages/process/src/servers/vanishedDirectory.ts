@@ -5,7 +5,6 @@
 import { readdir } from "node:fs/promises"
 import { basename, join, resolve } from "node:path"
 import { expandHome, isBehindBrokenLink, vanishedText } from "@reefkv/disk/internal"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Cause, Effect, Predicate, type Scope } from "effect"
 import { StartError } from "../settings/command.ts"
 
@@ -59,7 +58,7 @@ export const explainingVanished = <A, E, R>(
     })
     const logOnce = Effect.gen(function* () {
       // Only the directory itself is watched, because a node deletes the folder of a removed scheduler.
-      while (!(seen.has(directory) && (yield* isGone(directory)))) yield* nextPeriod(lookEveryMs)
+      while (!(seen.has(directory) && (yield* isGone(directory)))) yield* Effect.sleep(lookEveryMs)
       yield* Effect.logError(vanishedText(directory))
     })
     const watch = Effect.andThen(findVanished, Effect.asVoid(Effect.forkScoped(logOnce)))

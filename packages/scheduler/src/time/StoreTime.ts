@@ -9,7 +9,6 @@
  */
 import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { physicalMsOf } from "@reefkv/wire"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect, type Scope } from "effect"
 import { gapText, notableGapMs } from "./gap.ts"
 import { MachineTime } from "./MachineTime.ts"
@@ -155,7 +154,7 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
 
   yield* check
   yield* Effect.addFinalizer(() => save(false))
-  yield* Effect.forkScoped(periodically(Effect.andThen(nextPeriod(checkEveryMs), check)))
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkEveryMs), check)))
   return () => time.nowMs()
 })
 

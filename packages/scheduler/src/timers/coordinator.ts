@@ -14,7 +14,6 @@
  * restart the scheduler does not know yet where their leaders are.
  */
 import { metapb, type StoreId } from "@reefkv/wire"
-import { nextPeriod, periodically } from "@reefkv/wire/internal/Periods"
 import { Effect, type Scope } from "effect"
 import { storesToEvict } from "../balancers/evictLeader.ts"
 import { freeSpaceDesc } from "../balancers/freeSpace.ts"
@@ -234,7 +233,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   const pause = Effect.fnUntraced(function* (intervalMs: () => number) {
     for (let sleptMs = 0; sleptMs < intervalMs(); ) {
       const partMs = Math.min(intervalMs() - sleptMs, sleepMsMax)
-      yield* nextPeriod(partMs)
+      yield* Effect.sleep(partMs)
       sleptMs += partMs
     }
   })
@@ -246,7 +245,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     Effect.suspend(() => pause(intervalMs)).pipe(
       Effect.andThen(iteration),
       Effect.catch((error) => logFailure(`scheduler ${name}: ${error.message}`)),
-      periodically,
+      Effect.forever,
       Effect.forkScoped
     )
 

@@ -8,7 +8,6 @@
  */
 import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, type pdpb, TIMESTAMP_MAX } from "@reefkv/wire"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { type Clock, Effect, Latch } from "effect"
 import type { Runner, StorageScheduler } from "../command/Runner.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
@@ -66,7 +65,7 @@ export class SafePointRounds {
     const hasRounds = this.parts.scheduler.reportResolved !== undefined
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, this.intervalMs)) {
       if (yield* this.round()) pauseMs = this.intervalMs
-      yield* nextPeriod(hasRounds ? pauseMs : config.gcAskMs)
+      yield* Effect.sleep(hasRounds ? pauseMs : config.gcAskMs)
     }
   })
 

@@ -1,6 +1,5 @@
 /** Timers: the tick of every peer, and the periodic work of peers and store. All run inside the store's loop. */
 import { Idleness } from "@reefkv/engine/internal"
-import { periodically } from "@reefkv/wire/internal/Periods"
 import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
 import { startCheckIfDue } from "../command/consistency/periodic.ts"
@@ -31,7 +30,7 @@ import { chooseCompactIndex, isOverQuietSize, type LogGcTask, quietLogBytes } fr
 
 /** Puts a tick into the mailbox every `raftTickMs`, unless the previous tick still waits there. */
 export const driveTicks = (store: StoreState): Effect.Effect<never> =>
-  periodically(
+  Effect.forever(
     Effect.andThen(
       Effect.withFiber((fiber) => fiber.getRef(Idleness).pause(store.config.raftTickMs)),
       Effect.sync(() => {

@@ -5,10 +5,9 @@
  * The rules are those of TiKV (`components/health_controller/src/slow_score.rs`), which measures its disk.
  */
 import { kvrpcpb } from "@reefkv/wire"
-import { nextPeriod } from "@reefkv/wire/internal/Periods"
 import { Clock, Effect } from "effect"
 
-const probeMs = 200
+const probeMs = 250
 /** A probe that is this late counts as slow. */
 const lateMs = 500
 const windowMs = 10_000
@@ -63,7 +62,7 @@ export class StoreHealth {
     const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     let lastMs = nowMs()
     for (;;) {
-      yield* nextPeriod(probeMs)
+      yield* Effect.sleep(probeMs)
       const now = nowMs()
       this.onProbe(now - lastMs, now)
       lastMs = now
