@@ -149,7 +149,7 @@ const startModules: StartModules = {
 }
 
 /** Not longer, because for an uncaught error Node prints the whole line. */
-const lineLengthMax = 160
+const lineLengthMax = 180
 
 /** As splitChunks.ts and forBundlers.ts write them. They take effect from any line. */
 const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
