@@ -59,7 +59,8 @@ export const openSql = (
   const ready: Sql["ready"] = async (readyOptions = {}) => {
     checkCaller(host)
     checkOptions("sql", readyOptions, ["retryForMs", "signal", "timeoutMs"])
-    const { retryForMs, ...callOptions } = readyOptions
+    const { retryForMs } = readyOptions
+    const callOptions = { signal: readyOptions.signal, timeoutMs: readyOptions.timeoutMs }
     checkTimeout("sql", retryForMs, "retryForMs")
     await withCaller(calls.run((call) => replica.ready(call, retryForMs), callOptions))
   }

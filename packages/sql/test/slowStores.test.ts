@@ -156,3 +156,9 @@ test("ready with retryForMs waits a second between builds that fail at once", as
   await sql.close()
   expect(await ready).toStartWith("closed")
 })
+
+test("ready reads an inherited signal", async () => {
+  const { db } = await start()
+  const options = Object.create({ signal: AbortSignal.abort() })
+  expect(await failureOf(openSql(db, [items]).ready(options))).toMatch(/^closed.*aborted by its signal/)
+})
