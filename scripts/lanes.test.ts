@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
 import { type Batch, type Lanes, runLanes } from "./lanes.ts"
-import { filesOf, isOffline, isPatient, isSimulated, isWaiting } from "./tiers.ts"
+import { concurrencyFlag } from "./runTests.ts"
+import { filesOf, isCrowded, isOffline, isPatient, isSimulated, isWaiting } from "./tiers.ts"
 
 const files = filesOf("system")
 const report = (passed: number) => ({ passed, failed: 0, failures: [] })
@@ -44,6 +45,15 @@ test("without network namespaces, one batch with clusters runs at a time", async
   const { atOnce } = await play(false, () => 10)
   expect(atOnce(({ kind }) => kind !== "patient")).toBe(1)
   expect(atOnce(({ kind }) => kind === "offline")).toBe(0)
+})
+
+test("a file whose tests share one thread has a batch of its own, with fewer tests at a time", async () => {
+  const { batches } = await play(true, () => 10)
+  const flags = Map.groupBy(batches, ({ files }) => concurrencyFlag(files))
+  expect(flags.get("--max-concurrency=2").map(({ files }) => files)).toEqual(
+    files.filter(isCrowded).map((one) => [one])
+  )
+  expect(flags.get("--max-concurrency=8")).toHaveLength(batches.length - 1)
 })
 
 test("the last batches have one file each, so that the lanes end together", async () => {

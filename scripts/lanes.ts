@@ -8,7 +8,7 @@
  * ended. It takes only files that hardly compete for the cores: those that wait, and simulations at the lowest priority.
  */
 import type { Report } from "./report.ts"
-import { isOffline, isPatient, isSimulated, isWaiting, patientRank } from "./tiers.ts"
+import { isCrowded, isOffline, isPatient, isSimulated, isWaiting, patientRank } from "./tiers.ts"
 
 /** The files of one `bun test`. Each start costs seconds for loading and compiling, but a long batch cannot be shared. */
 const offlineBatchSize = 8
@@ -55,8 +55,12 @@ export const runLanes = async (lanes: Lanes): Promise<ReadonlyArray<Report>> => 
     if (some.length > 0) reports.push(await run({ files: some, kind, isLowPriority }))
   }
   // The last batches are smaller, or one lane would run a whole batch after the others have ended.
-  const take = (queue: Array<string>, sizeMax: number) =>
-    queue.splice(0, Math.min(sizeMax, Math.ceil(queue.length / laneCount)))
+  const take = (queue: Array<string>, sizeMax: number) => {
+    const size = Math.min(sizeMax, Math.ceil(queue.length / laneCount))
+    // Such a file runs fewer tests at a time, which Bun can set only for a whole batch.
+    const crowdedAt = queue.slice(0, size).findIndex(isCrowded)
+    return queue.splice(0, crowdedAt < 0 ? size : Math.max(1, crowdedAt))
+  }
   const sharedFiles = async (isWanted = () => true): Promise<void> => {
     while (offline.length > 0 && isWanted()) await runBatch("offline", take(offline, offlineBatchSize))
     while (patient.length > 0 && isWanted()) await runBatch("patient", take(patient, patientBatchSize))

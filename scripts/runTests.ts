@@ -7,12 +7,16 @@ import { setTimeout } from "node:timers/promises"
 import { scaled, timeScale } from "../packages/process/src/testing/deadlines.ts"
 import { quietOutput } from "./quietOutput.ts"
 import { hasNoStrayError, parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
-import { root } from "./tiers.ts"
+import { isCrowded, root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 export const testTimeoutMs = scaled(120_000)
 /** With Bun's default of 20, the concurrent tests of a file leave each other too little of two cores to meet their timeouts. */
 export const concurrentTestsMax = 8
+/** Tests that compute in one thread each get only their share of it. */
+const crowdedTestsMax = 2
+export const concurrencyFlag = (files: ReadonlyArray<string>): string =>
+  `--max-concurrency=${files.every(isCrowded) ? crowdedTestsMax : concurrentTestsMax}`
 const slowestShown = 40
 const quietSlowestShown = 10
 /** On Linux such a process gets a third of the time of a normal one. */

@@ -18,7 +18,7 @@ import type { Report } from "./report.ts"
 import {
   canHaveOwnNetwork,
   clusterRuntime,
-  concurrentTestsMax,
+  concurrencyFlag,
   exactly,
   fewerGoCollections,
   finish,
@@ -120,7 +120,7 @@ const runtimes = { online: {}, offline: clusterRuntime, patient: quickRuntime }
 const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {
   const built = hasClients ? buildClients() : Promise.resolve(0)
   const run = ({ files, isLowPriority, kind }: Batch, low: number) =>
-    runTests([`--max-concurrency=${concurrentTestsMax}`, "--only-failures", ...exactly(files)], {
+    runTests([concurrencyFlag(files), "--only-failures", ...exactly(files)], {
       env: { ...env, ...runtimes[kind] },
       hasOwnNetwork: kind === "offline",
       priority: isLowPriority ? low : undefined

@@ -55,6 +55,9 @@ const offline: ReadonlyArray<string> = [
 /** Those offline tests that mostly wait for real timeouts, and have no cluster of several nodes. */
 const waiting: ReadonlyArray<string> = ["packages/reefkv/test/backup/outages.system.test.ts"]
 
+/** Those offline tests that run many databases in one thread, whose calls have the default timeout. */
+const crowded: ReadonlyArray<string> = ["packages/reefkv/test/backup/handover.system.test.ts"]
+
 /** Those tests of the hunt that download packages. It gives every other test a network of its own. */
 const installing: ReadonlyArray<string> = [
   "bench/test/ycsb.hunt.test.ts",
@@ -76,6 +79,8 @@ export const patientRank = (file: string): number => patient.findIndex((pattern)
 export const isSimulated = (file: string): boolean => isIn(simulated, file)
 
 export const isWaiting = (file: string): boolean => isIn(waiting, file)
+
+export const isCrowded = (file: string): boolean => isIn(crowded, file)
 
 export const installs = (file: string): boolean => isIn(installing, file)
 
