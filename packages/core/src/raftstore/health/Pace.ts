@@ -34,6 +34,8 @@ export class Pace {
   private restsUntilMs = Number.NEGATIVE_INFINITY
   /** Omits the stores that have not reported their delay. */
   private readonly delays = new Map<StoreId, number>()
+  /** The stores whose last reported delay does not count, because they are probably dead. */
+  private lost: ReadonlyArray<StoreId> = []
   private readonly electionMs: number
   private readonly floorMs: number
 
@@ -54,7 +56,7 @@ export class Pace {
     this.restsUntilMs = nowMs + restMs
   }
 
-  update(health: Health, nowMs: number): void {
+  update(health: Health, nowMs: number, isStopping = (_: StoreId) => false): void {
     const { links, pauseMs, probeIntervalMs, syncMs } = health.report(0)
     for (const id of this.delays.keys()) if (!health.hasLink(id)) this.delays.delete(id)
     const ofLinks = links
@@ -70,6 +72,12 @@ export class Pace {
     // A busy thread sees the end of a sync late.
     const diskMs = Math.max(syncMs - pauseMs, recentAppendMs >= urgentOfElection * this.electionMs ? recentAppendMs : 0)
     this.delayMs = Math.round(Math.max(networkMs, diskMs))
+    // Beside a dead store, the silence of a busy one looks like a fault of this store's network. Such a fault would
+    // have silenced both at about the same time.
+    const isOfNetwork = networkMs >= this.floorMs && networkMs > diskMs
+    this.lost = links.flatMap(({ storeId, unheardMs }) =>
+      isOfNetwork && (unheardMs > networkMs + this.electionMs || isStopping(storeId)) ? storeId : []
+    )
     const isBehind = [...this.delays.values()].some((otherMs) => this.isMuchFaster(otherMs, this.delayMs))
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? nowMs) : undefined
     const confirmMs = diskMs > networkMs ? 0 : linkConfirmProbes * probeIntervalMs
@@ -79,7 +87,9 @@ export class Pace {
   /** The voters that are much faster than the one on store `of`, if they are a majority. Otherwise a new leader would gain nothing. */
   fasterMajority(voters: ReadonlyArray<metapb.Peer>, of: StoreId, ownId: StoreId): ReadonlyArray<metapb.Peer> {
     const delayOf = (storeId: StoreId) => (storeId === ownId ? this.delayMs : this.delays.get(storeId))
-    const faster = voters.filter(({ storeId }) => this.isMuchFaster(delayOf(storeId), delayOf(of)))
+    const faster = voters.filter(
+      ({ storeId }) => !this.lost.includes(storeId) && this.isMuchFaster(delayOf(storeId), delayOf(of))
+    )
     return 2 * faster.length > voters.length ? faster : []
   }
 
