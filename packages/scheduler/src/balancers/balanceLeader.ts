@@ -13,6 +13,15 @@ import { keepsLoadEven } from "./hotRegion.ts"
 /** The maximum number of regions of one source store that a run considers. */
 const triesMax = 32
 
+/** A store whose timers are often this late has no CPU time left. */
+const busyPauseMs = 50
+
+const pauseMsOf = ({ stats }: StoreInfo): number => stats?.health?.pauseMs ?? 0
+
+/** A transfer restarts the region's change feeds. That only adds work to a busy store, unless the source is much busier. */
+const isAsBusy = (target: StoreInfo, source: StoreInfo): boolean =>
+  pauseMsOf(target) >= busyPauseMs && 2 * pauseMsOf(target) > pauseMsOf(source)
+
 /** A leader moves if two stores differ by this many leaders: at least two, more if stores lead many regions. */
 export const leaderThreshold = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): number => {
   const total = stores.reduce((sum, store) => sum + view.leaderCount(store.meta.id), 0)
@@ -35,6 +44,12 @@ export const balanceLeader = (view: ClusterView): Decision => {
     const sourceId = source.meta.id
     const least = view.leaderCount(targets[0]!.meta.id)
     if (view.leaderCount(sourceId) - least < threshold) break
+    const takers = targets.filter(({ meta }) => view.leaderCount(sourceId) - view.leaderCount(meta.id) >= threshold)
+    const candidates = takers.filter((target) => !isAsBusy(target, source))
+    if (candidates.length === 0) {
+      reason = `the stores that lead fewer regions than store ${sourceId} are busy`
+      continue
+    }
     const { leaders } = view.regionsOf(sourceId)
     const first = view.random(Math.max(1, leaders.size))
     for (let tried = 0; tried < Math.min(triesMax, leaders.size); tried++) {
@@ -44,10 +59,8 @@ export const balanceLeader = (view: ClusterView): Decision => {
         reason = `region ${region.meta.id} has pending or down replicas`
         continue
       }
-      const target = targets.find(
+      const target = candidates.find(
         (candidate) =>
-          candidate.meta.id !== sourceId &&
-          view.leaderCount(sourceId) - view.leaderCount(candidate.meta.id) >= threshold &&
           whyNotLeaderOf(view, region, candidate.meta.id) === undefined &&
           keepsLoadEven(view, region, "leader", sourceId, candidate.meta.id)
       )

@@ -51,11 +51,13 @@ export class Verdict {
   }
   /**
    * True if the subject is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the
-   * schedulers, every existing fault begins in this state.
+   * schedulers, every existing fault begins in this state. A silent subject counts too, because a restarted store is
+   * alive before the next `update`.
    */
   isSuspected(id: number): boolean {
     const state = this.states.get(id)
-    return state !== undefined && state.fault === undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
+    if (state?.fault !== undefined) return state.fault.kind === "silent"
+    return state !== undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
   }
   /** The subjects that should lead nothing. They are a minority. */
   get avoidedIds(): ReadonlyArray<number> {
