@@ -6,11 +6,11 @@ import { Pace } from "../../src/raftstore/health/Pace.ts"
 
 const voters = [1, 2, 3].map((storeId) => metapb.Peer.create({ id: storeId, storeId }))
 
-const fasterAfter = (pace, unheard: Array<number>, syncMs = 0, stoppingId = 0) => {
+const fasterAfter = (pace, unheard: Array<number>, syncMs = 0) => {
   const links = unheard.map((unheardMs, i) => metapb.LinkReport.create({ storeId: 2 + i, roundTripMs: 1, unheardMs }))
   const report = metapb.HealthReport.create({ probeIntervalMs: 300, links, syncMs })
   const health = { report: () => report, hasLink: () => true, recentRoundTripMs: () => 0, recentAppendMs: 0 }
-  pace.update(health, 0, (id) => id === stoppingId)
+  pace.update(health, 0)
   return pace.fasterMajority(voters, 1, 1).map(({ storeId }) => storeId)
 }
 
@@ -29,7 +29,11 @@ test.each([
 })
 
 test("a store keeps its leaders beside a busy store and one that has just stopped", () => {
-  expect(fasterAfter(besideFastStores(), [1_200, 900], 0, 2)).toEqual([])
+  const pace = besideFastStores()
+  pace.onAnnounced(2, 5, true)
+  expect(fasterAfter(pace, [1_200, 900])).toEqual([])
+  pace.onAnnounced(2, 5, false)
+  expect(fasterAfter(pace, [1_200, 900])).toEqual([2, 3])
 })
 
 test("a store counts again as soon as it is heard", () => {

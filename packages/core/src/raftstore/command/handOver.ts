@@ -22,7 +22,7 @@ const transfersPerTick = 1_024
 export const handOverIfSlow = (store: StoreState): void => {
   const { config, health, nowMs, pace, storeId } = store
   if (!health.hasLinks && !pace.isBehind) return
-  pace.update(health, nowMs, (id) => store.isStopping(id))
+  pace.update(health, nowMs)
   if (!pace.isBehind || store.stopping !== undefined) return
   let transfers = 0
   for (const peer of store.peers.values()) {
