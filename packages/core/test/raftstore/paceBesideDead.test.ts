@@ -28,14 +28,6 @@ test.each([
   expect(fasterAfter(besideFastStores(), unheard, syncMs)).toEqual(faster)
 })
 
-test("a store keeps its leaders beside a busy store and one that has just stopped", () => {
-  const pace = besideFastStores()
-  pace.onAnnounced(2, 5, true)
-  expect(fasterAfter(pace, [1_200, 900])).toEqual([])
-  pace.onAnnounced(2, 5, false)
-  expect(fasterAfter(pace, [1_200, 900])).toEqual([2, 3])
-})
-
 test("a store counts again as soon as it is heard", () => {
   const pace = besideFastStores()
   expect(fasterAfter(pace, [3_600, 900])).toEqual([])

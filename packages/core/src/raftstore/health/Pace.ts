@@ -34,8 +34,6 @@ export class Pace {
   private restsUntilMs = Number.NEGATIVE_INFINITY
   /** Omits the stores that have not reported their delay. */
   private readonly delays = new Map<StoreId, number>()
-  /** The stores that were stopping at their last probe. */
-  private readonly stopped = new Set<StoreId>()
   /** The stores whose last reported delay does not count, because they are probably dead. */
   private lost: ReadonlyArray<StoreId> = []
   private readonly electionMs: number
@@ -50,9 +48,7 @@ export class Pace {
   announcedMs(nowMs: number): number {
     return nowMs < this.restsUntilMs && this.delayMs < this.floorMs ? 0 : Math.max(1, this.delayMs)
   }
-  onAnnounced(storeId: StoreId, delayMs: number, isStopping = false): void {
-    if (isStopping) this.stopped.add(storeId)
-    else this.stopped.delete(storeId)
+  onAnnounced(storeId: StoreId, delayMs: number): void {
     if (delayMs === 0) this.delays.delete(storeId)
     else this.delays.set(storeId, delayMs)
   }
@@ -63,7 +59,6 @@ export class Pace {
   update(health: Health, nowMs: number): void {
     const { links, pauseMs, probeIntervalMs, syncMs } = health.report(0)
     for (const id of this.delays.keys()) if (!health.hasLink(id)) this.delays.delete(id)
-    for (const id of this.stopped) if (!health.hasLink(id)) this.stopped.delete(id)
     const ofLinks = links
       .map(({ lostPercent, roundTripMs, storeId, unconfirmedMs, unheardMs }) => {
         const silenceMs = Math.max(unheardMs, unconfirmedMs) - probeIntervalMs
@@ -81,7 +76,7 @@ export class Pace {
     // have silenced both at about the same time.
     const isOfNetwork = networkMs >= this.floorMs && networkMs > diskMs
     this.lost = links.flatMap(({ storeId, unheardMs }) =>
-      isOfNetwork && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
+      isOfNetwork && unheardMs > networkMs + this.electionMs ? storeId : []
     )
     const isBehind = [...this.delays.values()].some((otherMs) => this.isMuchFaster(otherMs, this.delayMs))
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? nowMs) : undefined

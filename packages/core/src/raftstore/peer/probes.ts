@@ -13,11 +13,10 @@ export const runIdOf = (store: StoreState): number => store.services.incarnation
  * Called before the messages enter the mailbox, because the time that they wait there says nothing about the network.
  */
 export const noteProbes = (store: StoreState, messages: ReadonlyArray<raft_serverpb.RaftMessage>): void => {
-  for (const { extraCtx, fromPeer, probe, toPeer } of messages) {
+  for (const { fromPeer, probe, toPeer } of messages) {
     if (probe === undefined || fromPeer === undefined || toPeer?.storeId !== store.storeId) continue
     store.health.onProbe(fromPeer.storeId, probe, runIdOf(store), store.readClockMs())
-    if (store.health.hasLink(fromPeer.storeId))
-      store.pace.onAnnounced(fromPeer.storeId, probe.delayMs, extraCtx.length > 0)
+    if (store.health.hasLink(fromPeer.storeId)) store.pace.onAnnounced(fromPeer.storeId, probe.delayMs)
   }
 }
 
