@@ -71,6 +71,10 @@ export class Health {
   get hasLinks(): boolean {
     return this.links.size > 0
   }
+  /** True if the thread's timers are often late. */
+  get isBusy(): boolean {
+    return this.pauses.largest(pauseRank) >= longPauseMs
+  }
   hasLink(storeId: StoreId): boolean {
     return this.links.has(storeId)
   }

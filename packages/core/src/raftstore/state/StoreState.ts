@@ -381,6 +381,9 @@ export class StoreState {
   isStopping(storeId: StoreId): boolean {
     return (this.stoppingStores.get(storeId) ?? 0) > this.tick
   }
+  get isShortOfCpu(): boolean {
+    return this.health.isBusy
+  }
 
   emit(event: StoreEvent): void {
     if (this.events.listening()) this.events.emit(event)

@@ -4,6 +4,7 @@
  */
 import type { Peer } from "../../state/Peer.ts"
 import type { StoreState } from "../../state/StoreState.ts"
+import { isRecovering } from "../isRecovering.ts"
 import { proposeAdmin } from "../propose.ts"
 import { ownsItsData, periodicHashCommand, reportsHashes } from "./protocol.ts"
 import { wantHash } from "./replica.ts"
@@ -45,7 +46,7 @@ const isWorthChecking = (store: StoreState, peer: Peer): boolean => {
   if (!peer.isLeader || peer.region.peers.length === 1 || !ownsItsData(store, peer)) return false
   const last = store.checks.led.get(peer.regionId)
   const isDone = last !== undefined && (last.isComplete || last.attempts >= attemptsMax)
-  return !(isDone && last.state === stateOf(store, peer)) && canAllAnswer(store, peer)
+  return !(isDone && last.state === stateOf(store, peer)) && canAllAnswer(store, peer) && !isRecovering(store, peer)
 }
 
 const canAllAnswer = (store: StoreState, peer: Peer): boolean => {
