@@ -1,8 +1,11 @@
 /** Whether a store that hears little of the other voters blames its own network. */
 import { expect, test } from "bun:test"
-import { metapb } from "@reefkv/wire"
+import { metapb, raft_serverpb } from "@reefkv/wire"
+import { Effect } from "effect"
 import { defaultStoreConfig } from "../../src/index.ts"
 import { Pace } from "../../src/raftstore/health/Pace.ts"
+import { runTest } from "./support/run.ts"
+import { startThreeStores } from "./support/threeStores.ts"
 
 const voters = [1, 2, 3].map((storeId) => metapb.Peer.create({ id: storeId, storeId }))
 
@@ -27,6 +30,34 @@ test.each([
 ])("a store %s", (_, unheard, syncMs, faster) => {
   expect(fasterAfter(besideFastStores(), unheard, syncMs)).toEqual(faster)
 })
+
+test("a store keeps its leaders beside a busy store and one that has just stopped", () => {
+  const pace = besideFastStores()
+  pace.stopped.add(2)
+  expect(fasterAfter(pace, [1_200, 900])).toEqual([])
+})
+
+test("a store counts as stopped from its notice until it is heard without one", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b, hold, release } = yield* startThreeStores()
+      const [fromPeer, toPeer] = [b, a].map(({ storeId }) => metapb.Peer.create({ storeId }))
+      hold((message) => message.fromPeer?.storeId === b.storeId)
+      a.router.onRaftMessages([
+        raft_serverpb.RaftMessage.create({
+          fromPeer,
+          toPeer,
+          regionEpoch: { confVer: 0, version: 0 },
+          extraCtx: Uint8Array.of(1)
+        })
+      ])
+      yield* a.forMs(2_000)
+      expect([...a.state.pace.stopped]).toEqual([b.storeId])
+      release()
+      yield* a.forMs(500)
+      expect([...a.state.pace.stopped]).toEqual([])
+    })
+  ))
 
 test("a store counts again as soon as it is heard", () => {
   const pace = besideFastStores()

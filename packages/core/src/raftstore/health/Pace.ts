@@ -29,6 +29,8 @@ const restMs = 30_000
 export class Pace {
   /** True while a neighbour is much faster than this store. */
   isBehind = false
+  /** The stores that have announced a stop, until they run again. */
+  readonly stopped = new Set<StoreId>()
   private delayMs = 0
   private behindSinceMs: number | undefined
   private restsUntilMs = Number.NEGATIVE_INFINITY
@@ -76,7 +78,7 @@ export class Pace {
     // have silenced both at about the same time.
     const isOfNetwork = networkMs >= this.floorMs && networkMs > diskMs
     this.lost = links.flatMap(({ storeId, unheardMs }) =>
-      isOfNetwork && unheardMs > networkMs + this.electionMs ? storeId : []
+      isOfNetwork && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
     )
     const isBehind = [...this.delays.values()].some((otherMs) => this.isMuchFaster(otherMs, this.delayMs))
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? nowMs) : undefined

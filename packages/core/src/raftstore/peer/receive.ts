@@ -36,6 +36,8 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     // A keep-alive message (hibernate.ts). Its context is not empty if the store is stopping (command/gracefulStop.ts).
     const untilTick = store.tick + Math.min(store.config.electionTicks, stopNoticeTicksMax)
     if (message.extraCtx.length > 0) store.stoppingStores.set(from.storeId, untilTick)
+    if (store.isStopping(from.storeId)) store.pace.stopped.add(from.storeId)
+    else store.pace.stopped.delete(from.storeId)
     if (message.probe !== undefined) store.neighbours.onProbe(from.storeId, message.probe, store.nowMs)
     return undefined
   }
