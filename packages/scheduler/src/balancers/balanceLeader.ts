@@ -16,11 +16,9 @@ const triesMax = 32
 /** A store whose timers are often this late has no CPU time left. */
 const busyPauseMs = 50
 
-const pauseMsOf = ({ stats }: StoreInfo): number => stats?.health?.pauseMs ?? 0
-
 /** A transfer restarts the region's change feeds. That only adds work to a busy store, unless the source is much busier. */
-const isAsBusy = (target: StoreInfo, source: StoreInfo): boolean =>
-  pauseMsOf(target) >= busyPauseMs && 2 * pauseMsOf(target) > pauseMsOf(source)
+const isAsBusy = (targetPauseMs: number, { stats }: StoreInfo): boolean =>
+  targetPauseMs >= busyPauseMs && 2 * targetPauseMs > (stats?.health?.pauseMs ?? 0)
 
 /** A leader moves if two stores differ by this many leaders: at least two, more if stores lead many regions. */
 export const leaderThreshold = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): number => {
@@ -45,7 +43,7 @@ export const balanceLeader = (view: ClusterView): Decision => {
     const least = view.leaderCount(targets[0]!.meta.id)
     if (view.leaderCount(sourceId) - least < threshold) break
     const takers = targets.filter(({ meta }) => view.leaderCount(sourceId) - view.leaderCount(meta.id) >= threshold)
-    const candidates = takers.filter((target) => !isAsBusy(target, source))
+    const candidates = takers.filter(({ meta }) => !isAsBusy(view.recentPauseMs(meta.id), source))
     if (candidates.length === 0) {
       reason = `the stores that lead fewer regions than store ${sourceId} are busy`
       continue

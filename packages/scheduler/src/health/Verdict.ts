@@ -20,6 +20,8 @@ const holdMsMax = 60_000
 const slowProbationMs = 180_000
 /** A restart can look like a network partition for a moment, and must not keep leaders away for minutes. */
 const cutProbationMs = 10_000
+/** A process that starts with little CPU time is busy for a minute, with short breaks. */
+const pauseMemoryMs = 15_000
 
 interface State {
   fault: Fault | undefined
@@ -29,6 +31,7 @@ interface State {
   lastSeenMs: number
   holdMs: number
   probationEndsMs: number
+  longestPause?: { readonly ms: number; readonly atMs: number }
 }
 
 const probationMsOf = (fault: Fault): number => {
@@ -59,6 +62,10 @@ export class Verdict {
     if (state?.fault !== undefined) return state.fault.kind === "silent"
     return state !== undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
   }
+  /** The highest `pauseMs` of the subject's recent reports. */
+  recentPauseMs(id: number): number {
+    return this.states.get(id)?.longestPause?.ms ?? 0
+  }
   /** The subjects that should lead nothing. They are a minority. */
   get avoidedIds(): ReadonlyArray<number> {
     return this.avoided
@@ -85,6 +92,11 @@ export class Verdict {
     const sound = subjects.filter(({ id }) => this.faultOf(id) === undefined)
     for (const subject of subjects) {
       const state = this.states.get(subject.id)!
+      const ms = subject.isSilent ? 0 : (subject.report?.pauseMs ?? 0)
+      const { longestPause } = state
+      if (longestPause === undefined || ms >= longestPause.ms || nowMs >= longestPause.atMs + pauseMemoryMs) {
+        state.longestPause = { ms, atMs: nowMs }
+      }
       if (subject.isSilent) state.isMeasured = false
       else state.isMeasured ||= subject.ageMs !== undefined && !seen.has(subject.id) && hasWorkingLinks(subject, sound)
     }
