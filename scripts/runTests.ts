@@ -62,11 +62,13 @@ const lessCompilation = {
 
 /**
  * Most processes of a test cluster end after a few seconds of CPU time, of which the compiler would take a quarter. So it
- * waits until a function has run six times as often as usual.
- * Keep Bun's GC timer on: without its wake-ups, `expect().rejects` can wait until the test times out.
+ * waits until a function has run six times as often as usual. Bun's GC timer would take another eighth, because it
+ * collects in each process that serves a few requests a second. seed.ts replaces the wake-ups of that timer.
  */
 export const clusterRuntime = {
+  ...withoutThreads,
   ...lessCompilation,
+  BUN_GC_TIMER_DISABLE: "1",
   BUN_JSC_thresholdForJITAfterWarmUp: "3000",
   BUN_JSC_thresholdForJITSoon: "600",
   BUN_JSC_thresholdForOptimizeAfterWarmUp: "6000",

@@ -15,6 +15,10 @@ fc.configureGlobal({ seed: seedOr(20261226) })
 if (timeScale !== 1) scaleTimeouts()
 refuseErrorsOfBrokenCode()
 
+// `expect().rejects` waits in a nested event loop, which can sleep until the test times out unless a timer wakes it.
+const wakeUpMs = 100
+if (process.env["BUN_GC_TIMER_DISABLE"] !== undefined) setInterval(() => {}, wakeUpMs).unref()
+
 // Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the
 // developer.
 for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]
