@@ -53,7 +53,7 @@ test("a file whose tests share one thread has a batch of its own, with fewer tes
   expect(flags.get("--max-concurrency=2").map(({ files }) => files)).toEqual(
     files.filter(isCrowded).map((one) => [one])
   )
-  expect(flags.get("--max-concurrency=8")).toHaveLength(batches.length - 1)
+  expect(flags.get("--max-concurrency=8")).toHaveLength(batches.length - files.filter(isCrowded).length)
 })
 
 test("the last batches have one file each, so that the lanes end together", async () => {

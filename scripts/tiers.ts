@@ -38,16 +38,16 @@ const patient: ReadonlyArray<string> = [
  * process while that restarts. The other tests run one after another, so they should take less than half of the time.
  */
 const offline: ReadonlyArray<string> = [
-  "apps/{playground,scheduler,store}/test/**",
+  "apps/{dashboard,playground,scheduler,store,tab}/test/**",
   "{chaos,examples}/test/**",
-  "packages/{archive,client,ctl,embedded,engine-rocksdb,engine-sqlite,process,server}/test/**",
+  "packages/{archive,client,ctl,database,embedded,engine-rocksdb,engine-sqlite,process,server,sql}/test/**",
   "packages/reefkv/test/{backup,cluster,hermitage,kubernetes,life,open,pairs,restore}/**",
   "packages/reefkv/test/releases/programs/ways.system.test.ts",
   // installReleases.ts installs the releases that these tests run.
   "packages/reefkv/test/releases/{deploys,digests,firstNode,groups,index*,lanes,pathsAndCounters}.system.test.ts",
   "packages/reefkv/test/releases/{references,rolling,sharedBackup,toNodes}.system.test.ts",
   "packages/reefkv/test/{convert/convert,salvage/releases,sqlFaults/short}.system.test.ts",
-  "packages/reefkv/test/cli/{directoryTools,node*,scaleDown,stuck*,unusedFlags}.system.test.ts",
+  "packages/reefkv/test/cli/{directoryTools,node*,references,scaleDown,start,stuck*,unusedFlags}.system.test.ts",
   "packages/reefkv/test/{commitTrips,namedRights,releases/{cluster,continuous,handover,nodes},wrongClock}.system.test.ts",
   "packages/reefkv/test/{salvage/{advice,badSectors,salvage,wholePages},tikv/{grpc,watches}}.system.test.ts"
 ]
@@ -56,7 +56,7 @@ const offline: ReadonlyArray<string> = [
 const waiting: ReadonlyArray<string> = ["packages/reefkv/test/backup/outages.system.test.ts"]
 
 /** Those offline tests that run many databases in one thread, whose calls have the default timeout. */
-const crowded: ReadonlyArray<string> = ["packages/reefkv/test/backup/handover.system.test.ts"]
+const crowded: ReadonlyArray<string> = ["packages/reefkv/test/{backup/handover,releases/firstNode}.system.test.ts"]
 
 /** Those tests of the hunt that download packages. It gives every other test a network of its own. */
 const installing: ReadonlyArray<string> = [
