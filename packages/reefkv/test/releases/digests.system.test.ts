@@ -1,9 +1,10 @@
 /** Rollbacks to 0.6 or later and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
-import { expect, test } from "bun:test"
+import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { checkoutOf, hasCommit } from "./checkout.ts"
+import { librariesIn } from "./libraries.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
 
 /** 0.6 ignores the digests, and later releases check and update them. */
@@ -17,9 +18,13 @@ const releases = [
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300
 
+const bundles = mkdtempSync(join(tmpdir(), "reefkv-bundles-"))
+afterAll(() => rmSync(bundles, { recursive: true }))
+const libraryOf = librariesIn(bundles)
+
 const run = async (checkout: string, directory: string, round: number, end: "close" | "kill") => {
   const program = `
-    const { collection, open, unchecked } = await import(${JSON.stringify(join(checkout, "packages/reefkv/src/index.ts"))})
+    const { collection, open, unchecked } = await import(${JSON.stringify(await libraryOf(checkout))})
     const db = await open(${JSON.stringify(directory)}, { onEvent: ({ type }) => console.log(type) })
     const rows = db.in(collection("rows", { key: [Number], value: unchecked() }))
     console.log(await rows.count())
