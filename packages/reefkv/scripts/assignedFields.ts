@@ -3,8 +3,9 @@
  * in JavaScript it makes every `new` call a second function, which first sets the field to undefined. That costs 1 to 3%
  * of a transaction. An instance gets the same properties without it, although possibly in another order.
  */
-import { type AnyNode, type ClassBody, type ClassDeclaration, parse } from "acorn"
+import type { AnyNode, ClassBody, ClassDeclaration } from "acorn"
 import { type Edit, editCode } from "./compileHints.ts"
+import { programOf } from "./topLevel.ts"
 
 /** The name in a statement of the form `this.name = value`. */
 const assignedBy = (statement: AnyNode): string | undefined => {
@@ -40,10 +41,8 @@ const editsOf = ({ body, superClass }: ClassDeclaration): ReadonlyArray<Edit> =>
 }
 
 /** For the top-level classes of a module. Spaces replace the declarations, so its source map stays valid. */
-export const withoutAssignedFields = (code: string): string => {
-  const { body } = parse(code, { ecmaVersion: "latest", sourceType: "module" })
-  return editCode(
+export const withoutAssignedFields = (code: string, { body } = programOf(code)): string =>
+  editCode(
     code,
     body.flatMap((node) => (node.type === "ClassDeclaration" ? editsOf(node) : []))
   )
-}

@@ -23,6 +23,7 @@ import { markFunctionsAtStart } from "./runAtStart.ts"
 import { shortImports } from "./shortImports.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
 import { type StartModules, splitChunks } from "./splitChunks.ts"
+import { programOf } from "./topLevel.ts"
 import { writeTraced } from "./traced.ts"
 
 const workspace = resolve(import.meta.dir, "../../..")
@@ -155,10 +156,13 @@ const lineLengthMax = 180
 const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 
 const shorten = async (path: string): Promise<void> => {
-  const complete = withRuntime(withoutAssignedFields(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, ""))
-  const { code: whole, numbers } = inlineNumbers(complete)
+  const complete = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
+  // The next three steps keep all positions, so they share one syntax tree.
+  const program = programOf(complete)
+  const { code: inlined, numbers } = inlineNumbers(withoutAssignedFields(complete, program), program)
+  const whole = withConstAsLet(inlined, program)
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
-  const code = withConstAsLet(whole.replace(importOrExport, ""))
+  const code = whole.replace(importOrExport, "")
   const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
   const wrapped = links
     .replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")

@@ -8,8 +8,8 @@
  * skims the body of a `function` that is not in parentheses, but in a module it builds the whole syntax tree of each arrow function.
  */
 import { decode, encode } from "@jridgewell/sourcemap-codec"
-import { type AnyNode, type ArrowFunctionExpression, type Function as FunctionNode, parse } from "acorn"
-import { forChildren } from "./topLevel.ts"
+import type { AnyNode, ArrowFunctionExpression, Function as FunctionNode } from "acorn"
+import { forChildren, programOf } from "./topLevel.ts"
 
 /** Replaces `removed` characters at `at`. Neither these nor the text contain a line break. */
 export interface Edit {
@@ -20,8 +20,6 @@ export interface Edit {
 
 const isFunction = (node: AnyNode): node is AnyNode & FunctionNode =>
   node.type === "ArrowFunctionExpression" || node.type === "FunctionExpression" || node.type === "FunctionDeclaration"
-
-const programOf = (code: string): AnyNode => parse(code, { ecmaVersion: "latest", sourceType: "module" })
 
 /** Makes each function evaluate `noteOf(its start)` when it is called. */
 export const callNotes = (code: string, noteOf: (start: number) => string): ReadonlyArray<Edit> => {

@@ -2,22 +2,17 @@
  * Writes `let` for `const`, as esbuild does when it bundles, but not when it only transforms a module. The compiler has
  * checked that no constant is assigned. Blanks keep all columns in place, so the source map stays valid.
  */
-import { parse, type Token, tokTypes } from "acorn"
+import type { AnyNode, Program } from "acorn"
+import { type Edit, editCode } from "./compileHints.ts"
+import { forChildren } from "./topLevel.ts"
 
-const startsOfBinding = new Set([tokTypes.name, tokTypes.braceL, tokTypes.bracketL])
-
-export const withConstAsLet = (code: string): string => {
-  // Only the parser can always tell a regular expression from a division.
-  const tokens: Array<Token> = []
-  parse(code, { ecmaVersion: "latest", sourceType: "module", onToken: tokens })
-  const parts: Array<string> = []
-  let copied = 0
-  for (const [i, { end, start, type }] of tokens.entries()) {
-    const [before, after] = [tokens[i - 1]?.type, tokens[i + 1]?.type]
-    const isProperty = before === tokTypes.dot || before === tokTypes.questionDot
-    if (type !== tokTypes._const || isProperty || after === undefined || !startsOfBinding.has(after)) continue
-    parts.push(code.slice(copied, start), "let  ")
-    copied = end
+export const withConstAsLet = (code: string, program: Program): string => {
+  const edits: Array<Edit> = []
+  const visit = (node: AnyNode): void => {
+    if (node.type === "VariableDeclaration" && node.kind === "const")
+      edits.push({ at: node.start, removed: "const".length, text: "let  " })
+    if (node.type !== "Identifier") forChildren(node, visit)
   }
-  return parts.join("") + code.slice(copied)
+  visit(program)
+  return editCode(code, edits)
 }

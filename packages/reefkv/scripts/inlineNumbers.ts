@@ -6,7 +6,7 @@
  * Bun writes `var` for constants and variables alike, so a name counts as constant only if no statement assigns it.
  * Blanks keep all positions in place, so the source map stays valid.
  */
-import { topLevelOf } from "./topLevel.ts"
+import { programOf, topLevelOf } from "./topLevel.ts"
 
 export interface InlinedNumbers {
   readonly code: string
@@ -15,8 +15,8 @@ export interface InlinedNumbers {
 
 const numberDeclaration = /^var ([\w$]+) = (\d+(?:\.\d+)?(?:e\d+)?);$/
 
-export const inlineNumbers = (code: string): InlinedNumbers => {
-  const { exports, statements } = topLevelOf(code)
+export const inlineNumbers = (code: string, program = programOf(code)): InlinedNumbers => {
+  const { exports, statements } = topLevelOf(code, program)
   const kept = new Set([...exports.values(), ...statements.flatMap(({ assigns }) => [...assigns])])
   const declarations = Map.groupBy(
     statements.flatMap(({ declares }) => declares),

@@ -1,5 +1,5 @@
 /** Reads the top level of a module that Bun has bundled: its imports, its exports, and which names each statement uses. */
-import { type AnyNode, type Identifier, type Literal, type Pattern, parse } from "acorn"
+import { type AnyNode, type Identifier, type Literal, type Pattern, type Program, parse } from "acorn"
 
 export interface Statement {
   readonly start: number
@@ -27,6 +27,8 @@ export interface TopLevel {
   /** The local name of each export. */
   readonly exports: ReadonlyMap<string, string>
 }
+
+export const programOf = (code: string): Program => parse(code, { ecmaVersion: "latest", sourceType: "module" })
 
 const isNode = (value: unknown): value is AnyNode =>
   typeof value === "object" && value !== null && "type" in value && "start" in value
@@ -87,25 +89,31 @@ const statementOf = (top: AnyNode): Statement => {
   const scopes: Array<ReadonlyArray<string>> = []
   const isOfTop = (name: string): boolean => !scopes.some((names) => names.includes(name))
   const visit = (node: AnyNode): void => {
-    if (node.type === "Identifier" && isOfTop(node.name)) uses.add(node.name)
+    // Half of all nodes are names and literals, which have no children.
+    if (node.type === "Literal") return
+    if (node.type === "Identifier") {
+      if (!uses.has(node.name) && isOfTop(node.name)) uses.add(node.name)
+      return
+    }
     for (const name of assignedBy(node)) if (isOfTop(name)) assigns.add(name)
-    scopes.push(hiddenIn(node))
+    const hidden = hiddenIn(node)
+    if (hidden.length > 0) scopes.push(hidden)
     const hasPlainKey = "computed" in node && !node.computed
     forChildren(node, (child, field) => {
       if (!hasPlainKey || (field !== "key" && field !== "property")) visit(child)
     })
-    scopes.pop()
+    if (hidden.length > 0) scopes.pop()
   }
   visit(top)
   return { start: top.start, end: top.end, declares: declaredBy(top), uses, assigns }
 }
 
-export const topLevelOf = (code: string): TopLevel => {
+export const topLevelOf = (code: string, program = programOf(code)): TopLevel => {
   const statements: Array<Statement> = []
   const imports = new Map<string, Import>()
   const dependencies = new Set<string>()
   const exports = new Map<string, string>()
-  for (const node of parse(code, { ecmaVersion: "latest", sourceType: "module" }).body) {
+  for (const node of program.body) {
     if (node.type === "ImportDeclaration") {
       const from = nameOf(node.source)
       dependencies.add(from)
