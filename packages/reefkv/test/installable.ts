@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
+import { quickRuntime } from "../../../scripts/runTests.ts"
 
 /** Returns the command's standard output. */
 export const run = (command: ReadonlyArray<string>, cwd: string, env: Record<string, string> = {}): string => {
@@ -22,7 +23,7 @@ export const writeTarball = (folder: string): string => {
   if (shared !== undefined && existsSync(shared)) tarball ??= readFileSync(shared)
   if (tarball === undefined) {
     const built = join(folder, "package")
-    run([process.execPath, join(import.meta.dir, "../scripts/build.ts"), built], folder)
+    run([process.execPath, join(import.meta.dir, "../scripts/build.ts"), built], folder, quickRuntime)
     run([process.execPath, "pm", "pack", "--quiet", "--filename", path], built)
     tarball = readFileSync(path)
     if (shared !== undefined) {
