@@ -6,15 +6,13 @@ import type { ClusterView } from "../cluster/ClusterView.ts"
 import { isHealthy, whyNotLeaderOf, whyNotLeaderTarget } from "../cluster/filters.ts"
 import { isHot } from "../cluster/load.ts"
 import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { busyPauseMs } from "../health/Verdict.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
 import { keepsLoadEven } from "./hotRegion.ts"
 
 /** The maximum number of regions of one source store that a run considers. */
 const triesMax = 32
-
-/** A store whose timers are often this late has no CPU time left. */
-const busyPauseMs = 50
 
 /** A transfer restarts the region's change feeds. That only adds work to a busy store, unless the source is much busier. */
 const isAsBusy = (targetPauseMs: number, { stats }: StoreInfo): boolean =>

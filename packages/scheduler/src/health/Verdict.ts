@@ -20,6 +20,8 @@ const holdMsMax = 60_000
 const slowProbationMs = 180_000
 /** A restart can look like a network partition for a moment, and must not keep leaders away for minutes. */
 const cutProbationMs = 10_000
+/** A process whose timers are often this late has no CPU time left. */
+export const busyPauseMs = 50
 /** A process that starts with little CPU time is busy for a minute, with short breaks. */
 const pauseMemoryMs = 15_000
 
@@ -111,7 +113,11 @@ export class Verdict {
     }
     // If all are slow, moving leaders only adds work.
     if (running.every(({ id }) => isSick(id))) return []
-    const rank = (id: number) => (isSick(id) ? 2 : 0) + (this.avoids(id) ? 1 : 0)
+    // If the slowness has followed the leaders, they do not return to the store that they have left while it is busy.
+    const rank = (id: number): number => {
+      if (this.avoids(id)) return isSick(id) ? 5 : this.recentPauseMs(id) >= busyPauseMs ? 3 : 1
+      return !isSick(id) ? 0 : isBusyProcess(this.faultOf(id)!) ? 2 : 4
+    }
     return running
       .map(({ id }) => id)
       .filter((id) => nowMs < this.states.get(id)!.probationEndsMs)
@@ -146,9 +152,7 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
   }
   state.lastSeenMs = nowMs
   const isKnown = state.fault !== undefined && isSameKind(state.fault, seen)
-  const mayBeBusy =
-    (seen.kind === "slow-process" && seen.ms < slowProcessMs * mildFactor) ||
-    (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildFactor)
+  const mayBeBusy = isBusyProcess(seen) || (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildFactor)
   const neededMs = mayBeBusy ? busyConfirmMs : state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
   if (!isKnown && nowMs - state.seenSinceMs < neededMs) return state
   if (state.fault === undefined) {
@@ -158,5 +162,7 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
   if (probationMsOf(seen) > 0) state.probationEndsMs = Math.max(state.probationEndsMs, nowMs + probationMsOf(seen))
   return state
 }
+
+const isBusyProcess = (fault: Fault): boolean => fault.kind === "slow-process" && fault.ms < slowProcessMs * mildFactor
 
 const isSameKind = (a: Fault, b: Fault): boolean => a.kind === b.kind && isShared(a) === isShared(b)
