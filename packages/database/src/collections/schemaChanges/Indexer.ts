@@ -5,12 +5,12 @@ import { type Background, deferredMs } from "../../common/Background.ts"
 import { CollectionError, errorIn, isOutsideRights } from "../../common/errors.ts"
 import type { OnEvent } from "../../common/events.ts"
 import { refuseWhileRestoring } from "../../common/isRestoring.ts"
+import { shared } from "../../common/shared.ts"
 import { fenced } from "../../locks/fenced.ts"
 import { withLock } from "../../locks/lock.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
 import { serves, shownReference } from "../definitions/references.ts"
 import { type AnyCollection, demandsOf, isComplete, needsOf } from "../shapes/fitShape.ts"
-import { shared } from "../shapes/shapes.ts"
 import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
   type IndexKind,

@@ -31,14 +31,18 @@ const duringOutage = async (call, { isKnown, outageMs, startsMs }) => {
   await put(isKnown ? db : world.process())
   await clock.pause(200)
   endMs = clock.nowMs() + outageMs
+  const beganMs = clock.nowMs()
+  const endsMs = []
   const outcomes = startsMs.map(async (ms) => {
     await clock.pause(ms)
-    return call(db, ms).then(
-      () => "done",
-      ({ reason }) => reason
-    )
+    return call(db, ms)
+      .finally(() => endsMs.push(clock.nowMs() - beganMs))
+      .then(
+        () => "done",
+        ({ reason }) => reason
+      )
   })
-  return { outcomes: await Promise.all(outcomes), reads }
+  return { outcomes: await Promise.all(outcomes), endsMs, reads }
 }
 
 test.each([
@@ -50,8 +54,27 @@ test.each([
   expect(outcomes).toEqual(["deadline", "done", "done"])
 })
 
-test("calls that wait for an outage start one read a second", async () => {
-  const startsMs = Array.from({ length: 30 }, (_, i) => 90 * i)
-  const { outcomes, reads } = await duringOutage(put, { isKnown: true, outageMs: 4_000, startsMs })
-  expect([new Set(outcomes), reads]).toEqual([new Set(["done"]), 3])
+test("in a longer outage, the late calls share one more read, and each fails after its own timeout", async () => {
+  const startsMs = [0, 500, 5_000, 14_000]
+  const { endsMs, outcomes, reads } = await duringOutage(put, { isKnown: false, outageMs: 60_000, startsMs })
+  expect([new Set(outcomes), reads]).toEqual([new Set(["deadline"]), 2])
+  expect(endsMs.map((ms) => Math.round(ms / 1_000))).toEqual([15, 15, 20, 29])
+})
+
+test("the first writes on a slow store share one preparation", async () => {
+  const teams = collection("teams", { key: [Number], value: unchecked() })
+  const references = [{ on: "team", to: teams }]
+  const players = collection("players", { key: [Number], value: unchecked(), index: ["team"], references })
+  await using world = await virtualStore()
+  const { clock, store } = world
+  await world.process().in(teams).put([1], {})
+  let transactions = 0
+  const transaction = (body, options) => {
+    transactions++
+    return store.transaction((txn) => Promise.resolve(body(txn)).finally(() => clock.pause(2_500)), options)
+  }
+  const db = world.process({ leaseMs: 5_000 }, { transaction })
+  const write = (_, i) => clock.pause(300 * i).then(() => db.in(players).put([i], { team: 1 }))
+  await Promise.all(Array.from({ length: 20 }, write))
+  expect(transactions).toBe(22)
 })
