@@ -9,8 +9,8 @@ import { startThreeStores } from "./support/threeStores.ts"
 
 const voters = [1, 2, 3].map((storeId) => metapb.Peer.create({ id: storeId, storeId }))
 
-const fasterAfter = (pace, unheard: Array<number>, syncMs = 0) => {
-  const links = unheard.map((unheardMs, i) => metapb.LinkReport.create({ storeId: 2 + i, roundTripMs: 1, unheardMs }))
+const fasterAfter = (pace, unheard: Array<number>, syncMs = 0, roundTripMs = 1) => {
+  const links = unheard.map((unheardMs, i) => metapb.LinkReport.create({ storeId: 2 + i, roundTripMs, unheardMs }))
   const report = metapb.HealthReport.create({ probeIntervalMs: 300, links, syncMs })
   const health = { report: () => report, hasLink: () => true, recentRoundTripMs: () => 0, recentAppendMs: 0 }
   pace.update(health, 0)
@@ -25,10 +25,17 @@ const besideFastStores = () => {
 
 test.each([
   ["keeps its leaders beside a dead store and a busy one", [3_600, 900], 0, []],
+  ["keeps them if one has been silent for an election timeout longer", [1_601, 900], 0, []],
+  ["hands them over if one has been silent a little longer", [1_600, 900], 0, [2, 3]],
+  ["hands them over beside a dead store and a busy one if its disk is slower", [3_600, 600], 900, [2, 3]],
   ["hands them over if it has stopped hearing both at once", [1_200, 900], 0, [2, 3]],
   ["hands them over beside a dead store if its disk is slow", [3_600, 0], 600, [2, 3]]
 ])("a store %s", (_, unheard, syncMs, faster) => {
   expect(fasterAfter(besideFastStores(), unheard, syncMs)).toEqual(faster)
+})
+
+test("a store whose round trips are slow hands its leaders over beside a dead store", () => {
+  expect(fasterAfter(besideFastStores(), [3_600, 300], 0, 400)).toEqual([2, 3])
 })
 
 test("a store keeps its leaders beside a busy store and one that has just stopped", () => {

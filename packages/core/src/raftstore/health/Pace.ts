@@ -76,9 +76,9 @@ export class Pace {
     this.delayMs = Math.round(Math.max(networkMs, diskMs))
     // Beside a dead store, the silence of a busy one looks like a fault of this store's network. Such a fault would
     // have silenced both at about the same time.
-    const isOfNetwork = networkMs >= this.floorMs && networkMs > diskMs
+    const isOfSilence = networkMs > diskMs && links.some(({ unheardMs }) => unheardMs - probeIntervalMs === networkMs)
     this.lost = links.flatMap(({ storeId, unheardMs }) =>
-      isOfNetwork && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
+      isOfSilence && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
     )
     const isBehind = [...this.delays.values()].some((otherMs) => this.isMuchFaster(otherMs, this.delayMs))
     this.behindSinceMs = isBehind ? (this.behindSinceMs ?? nowMs) : undefined
