@@ -41,7 +41,7 @@ export const balanceLeader = (view: ClusterView): Decision => {
     const least = view.leaderCount(targets[0]!.meta.id)
     if (view.leaderCount(sourceId) - least < threshold) break
     const takers = targets.filter(({ meta }) => view.leaderCount(sourceId) - view.leaderCount(meta.id) >= threshold)
-    const candidates = takers.filter(({ meta }) => !isAsBusy(view.recentPauseMs(meta.id), source))
+    const candidates = takers.filter(({ meta }) => !isAsBusy(view.recoveryPauseMs(meta.id), source))
     if (candidates.length === 0) {
       reason = `the stores that lead fewer regions than store ${sourceId} are busy`
       continue

@@ -51,8 +51,8 @@ export interface ClusterView {
   readonly avoidedIds: ReadonlyArray<StoreId>
   /** The store is not measured yet, or shows a fault that is not confirmed yet. */
   isSuspected(storeId: StoreId): boolean
-  /** How late the store's timers have been in the last seconds. */
-  recentPauseMs(storeId: StoreId): number
+  /** How late the store's timers have been in the last seconds. 0 unless a store has lately started or fallen silent. */
+  recoveryPauseMs(storeId: StoreId): number
   /** For stores whose replicas had to leave: see Evacuations.ts. */
   recentPeakOf(store: StoreInfo): number
   isUnreliable(storeId: StoreId): boolean
@@ -124,7 +124,7 @@ export const makeView = (options: {
     livenessOf: (store) => livenessOf(store, nowMs, config),
     avoidedIds: avoidedIdsOf(cluster, config, nowMs),
     isSuspected: (storeId) => cluster.verdict.isSuspected(storeId),
-    recentPauseMs: (storeId) => cluster.verdict.recentPauseMs(storeId),
+    recoveryPauseMs: (storeId) => (cluster.verdict.isRecovering(nowMs) ? cluster.verdict.recentPauseMs(storeId) : 0),
     recentPeakOf: (store) => cluster.evacuations.recentPeakOf(store, config, nowMs),
     isUnreliable: (storeId) => cluster.evacuations.isUnreliable(storeId, nowMs),
     region: (id) => cluster.regions.get(id),

@@ -24,6 +24,7 @@ const cutProbationMs = 10_000
 export const busyPauseMs = 50
 /** A process that starts with little CPU time is busy for a minute, with short breaks. */
 const pauseMemoryMs = 15_000
+const recoveryMs = 120_000
 
 interface State {
   fault: Fault | undefined
@@ -46,6 +47,7 @@ const probationMsOf = (fault: Fault): number => {
 export class Verdict {
   private states = new Map<number, State>()
   private avoided: ReadonlyArray<number> = []
+  private changedMs = Number.NEGATIVE_INFINITY
 
   faultOf(id: number): Fault | undefined {
     return this.states.get(id)?.fault
@@ -67,6 +69,10 @@ export class Verdict {
   /** The highest `pauseMs` of the subject's recent reports. */
   recentPauseMs(id: number): number {
     return this.states.get(id)?.longestPause?.ms ?? 0
+  }
+  /** True for some time after a subject has started or fallen silent. */
+  isRecovering(nowMs: number): boolean {
+    return nowMs < this.changedMs + recoveryMs
   }
   /** The subjects that should lead nothing. They are a minority. */
   get avoidedIds(): ReadonlyArray<number> {
@@ -95,12 +101,13 @@ export class Verdict {
     for (const subject of subjects) {
       const state = this.states.get(subject.id)!
       const ms = subject.isSilent ? 0 : (subject.report?.pauseMs ?? 0)
-      const { longestPause } = state
+      const { isMeasured, longestPause } = state
       if (longestPause === undefined || ms >= longestPause.ms || nowMs >= longestPause.atMs + pauseMemoryMs) {
         state.longestPause = { ms, atMs: nowMs }
       }
       if (subject.isSilent) state.isMeasured = false
       else state.isMeasured ||= subject.ageMs !== undefined && !seen.has(subject.id) && hasWorkingLinks(subject, sound)
+      if (state.isMeasured !== isMeasured) this.changedMs = nowMs
     }
     this.avoided = this.chooseAvoided(subjects, nowMs)
   }

@@ -8,10 +8,11 @@ const to = (storeId: number) => [`transfer leader from store 1 to store ${storeI
 const waits = "the stores that lead fewer regions than store 1 are busy"
 
 /** Returns the function that decides after the stores' reports at a time. */
-const start = () => {
+const start = (leaders = [1, 1, 1]) => {
   const world = new DecisionWorld().stores(1, 2, 3)
-  for (let count = 0; count < 3; count++) world.region({ stores: [1, 2, 3] })
+  for (const leader of leaders) world.region({ stores: [leader, ...[1, 2, 3].filter((id) => id !== leader)] })
   return (pauses: Array<number>, nowMs = 0) => {
+    world.nowMs = nowMs
     const subjects = pauses.map((pauseMs, at) => {
       const report = metapb.HealthReport.create({ pauseMs })
       world.store(at + 1, { stats: { health: report } })
@@ -36,4 +37,13 @@ test("a store gets leaders again 15 s after it was last busy", () => {
   decide([1, 100, 100], 0)
   decide([1, 100, 100], 5_000)
   expect([decide([1, 1, 1], 19_000), decide([1, 1, 1], 20_000)]).toEqual([waits, to(2)])
+})
+
+test("busy stores get leaders two minutes after the last start", () => {
+  const decide = start()
+  expect([0, 119_000, 120_000].map((nowMs) => decide([100, 100, 100], nowMs))).toEqual([waits, waits, to(2)])
+})
+
+test("a much busier second source gives leaders to a target that is too busy for the first", () => {
+  expect(start([1, 1, 1, 1, 2, 2, 2])([100, 400, 100])).toEqual(["transfer leader from store 2 to store 3"])
 })

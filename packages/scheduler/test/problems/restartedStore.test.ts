@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { metapb } from "@reefkv/wire"
 import { Verdict } from "../../src/health/Verdict.ts"
 
 const floors = { slowDiskMs: 50, slowNetworkMs: 100 }
@@ -14,4 +15,14 @@ test("a store that returns from a silence is suspected until the next verdict ha
   expect(suspected()).toEqual([1])
   verdict.update(subjects(), floors, 5_250)
   expect(suspected()).toEqual([])
+})
+
+test("a confirmed fault other than silence is no suspicion", () => {
+  const verdict = new Verdict()
+  const all = subjects().map((one) => ({
+    ...one,
+    report: metapb.HealthReport.create({ syncMs: one.id === 1 ? 900 : 1 })
+  }))
+  for (const nowMs of [0, 2_000]) verdict.update(all, floors, nowMs)
+  expect([verdict.faultOf(1)?.kind, verdict.isSuspected(1)]).toEqual(["slow-disk", false])
 })
