@@ -162,3 +162,8 @@ test("ready reads an inherited signal", async () => {
   const options = Object.create({ signal: AbortSignal.abort() })
   expect(await failureOf(openSql(db, [items]).ready(options))).toMatch(/^closed.*aborted by its signal/)
 })
+
+test.each(["timeoutMs", "retryForMs"])("ready reads an inherited %s", async (name) => {
+  const { db } = await start()
+  expect(await failureOf(openSql(db, [items]).ready(Object.create({ [name]: -1 })))).toContain(name)
+})
