@@ -7,6 +7,7 @@ import { connect } from "node:net"
 import { join } from "node:path"
 import { awaitCondition, commandOf } from "@reefkv/process/testing"
 import type { IProbe } from "kubernetes-models/v1/Probe"
+import { clusterRuntime } from "../../../../scripts/runTests.ts"
 import { type Manifest, root } from "./manifests.ts"
 import type { Network } from "./Network.ts"
 
@@ -17,6 +18,8 @@ const readyMsMax = 120_000
 export const reefkv = commandOf(join(root, "packages/reefkv/src/cli/reefkv.ts"))
 /** What the images have on their PATH. */
 const programs: Readonly<Record<string, ReadonlyArray<string>>> = { reefkv, bun: [process.execPath] }
+/** The test runner's options for Bun. A pod inherits no other variable, so the product sees only those of the manifest. */
+const runtimeEnv = Object.fromEntries(Object.keys(clusterRuntime).map((name) => [name, process.env[name]]))
 
 export interface Pod {
   readonly ip: string
@@ -111,7 +114,7 @@ export const makePods = ({ dnsLagMs, folder, manifest, network }: PodsOptions) =
     const log = openSync(join(folder, `${nameOf(ordinal)}.log`), "a")
     const child = Bun.spawn([...enter, ...command], {
       cwd: root,
-      env: { PATH: process.env["PATH"], AWS_EC2_METADATA_DISABLED: "true", ...env },
+      env: { PATH: process.env["PATH"], AWS_EC2_METADATA_DISABLED: "true", ...runtimeEnv, ...env },
       stdio: ["ignore", log, log]
     })
     const publishing = setTimeout(() => network.publish(hostOf(ordinal), ip), dnsLagMs)
