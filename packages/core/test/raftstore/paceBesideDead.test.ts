@@ -27,7 +27,7 @@ test.each([
   ["keeps its leaders beside a dead store and a busy one", [3_600, 900], 0, []],
   ["keeps them if one has been silent for an election timeout longer", [1_601, 900], 0, []],
   ["hands them over if one has been silent a little longer", [1_600, 900], 0, [2, 3]],
-  ["hands them over beside a dead store and a busy one if its disk is slower", [3_600, 600], 900, [2, 3]],
+  ["hands them over beside a dead store and a busy one if its disk is slow too", [3_600, 600], 150, [2, 3]],
   ["hands them over if it has stopped hearing both at once", [1_200, 900], 0, [2, 3]],
   ["hands them over beside a dead store if its disk is slow", [3_600, 0], 600, [2, 3]]
 ])("a store %s", (_, unheard, syncMs, faster) => {
@@ -35,7 +35,7 @@ test.each([
 })
 
 test("a store whose round trips are slow hands its leaders over beside a dead store", () => {
-  expect(fasterAfter(besideFastStores(), [3_600, 300], 0, 400)).toEqual([2, 3])
+  expect(fasterAfter(besideFastStores(), [3_600, 900], 0, 150)).toEqual([2, 3])
 })
 
 test("a store keeps its leaders beside a busy store and one that has just stopped", () => {

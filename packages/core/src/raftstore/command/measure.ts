@@ -5,7 +5,6 @@
  */
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { isRecovering } from "./isRecovering.ts"
 import { startSplitCheck } from "./split.ts"
 
 /** In each such interval, a store scans at most one large region just to measure its size. */
@@ -18,8 +17,7 @@ export const measureIfWorth = (store: StoreState, peer: Peer): void => {
   const { size } = peer
   const { regionSplitBytes, regionSplitKeys } = store.config
   const seemsSmall = size.bytes <= regionSplitBytes / 2 && size.keys <= regionSplitKeys / 2
-  const isWorth = size.isOutdated || (!size.isMeasured && seemsSmall && hasNeighbour(peer))
-  if (isWorth && !isRecovering(store, peer)) startSplitCheck(store, peer, "size")
+  if (size.isOutdated || (!size.isMeasured && seemsSmall && hasNeighbour(peer))) startSplitCheck(store, peer, "size")
 }
 
 /** Measures one region without recent writes whose size is mostly an estimate. */

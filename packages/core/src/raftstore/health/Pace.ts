@@ -65,18 +65,19 @@ export class Pace {
       .map(({ lostPercent, roundTripMs, storeId, unconfirmedMs, unheardMs }) => {
         const silenceMs = Math.max(unheardMs, unconfirmedMs) - probeIntervalMs
         const lossMs = (lostPercent / 100) * this.electionMs
-        return Math.max(roundTripMs, health.recentRoundTripMs(storeId), silenceMs, lossMs)
+        const measuredMs = Math.max(roundTripMs, health.recentRoundTripMs(storeId), lossMs)
+        return [Math.max(measuredMs, silenceMs), measuredMs] as const
       })
-      .sort((a, b) => a - b)
+      .sort(([a], [b]) => a - b)
     // Use the better half of the links, because the other links may be slow due to the store at their other end.
-    const networkMs = ofLinks[Math.floor((ofLinks.length - 1) / 2)] ?? 0
+    const [networkMs, measuredMs] = ofLinks[Math.floor((ofLinks.length - 1) / 2)] ?? [0, 0]
     const { recentAppendMs } = health
     // A busy thread sees the end of a sync late.
     const diskMs = Math.max(syncMs - pauseMs, recentAppendMs >= urgentOfElection * this.electionMs ? recentAppendMs : 0)
     this.delayMs = Math.round(Math.max(networkMs, diskMs))
     // Beside a dead store, the silence of a busy one looks like a fault of this store's network. Such a fault would
     // have silenced both at about the same time.
-    const isOfSilence = networkMs > diskMs && links.some(({ unheardMs }) => unheardMs - probeIntervalMs === networkMs)
+    const isOfSilence = networkMs >= this.floorMs && Math.max(measuredMs, diskMs) < this.floorMs
     this.lost = links.flatMap(({ storeId, unheardMs }) =>
       isOfSilence && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
     )

@@ -8,6 +8,8 @@ export interface NeighbourRun {
   /** When the first and the last of these messages arrived. */
   readonly sinceMs: number
   heardMs: number
+  /** The time between the start of the previous run and that of this one. Infinite if there was none. */
+  readonly previousRunMs: number
 }
 
 /** The stores that have a region in common with this one, and when each last sent a message. See peer/hibernate.ts. */
@@ -23,8 +25,9 @@ export class Neighbours {
   onProbe(storeId: StoreId, { hashMethod, runId }: raft_serverpb.Probe, nowMs: number): void {
     if (!this.heardMs.has(storeId)) return
     const run = this.runs.get(storeId)
+    const previousRunMs = nowMs - (run?.sinceMs ?? Number.NEGATIVE_INFINITY)
     if (run?.id === runId && run.hashMethod === hashMethod) run.heardMs = nowMs
-    else this.runs.set(storeId, { id: runId, hashMethod, sinceMs: nowMs, heardMs: nowMs })
+    else this.runs.set(storeId, { id: runId, hashMethod, sinceMs: nowMs, heardMs: nowMs, previousRunMs })
   }
   runOf(storeId: StoreId): NeighbourRun | undefined {
     return this.runs.get(storeId)

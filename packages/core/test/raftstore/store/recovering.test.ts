@@ -1,11 +1,12 @@
-/** The scans that a store postpones while it is short of CPU time after a restart or a failure. */
+/** A store postpones its consistency checks while it is short of CPU time after a restart or a failure. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import { isRecovering } from "../../../src/raftstore/command/isRecovering.ts"
 import { defaultStoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
 import { Health } from "../../../src/raftstore/health/Health.ts"
+import { Neighbours } from "../../../src/raftstore/state/Neighbours.ts"
 import { runTest } from "../support/run.ts"
-import { peerOn, startThreeStores } from "../support/threeStores.ts"
+import { startThreeStores } from "../support/threeStores.ts"
 
 test.each([
   [49, 24, false],
@@ -33,25 +34,31 @@ test.each([
   expect([isRecovering(store, peerOn(1, 2)), isRecovering(store, peerOn(1, 3))]).toEqual([expected, false])
 })
 
-test("a new cluster checks and measures its region only when the leader has time for it", () =>
+test("a neighbour that restarts within two minutes of its last start postpones nothing", () => {
+  const neighbours = new Neighbours()
+  neighbours.onRegions(new Set([2]), 0)
+  const afterStartAt = (nowMs: number) => {
+    neighbours.onProbe(2, { hashMethod: 1, runId: nowMs + 1 }, nowMs)
+    const store = { config: defaultStoreConfig, isShortOfCpu: true, neighbours, nowMs }
+    return isRecovering(store, { region: { peers: [{ storeId: 2 }] } })
+  }
+  expect([0, 119_000, 239_000].map(afterStartAt)).toEqual([true, false, true])
+})
+
+test("a new cluster checks its region only when the leader has time for it", () =>
   runTest(
     Effect.gen(function* () {
-      const config = { consistencyCheckIntervalMs: 200, regionHeartbeatIntervalMs: 200 }
+      const config = { consistencyCheckIntervalMs: 200 }
       const { a } = yield* startThreeStores({ config })
       let isBusy = true
       Object.defineProperty(a.state.health, "isBusy", { get: () => isBusy })
       yield* a.forMs(500)
-      const scans = () => [
-        a.state.counters.regionsHashed,
-        a.events.filter(({ type }) => type === "SplitChecked").length
-      ]
-      const before = scans()
+      const before = a.state.counters.regionsHashed
       yield* a.write("k")
-      peerOn(a).size.onWrite({ type: "deleteRange" })
       yield* a.forMs(2_000)
-      expect(scans()).toEqual(before)
+      expect(a.state.counters.regionsHashed).toBe(before)
       isBusy = false
       yield* a.forMs(2_000)
-      expect(scans()).toEqual(before.map((count) => count + 1))
+      expect(a.state.counters.regionsHashed).toBe(before + 1)
     })
   ))
