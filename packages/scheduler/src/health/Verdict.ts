@@ -25,6 +25,8 @@ export const busyPauseMs = 50
 /** A process that starts with little CPU time is busy for a minute, with short breaks. */
 const pauseMemoryMs = 15_000
 const recoveryMs = 120_000
+/** Repeated restarts extend a recovery up to this length. It is then followed by as long a time without one. */
+const recoveryMsMax = 600_000
 
 interface State {
   fault: Fault | undefined
@@ -34,6 +36,8 @@ interface State {
   lastSeenMs: number
   holdMs: number
   probationEndsMs: number
+  /** The last confirmed fault may be due to the work of leading. */
+  wasBusy?: boolean
   longestPause?: { readonly ms: number; readonly atMs: number }
 }
 
@@ -47,6 +51,7 @@ const probationMsOf = (fault: Fault): number => {
 export class Verdict {
   private states = new Map<number, State>()
   private avoided: ReadonlyArray<number> = []
+  private recoveryBeganMs = Number.NEGATIVE_INFINITY
   private changedMs = Number.NEGATIVE_INFINITY
 
   faultOf(id: number): Fault | undefined {
@@ -72,7 +77,7 @@ export class Verdict {
   }
   /** True for some time after a subject has started or fallen silent. */
   isRecovering(nowMs: number): boolean {
-    return nowMs < this.changedMs + recoveryMs
+    return nowMs < Math.min(this.changedMs + recoveryMs, this.recoveryBeganMs + recoveryMsMax)
   }
   /** The subjects that should lead nothing. They are a minority. */
   get avoidedIds(): ReadonlyArray<number> {
@@ -107,9 +112,15 @@ export class Verdict {
       }
       if (subject.isSilent) state.isMeasured = false
       else state.isMeasured ||= subject.ageMs !== undefined && !seen.has(subject.id) && hasWorkingLinks(subject, sound)
-      if (state.isMeasured !== isMeasured) this.changedMs = nowMs
+      if (state.isMeasured !== isMeasured) this.onChange(nowMs)
     }
     this.avoided = this.chooseAvoided(subjects, nowMs)
+  }
+
+  private onChange(nowMs: number): void {
+    const isNew = nowMs >= Math.min(this.changedMs + 2 * recoveryMs, this.recoveryBeganMs + 2 * recoveryMsMax)
+    if (isNew) this.recoveryBeganMs = nowMs
+    this.changedMs = nowMs
   }
 
   private chooseAvoided(subjects: ReadonlyArray<Subject>, nowMs: number): ReadonlyArray<number> {
@@ -122,8 +133,10 @@ export class Verdict {
     if (running.every(({ id }) => isSick(id))) return []
     // If the slowness has followed the leaders, they do not return to the store that they have left while it is busy.
     const rank = (id: number): number => {
-      if (this.avoids(id)) return isSick(id) ? 5 : this.recentPauseMs(id) >= busyPauseMs ? 3 : 1
-      return !isSick(id) ? 0 : isBusyProcess(this.faultOf(id)!) ? 2 : 4
+      const { wasBusy } = this.states.get(id)!
+      const isStillBusy = wasBusy && this.isRecovering(nowMs) && this.recentPauseMs(id) >= busyPauseMs
+      if (this.avoids(id)) return isSick(id) ? 5 : isStillBusy ? 3 : 1
+      return !isSick(id) ? 0 : wasBusy ? 2 : 4
     }
     return running
       .map(({ id }) => id)
@@ -159,17 +172,17 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
   }
   state.lastSeenMs = nowMs
   const isKnown = state.fault !== undefined && isSameKind(state.fault, seen)
-  const mayBeBusy = isBusyProcess(seen) || (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildFactor)
+  const isBusyProcess = seen.kind === "slow-process" && seen.ms < slowProcessMs * mildFactor
+  const mayBeBusy = isBusyProcess || (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildFactor)
   const neededMs = mayBeBusy ? busyConfirmMs : state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
   if (!isKnown && nowMs - state.seenSinceMs < neededMs) return state
   if (state.fault === undefined) {
     state.holdMs = nowMs < state.probationEndsMs ? Math.min(holdMsMax, state.holdMs * 2) : holdMsMin
   }
   state.fault = seen
+  state.wasBusy = isBusyProcess
   if (probationMsOf(seen) > 0) state.probationEndsMs = Math.max(state.probationEndsMs, nowMs + probationMsOf(seen))
   return state
 }
-
-const isBusyProcess = (fault: Fault): boolean => fault.kind === "slow-process" && fault.ms < slowProcessMs * mildFactor
 
 const isSameKind = (a: Fault, b: Fault): boolean => a.kind === b.kind && isShared(a) === isShared(b)
