@@ -18,7 +18,7 @@ const lateMsMin = 1_000
 const startsMs = new WeakMap<Promise<unknown>, number>()
 
 /**
- * Like `shared`, for work that has the timeout of its first caller. If the store fails it, a late caller tries once
+ * Like `shared`, for work that has the timeout of its first caller. If it times out, a late caller tries once
  * more, for as long as it was late. So each caller waits for about one timeout.
  */
 export const sharedInTime = <K, A>(
@@ -36,7 +36,7 @@ export const sharedInTime = <K, A>(
   const lateMs = clock.nowMs() - startsMs.get(first)!
   if (lateMs < lateMsMin) return first
   return first.catch((error) => {
-    if (!(error instanceof KvError)) throw error
+    if (!(error instanceof KvError && ["deadline", "unavailable"].includes(error.reason))) throw error
     const ended = new AbortController()
     return Promise.race([run(), clock.pause(lateMs, ended.signal).then(() => first)]).finally(() => ended.abort())
   })
