@@ -34,6 +34,6 @@ export const writeTraced = (directory: string, programs: ReadonlyArray<string>):
   // Turbopack skips a call whose result is not used. The tracer of Nitro and Vercel skips an array of plain paths.
   const calls = paths.map((path) => `require("node:fs").existsSync(require("node:path").join(__dirname, "${path}"))`)
   const code = `// Tools that copy a program's files to its server read this list. Nothing calls it.
-module.exports = () => [\n  ${calls.join(",\n  ")}\n]\n`
+module.exports = () => [\n${calls.join(",\n")}\n]\n`
   writeFileSync(join(directory, "traced.cjs"), code)
 }
