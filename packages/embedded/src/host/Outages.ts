@@ -7,6 +7,8 @@ import { composeTimestamp, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 
 /** After an outage, guests have this long to send heartbeats and to start their watches again. It is the life time of a lock. */
 export const recoveryMs = 3_000
+/** The interval of the owner's checks. */
+export const checkEveryMs = 100
 /** A longer gap between two checks by the owner is an outage. */
 const gapMsMax = 500
 /** How long a directory had no owner is not known. This is longer than any transaction. */
@@ -17,7 +19,11 @@ export class Outages {
   private checkedAtMs: number
   private gapMs = 0
   private gapCountsUntilMs = Number.NEGATIVE_INFINITY
-  private takeoverCountsUntilMs = Number.NEGATIVE_INFINITY
+  /**
+   * What is left of `recoveryMs` after a takeover. Each check subtracts at most `checkEveryMs`: a guest needs several passes of
+   * the owner's event loop to connect, so with a busy owner it could not send a heartbeat within `recoveryMs` of the clock.
+   */
+  private takeoverLeftMs = 0
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs
@@ -30,7 +36,7 @@ export class Outages {
   }
 
   onTakeover(): void {
-    this.takeoverCountsUntilMs = this.nowMs() + recoveryMs
+    this.takeoverLeftMs = recoveryMs
   }
 
   /** The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires. */
@@ -43,7 +49,8 @@ export class Outages {
       this.gapMs = Math.ceil(gapMs)
       this.gapCountsUntilMs = nowMs + recoveryMs
     }
-    return nowMs < this.takeoverCountsUntilMs ? takeoverMs : this.gapMs
+    this.takeoverLeftMs -= Math.min(gapMs, checkEveryMs)
+    return this.takeoverLeftMs > 0 ? takeoverMs : this.gapMs
   }
 }
 

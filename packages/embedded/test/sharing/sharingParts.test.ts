@@ -60,6 +60,22 @@ test("locks live longer by the time that the owner was blocked, until guests cou
   expect(check()).toEqual([{ lockTtl: 3_000, asked: composeTimestamp(20_000, 0) }])
 })
 
+test.each([
+  [100, 30],
+  [450, 30],
+  [5_000, 30],
+  [10, 300]
+])("an owner that checks every %d ms after a takeover keeps all locks for %d checks", (everyMs, checks) => {
+  let nowMs = 0
+  const outages = new Outages(() => nowMs)
+  outages.onTakeover()
+  const keepsAll = Array.from({ length: checks }, () => {
+    nowMs += everyMs
+    return outages.check() > day
+  })
+  expect(keepsAll.indexOf(false)).toBe(checks - 1)
+})
+
 test("the next owner knows the writes of living guests, also after a cut line, and never guesses without the file", () => {
   const path = join(newDirectory(), "log")
   const begun = { isSwap: false, request: "" }

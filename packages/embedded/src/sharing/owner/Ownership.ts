@@ -4,14 +4,12 @@ import type { KvError } from "@reefkv/network-client/internal"
 import { Effect, Latch, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, Sharing } from "../../host/Host.ts"
-import { Outages } from "../../host/Outages.ts"
+import { checkEveryMs, Outages } from "../../host/Outages.ts"
 import { guestIds, writeLogPath } from "../protocol/files.ts"
 import type { DirectoryOptions } from "../protocol/SharedDirectory.ts"
 import { acceptGuests } from "./acceptGuests.ts"
 import type { GuestServer } from "./GuestServer.ts"
 import { RememberedHistory } from "./RememberedHistory.ts"
-
-const checkEveryMs = 100
 
 export class Ownership implements Sharing {
   /** Undefined until the directory has had a guest. */
