@@ -31,9 +31,10 @@ const serveBoth = Effect.gen(function* () {
   const serve = (status) =>
     makeGrpcServer({ graceMs: 0, bindings: [unary(Check, (_, reply) => reply.send({ status }))] })
   const [first, second] = [yield* serve(1), yield* serve(2)]
-  const { port } = yield* second.listen(newAddress, 0)
   const sockets = []
-  yield* listenTcp(oldAddress, port, (socket) => sockets.push(socket) && first.accept(socket))
+  // Other tests use many ports of the old address, so the port must be chosen there.
+  const { port } = yield* listenTcp(oldAddress, 0, (socket) => sockets.push(socket) && first.accept(socket))
+  yield* second.listen(newAddress, port)
   return { port, sockets }
 })
 
