@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { makeNetworkClient } from "@reefkv/client"
 import { Effect, Exit, Scope } from "effect"
+import { freePort } from "../../process/src/testing/freeAddresses.ts"
 import { startClusterIn } from "./support/cluster.ts"
 import { outputAt, runAt } from "./support/runCtl.ts"
 
@@ -53,7 +54,7 @@ test("get --txn of a raw key says that it is one", async () => {
 
 test("if no store answers, a command names the store and does not guess the API version", async () => {
   const own = Scope.makeUnsafe()
-  const { address, storeAddress } = await startClusterIn(scope, { apiVersion: "V2" }, own)
+  const { address, storeAddress } = await startClusterIn(scope, { apiVersion: "V2", port: freePort() }, own)
   await Effect.runPromise(Scope.close(own, Exit.void))
   for (const command of ["get", "versions"]) {
     const said = await runAt(address, command, "a")

@@ -3,6 +3,7 @@ import * as http2 from "node:http2"
 import { connect } from "node:net"
 import { health, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope, Stream } from "effect"
+import { freePort } from "../../process/src/testing/freeAddresses.ts"
 import {
   type Binding,
   bidi,
@@ -380,7 +381,7 @@ describe("the connection", () => {
           return { stopping: () => {} }
         })
         const server = yield* makeGrpcServer({ bindings: [slow, echoBatch], graceMs: 5_000 }).pipe(Scope.provide(scope))
-        const { port } = yield* server.listen("127.0.0.1", 0).pipe(Scope.provide(scope))
+        const { port } = yield* server.listen("127.0.0.1", freePort()).pipe(Scope.provide(scope))
         const channel = yield* makeGrpcChannel(`127.0.0.1:${port}`)
         const pending = yield* Effect.forkChild(channel.unary(Tikv.methods.RawGet, kvrpcpb.RawGetRequest.create()))
         const ended = yield* Deferred.make<GrpcError | undefined>()

@@ -30,6 +30,7 @@ import {
   type tikvpb
 } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { freePort } from "../../process/src/testing/freeAddresses.ts"
 
 /** Like the ids of a real PD: with the top bit set, and odd, so that a JavaScript number cannot hold it. */
 export const CLUSTER_ID = 0xd00d_0000_0000_7001n
@@ -162,12 +163,12 @@ export const makeFakeCluster = Effect.fnUntraced(function* (
   return cluster
 })
 
-/** Starts a server in a scope of its own, so that it can be stopped alone. */
-const listen = Effect.fnUntraced(function* (bindings: ReadonlyArray<Binding>, host = "127.0.0.1", port = 0) {
+/** Starts a server in a scope of its own, so that it can be stopped alone. Its port then refuses connections. */
+const listen = Effect.fnUntraced(function* (bindings: ReadonlyArray<Binding>) {
   const outer = yield* Effect.scope
   const scope = yield* Scope.fork(outer)
   const server = yield* makeGrpcServer({ bindings, graceMs: 0 }).pipe(Scope.provide(scope))
-  const address: Address = yield* server.listen(host, port).pipe(Effect.orDie, Scope.provide(scope))
+  const address: Address = yield* server.listen("127.0.0.1", freePort()).pipe(Effect.orDie, Scope.provide(scope))
   return { server, address: `${address.host}:${address.port}`, stop: Scope.close(scope, Exit.void) }
 })
 

@@ -13,6 +13,7 @@ import { type GrpcChannel, GrpcCode, makeGrpcChannel } from "@reefkv/grpc"
 import { SchedulerService } from "@reefkv/scheduler"
 import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
 import { Context, Deferred, Effect, Exit, Fiber, Layer, Queue, Scope } from "effect"
+import { freePort } from "../../process/src/testing/freeAddresses.ts"
 import { SchedulerServer, layer as schedulerLayer } from "../src/schedulerServer.ts"
 import { GrpcSchedulerClient } from "../src/store/schedulerClient/index.ts"
 import { StoreServer, type StoreServerOptions, layer as storeLayer } from "../src/storeServer.ts"
@@ -214,7 +215,7 @@ describe("one store", () => {
         const pdChannel = yield* makeGrpcChannel(pd.address)
         const disk = engines[kind]
         const first = yield* Scope.make()
-        const before = yield* startStore(pd.address, disk).pipe(Scope.provide(first))
+        const before = yield* startStore(pd.address, disk, { port: freePort() }).pipe(Scope.provide(first))
         const { clusterId, storeId } = before.server
         const { region, leader } = yield* locate(pdChannel, clusterId, bytes("k"))
         const context = contextOf(region, leader, clusterId)
@@ -254,7 +255,7 @@ describe("one store", () => {
         const pdChannel = yield* makeGrpcChannel(pd.address)
         const scope = yield* Scope.make()
         const disk = memory()
-        const { server } = yield* startStore(pd.address, disk).pipe(Scope.provide(scope))
+        const { server } = yield* startStore(pd.address, disk, { port: freePort() }).pipe(Scope.provide(scope))
         const { region, leader } = yield* locate(pdChannel, server.clusterId, bytes("k"))
         const context = contextOf(region, leader, server.clusterId)
         const other = yield* makeGrpcChannel(server.address)

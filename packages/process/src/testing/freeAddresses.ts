@@ -23,13 +23,14 @@ const listenOnFirst = (count: number, portAt: (i: number) => number) => {
 let claim: ReturnType<typeof listenOnFirst> | undefined
 let tried = 0
 
-const freeAddress = (): string => {
+export const freePort = (): number => {
   // Processes begin at different blocks, so that one rarely gets the ports of another that has just ended.
   claim ??= listenOnFirst(blocks, (i) => firstPort + ((process.pid + i) % blocks) * blockPorts)
   claim.unref()
   const first = claim.port + 1
   using probe = listenOnFirst(blockPorts - 1, () => first + (tried++ % (blockPorts - 1)))
-  return `${host}:${probe.port}`
+  return probe.port
 }
 
-export const freeAddresses = (count: number): Array<string> => Array.from({ length: count }, freeAddress)
+export const freeAddresses = (count: number): Array<string> =>
+  Array.from({ length: count }, () => `${host}:${freePort()}`)

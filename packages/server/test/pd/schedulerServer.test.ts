@@ -7,6 +7,7 @@ import { MemoryDisk, MemoryEngine } from "@reefkv/engine-memory"
 import { SAVED_SAFE_POINT_KEY, SchedulerService, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb, keyspacepb, type metapb, pdpb, resource_manager, services } from "@reefkv/wire"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import type { PdServer } from "../../src/PdServer.ts"
 import { layer, SchedulerServer } from "../../src/schedulerServer.ts"
 import { peer, region, store } from "./memoryScheduler.ts"
@@ -151,7 +152,7 @@ test("an operator created over HTTP is sent on the leader's heartbeat stream, an
 
 test("after a restart on the same disk: the same cluster, stores, regions and keyspaces, and higher ids and timestamps", async () => {
   const disk = new MemoryDisk()
-  const first = await start(disk)
+  const first = await start(disk, freePort())
   await bootstrapped(first)
   const tsoOf = async (running: Running): Promise<bigint> => {
     const stream = running.client.bidi(PD.Tso)

@@ -7,6 +7,7 @@ import { layerNotices, Notices } from "@reefkv/scheduler/internal"
 import { decode, encode, health, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
+import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import { listen, type OnePort, type Protocol, parseAddress, protocolOf } from "../../src/port/OnePort.ts"
 
 /** Sockets of the HTTP server, which the tests close. */
@@ -25,7 +26,7 @@ const withScope = <A>(use: (scope: Scope.Closeable) => Promise<A>): Promise<A> =
 /** A port with a gRPC server for Health/Check and an HTTP server that returns the request. */
 const openPort = async (
   scope: Scope.Closeable,
-  extra: { readonly firstBytesDeadlineMs?: number; readonly connectionsMax?: number } = {}
+  extra: { readonly firstBytesDeadlineMs?: number; readonly connectionsMax?: number; readonly port?: number } = {}
 ): Promise<OnePort> => {
   const server = new grpc.Server()
   const check = services.Health.methods.Check
@@ -266,7 +267,7 @@ test("a port in use fails with a ListenError that contains the address", () =>
 
 test("closing the scope closes undecided connections, leaves others to their servers, and frees the port", async () => {
   const scope = Scope.makeUnsafe()
-  const port = await openPort(scope)
+  const port = await openPort(scope, { port: freePort() })
   const decided = conversation(port, (socket) => socket.write("GET /slow HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"))
   while (port.counters.http === 0) await new Promise<void>((resolve) => setImmediate(resolve))
   const silent = connect(port.port, "127.0.0.1")

@@ -8,6 +8,7 @@ import { makePdConnection } from "@reefkv/pd-client"
 import { schedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Schedule, Scope, Stream } from "effect"
+import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import { makePdServer, type PdServer } from "../../src/PdServer.ts"
 import { make } from "../../src/store/schedulerClient/GrpcSchedulerClient.ts"
 import { makeHeartbeatStream } from "../../src/store/schedulerClient/HeartbeatStream.ts"
@@ -84,7 +85,7 @@ describe("calls", () => {
     withPd(async ({ server }) => {
       const scope = Scope.makeUnsafe()
       const gone = await Effect.runPromise(
-        Scope.provide(makePdServer(makeMemoryScheduler().service, { host: "127.0.0.1", port: 0 }), scope)
+        Scope.provide(makePdServer(makeMemoryScheduler().service, { host: "127.0.0.1", port: freePort() }), scope)
       )
       await Effect.runPromise(Scope.close(scope, Exit.void))
       await withClient([`http://${gone.address}`, server.address], async (client) => {
@@ -96,7 +97,7 @@ describe("calls", () => {
   test("the endpoint that answered is used again", async () => {
     const [a, b] = [makeMemoryScheduler(), makeMemoryScheduler()]
     for (const each of [a, b]) await Effect.runPromise(each.service.bootstrap(store(1), region(2, "", "")))
-    const first = await serve(a, 0)
+    const first = await serve(a, freePort())
     await first.close()
     const second = await serve(b, 0)
     await withClient([first.server.address, second.server.address], async (client) => {
@@ -184,9 +185,7 @@ describe("heartbeats and steps", () => {
     const memory = makeMemoryScheduler()
     await Effect.runPromise(memory.service.bootstrap(store(1), region(2, "", "")))
     // The port is chosen first, and the server starts later.
-    const probe = await serve(memory, 0)
-    const { port } = probe.server
-    await probe.close()
+    const port = freePort()
     await withClient([`127.0.0.1:${port}`], async (client) => {
       for (let version = 1; version <= 50; version++) {
         client.regionHeartbeat(heartbeat(2, version))
@@ -205,7 +204,7 @@ describe("heartbeats and steps", () => {
   test("after a restart of the scheduler a new stream is opened, and steps are received again", async () => {
     const memory = makeMemoryScheduler()
     await Effect.runPromise(memory.service.bootstrap(store(1), region(2, "", "")))
-    const first = await serve(memory, 0)
+    const first = await serve(memory, freePort())
     await withClient([first.server.address], async (client) => {
       const steps: Array<number> = []
       const consumer = Effect.runFork(

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import { listen } from "../../src/port/OnePort.ts"
 import { withMoves } from "../../src/store/schedulerClient/withMoves.ts"
 
@@ -15,7 +16,7 @@ test("the old address counts as ended only when it refuses connections", () =>
       }).putStore(metapb.Store.create({ id: 1, address: "new:1", run: metapb.StoreRun.create() }))
     const address = yield* Effect.scoped(
       Effect.gen(function* () {
-        const { port } = yield* listen({ host: "127.0.0.1", port: 0, onGrpc: () => {}, onHttp: () => {} })
+        const { port } = yield* listen({ host: "127.0.0.1", port: freePort(), onGrpc: () => {}, onHttp: () => {} })
         yield* register(`127.0.0.1:${port}`)
         return `127.0.0.1:${port}`
       })

@@ -1,6 +1,7 @@
 /** Raft messages between stores over real sockets: order, limits, lost streams, changed addresses. */
 import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
+import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import { until } from "../pd/rawClient.ts"
 import { indexOf, makeReceiver, makeSender, message, type Receiver, type Sender } from "./fixtures.ts"
 
@@ -177,7 +178,7 @@ describe("failures", () => {
     }))
 
   test("during the backoff after a failure messages are dropped and counted", async () => {
-    const receiver = await makeReceiver()
+    const receiver = await makeReceiver(freePort())
     const { address } = receiver
     await receiver.close()
     const sender = await makeSender([[2, address]])
