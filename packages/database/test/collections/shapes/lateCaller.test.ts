@@ -9,7 +9,7 @@ const timeoutMs = 15_000
 const put = (db, id = -1) => db.in(rows).put([id], 1)
 
 /** Returns the outcome of a call at each of the times, and how many reads have met the outage. */
-const duringOutage = async (call, { isKnown, outageMs, startsMs }) => {
+const duringOutage = async (call, { before = () => {}, isKnown, outageMs, startsMs }) => {
   await using world = await virtualStore()
   const { clock, store } = world
   let endMs = 0
@@ -29,6 +29,7 @@ const duringOutage = async (call, { isKnown, outageMs, startsMs }) => {
   }
   const db = world.process({ leaseMs: 100 }, { snapshot })
   await put(isKnown ? db : world.process())
+  before(db)
   await clock.pause(200)
   endMs = clock.nowMs() + outageMs
   const beganMs = clock.nowMs()
@@ -52,6 +53,27 @@ test.each([
 ])("%s does not fail with the timeout of an earlier call", async (_, call, isKnown) => {
   const { outcomes } = await duringOutage(call, { isKnown, outageMs: 16_000, startsMs: [0, 5_000, 14_000] })
   expect(outcomes).toEqual(["deadline", "done", "done"])
+})
+
+test("a commit that renews its lease does not fail with the timeout of an earlier call", async () => {
+  const mayCommit = Promise.withResolvers()
+  let runs = 0
+  let committed: Promise<void>
+  const body = async (tx) => {
+    runs++
+    await put(tx, -2)
+    await mayCommit.promise
+  }
+  const before = (db) => {
+    committed = db.transaction(body, { timeoutMs: 4 * timeoutMs })
+  }
+  const call = (db, ms) => {
+    if (ms === 0) return put(db)
+    mayCommit.resolve()
+    return committed
+  }
+  const { outcomes } = await duringOutage(call, { before, isKnown: true, outageMs: 16_000, startsMs: [0, 5_000] })
+  expect([outcomes, runs]).toEqual([["deadline", "done"], 1])
 })
 
 test("in a longer outage, the late calls share one more read, and each fails after its own timeout", async () => {
