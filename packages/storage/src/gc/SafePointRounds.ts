@@ -10,6 +10,7 @@ import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, type pdpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { type Clock, Effect, Latch } from "effect"
 import type { Runner, StorageScheduler } from "../command/Runner.ts"
+import { expiryTimestamp } from "../locks/endExpired.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
 import type { GarbageCollector } from "./GarbageCollector.ts"
 import type { OldLocks } from "./OldLocks.ts"
@@ -74,8 +75,9 @@ export class SafePointRounds {
     for (;;) {
       yield* this.hasOldLocks.await
       this.hasOldLocks.closeUnsafe()
-      const { orders, ts } = this
+      const { orders } = this
       if (orders === undefined) continue
+      const ts = yield* expiryTimestamp(Effect.succeed(this.ts))
       yield* Effect.forEach(
         this.parts.ranges.locked(orders.lockTs),
         ({ lock, region }) =>

@@ -21,7 +21,7 @@ export const ClientOutage = Context.Reference<() => number>("reefkv/storage/Clie
 })
 
 /** The timestamp by which the store decides whether a lock has expired. */
-export const expiryTimestamp = (timestamp: TakeTimestamp): TakeTimestamp =>
+export const expiryTimestamp = <E>(timestamp: Effect.Effect<bigint, E>): Effect.Effect<bigint, E> =>
   ClientOutage.use((outageMs) =>
     Effect.map(timestamp, (ts) => composeTimestamp(Math.max(0, physicalMsOf(ts) - outageMs()), 0))
   )

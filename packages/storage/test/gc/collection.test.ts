@@ -20,6 +20,7 @@ import { TestClock } from "effect/testing"
 import { checkLeader, confirmLeaders } from "../../src/gc/checkLeader.ts"
 import { RecentUses } from "../../src/gc/RecentUses.ts"
 import { commandOf, defaultStorageConfig, makeStorage } from "../../src/index.ts"
+import { ClientOutage } from "../../src/locks/endExpired.ts"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
 import { encodeWrite } from "../../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../../src/testing/index.ts"
@@ -193,6 +194,25 @@ test("an idle store uses the saved timestamp, but takes a new one to see that a 
     yield* ask(KvPrewrite, { startVersion, mutations, primaryLock: key, lockTtl: 3_000 })
     expect(store.count("lock")).toBe(1)
     store.lockTs = startVersion
+    yield* TestClock.adjust("3 seconds")
+    expect(store.count("lock")).toBe(0)
+  }))
+
+test("collection leaves a lock while its client cannot send heartbeats, and removes it afterwards", () =>
+  run(function* () {
+    const store = makeStore()
+    const key = bytes("k")
+    const startVersion = store.nowTs
+    let outageMs = 4_000
+    const ask = askOf(yield* Effect.provideService(store.start({}), ClientOutage, () => outageMs))
+    yield* TestClock.adjust("3 seconds")
+    const mutations = [kvrpcpb.Mutation.create({ key, value: bytes("v") })]
+    yield* ask(KvPrewrite, { startVersion, mutations, primaryLock: key, lockTtl: 3_000 })
+    store.nowTs += 5_000n << 18n
+    store.lockTs = startVersion
+    yield* TestClock.adjust("3 seconds")
+    expect(store.count("lock")).toBe(1)
+    outageMs = 0
     yield* TestClock.adjust("3 seconds")
     expect(store.count("lock")).toBe(0)
   }))
