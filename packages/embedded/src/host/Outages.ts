@@ -19,10 +19,7 @@ export class Outages {
   private checkedAtMs: number
   private gapMs = 0
   private gapCountsUntilMs = Number.NEGATIVE_INFINITY
-  /**
-   * What is left of `recoveryMs` after a takeover. Each check subtracts at most `checkEveryMs`: a guest needs several passes of
-   * the owner's event loop to connect, so with a busy owner it could not send a heartbeat within `recoveryMs` of the clock.
-   */
+  /** What is left of `recoveryMs` after a takeover. */
   private takeoverLeftMs = 0
 
   constructor(nowMs: () => number) {
@@ -39,8 +36,13 @@ export class Outages {
     this.takeoverLeftMs = recoveryMs
   }
 
-  /** The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires. */
-  check(): number {
+  /**
+   * The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires.
+   *
+   * `mayHaveLocks`: a living guest may have locks from before the takeover. It needs several passes of a busy owner's event loop to
+   * connect and send a heartbeat, so each check then uses at most `checkEveryMs` of `recoveryMs`.
+   */
+  check(mayHaveLocks = false): number {
     const nowMs = this.nowMs()
     if (nowMs >= this.gapCountsUntilMs) this.gapMs = 0
     const gapMs = nowMs - this.checkedAtMs
@@ -49,7 +51,7 @@ export class Outages {
       this.gapMs = Math.ceil(gapMs)
       this.gapCountsUntilMs = nowMs + recoveryMs
     }
-    this.takeoverLeftMs -= Math.min(gapMs, checkEveryMs)
+    this.takeoverLeftMs -= mayHaveLocks ? Math.min(gapMs, checkEveryMs) : gapMs
     return this.takeoverLeftMs > 0 ? takeoverMs : this.gapMs
   }
 }

@@ -64,7 +64,7 @@ export class Ownership implements Sharing {
       this.mayHaveGuests = false
       yield* acceptGuests(directory, guests)
       const check = Effect.suspend(() => {
-        this.outages.check()
+        this.outageMs()
         return this.guests?.list.check ?? Effect.void
       })
       const checks = Effect.forever(Effect.andThen(Effect.sleep(checkEveryMs), check))
@@ -92,7 +92,7 @@ export class Ownership implements Sharing {
   }
 
   outageMs(): number {
-    return this.guests === undefined ? 0 : this.outages.check()
+    return this.guests === undefined ? 0 : this.outages.check(this.guests.list.mayHaveLocks)
   }
 
   private rememberedMs(): number {
