@@ -7,8 +7,6 @@ import { composeTimestamp, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 
 /** After an outage, guests have this long to send heartbeats and to start their watches again. It is the life time of a lock. */
 export const recoveryMs = 3_000
-/** The interval of the owner's checks. */
-export const checkEveryMs = 100
 /** A longer gap between two checks by the owner is an outage. */
 const gapMsMax = 500
 /** How long a directory had no owner is not known. This is longer than any transaction. */
@@ -19,8 +17,7 @@ export class Outages {
   private checkedAtMs: number
   private gapMs = 0
   private gapCountsUntilMs = Number.NEGATIVE_INFINITY
-  /** What is left of `recoveryMs` after a takeover. */
-  private takeoverLeftMs = 0
+  private takeoverCountsUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs
@@ -33,16 +30,11 @@ export class Outages {
   }
 
   onTakeover(): void {
-    this.takeoverLeftMs = recoveryMs
+    this.takeoverCountsUntilMs = this.nowMs() + recoveryMs
   }
 
-  /**
-   * The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires.
-   *
-   * `mayHaveLocks`: a living guest may have locks from before the takeover. It needs several passes of a busy owner's event loop to
-   * connect and send a heartbeat, so each check then uses at most `checkEveryMs` of `recoveryMs`.
-   */
-  check(mayHaveLocks = false): number {
+  /** The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires. */
+  check(): number {
     const nowMs = this.nowMs()
     if (nowMs >= this.gapCountsUntilMs) this.gapMs = 0
     const gapMs = nowMs - this.checkedAtMs
@@ -51,8 +43,7 @@ export class Outages {
       this.gapMs = Math.ceil(gapMs)
       this.gapCountsUntilMs = nowMs + recoveryMs
     }
-    this.takeoverLeftMs -= mayHaveLocks ? Math.min(gapMs, checkEveryMs) : gapMs
-    return this.takeoverLeftMs > 0 ? takeoverMs : this.gapMs
+    return nowMs < this.takeoverCountsUntilMs ? takeoverMs : this.gapMs
   }
 }
 

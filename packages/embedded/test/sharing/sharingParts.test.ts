@@ -42,23 +42,6 @@ test("a living guest holds all versions, but not for ever", () => {
   guest.end()
 })
 
-test.each([
-  [[7n], true],
-  [[8n], false]
-])(
-  "a guest may have locks until it registers, and then only if it names a locking transaction",
-  (transactions, has) => {
-    const directory = newDirectory()
-    const guest = createGuestLock(directory)
-    const list = Object.assign(new GuestList(directory, [], () => 0), { unclaimed: new Set([7n]) })
-    expect(list.mayHaveLocks).toBe(true)
-    list.onRegistration({ id: guest.id, lastOwner: "closed", lostWrites: [], nextWrite: 0, reads: [], transactions })
-    expect(list.mayHaveLocks).toBe(has)
-    list.writes.close()
-    guest.end()
-  }
-)
-
 test("locks live longer by the time that the owner was blocked, until guests could send heartbeats", () => {
   let nowMs = 0
   const outages = new Outages(() => nowMs)
@@ -75,24 +58,6 @@ test("locks live longer by the time that the owner was blocked, until guests cou
   expect(check()).toEqual([{ lockTtl: 11_000, asked: composeTimestamp(12_000, 0) }])
   for (; nowMs < 8_000 + recoveryMs; nowMs += 100) outages.check()
   expect(check()).toEqual([{ lockTtl: 3_000, asked: composeTimestamp(20_000, 0) }])
-})
-
-test.each([
-  [100, 30, true],
-  [450, 30, true],
-  [5_000, 30, true],
-  [10, 300, true],
-  [100, 30, false],
-  [1_000, 3, false]
-])("checks every %d ms after a takeover keep all locks for %d checks (living guests: %p)", (everyMs, checks, lives) => {
-  let nowMs = 0
-  const outages = new Outages(() => nowMs)
-  outages.onTakeover()
-  const keepsAll = Array.from({ length: checks }, () => {
-    nowMs += everyMs
-    return outages.check(lives) > day
-  })
-  expect(keepsAll.indexOf(false)).toBe(checks - 1)
 })
 
 test("the next owner knows the writes of living guests, also after a cut line, and never guesses without the file", () => {

@@ -8,7 +8,6 @@ import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { open } from "../../../client/src/index.ts"
 import { openHost } from "../../src/host/Host.ts"
-import { recoveryMs } from "../../src/host/Outages.ts"
 import { WriteGate } from "../../src/host/WriteGate.ts"
 import { makeToolClient } from "../../src/internal/index.ts"
 import { GuestConnection } from "../../src/sharing/owner/GuestConnection.ts"
@@ -366,40 +365,3 @@ test.each([
     expect(await guest.snapshot().getString("copy")).toBe(state === "changed" ? "new" : "none")
   }
 )
-
-// It blocks the event loop, so it cannot run beside other tests.
-test("the time in which the next owner is blocked after a takeover does not count against the lock of a guest", async () => {
-  const directory = newDirectory()
-  const first = await open(directory)
-  await using guest = startProcess()
-  await guest.open({ directory, timeoutMs: 50_000 })
-  await guest.run(
-    (self) =>
-      new Promise((locked) => {
-        let runs = 0
-        const finished = new Promise((finish) => {
-          self.finish = finish
-        })
-        self.done = self.kv.transaction(async (txn) => {
-          await txn.getForUpdate("k")
-          locked(++runs)
-          await finished
-          txn.put("k", `run ${runs}`)
-        })
-      })
-  )
-  guest.child.kill("SIGSTOP")
-  await first.close()
-  await using next = await open(directory)
-  next.embedded.advanceClock(60_000)
-  Bun.sleepSync(recoveryMs)
-  expect(await errorOf(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 }))).toMatchObject({
-    _tag: "KvError"
-  })
-  guest.child.kill("SIGCONT")
-  await guest.run((self) => {
-    self.finish()
-    return self.done
-  })
-  expect(await next.snapshot().getString("k")).toBe("run 1")
-})

@@ -29,7 +29,6 @@ export class GuestList {
   private readonly reads: Array<{ readonly ts: bigint; readonly usedAtMs: number }> = []
   /** Transactions that had locks at the takeover, and that no guest has named. */
   private unclaimed = new Set<bigint>()
-  private isAnyClaimed = false
   private wasOwnerKilled = false
 
   /** The caller has the lock of the directory. Throws if its files cannot be read. */
@@ -44,11 +43,6 @@ export class GuestList {
 
   get isAwaiting(): boolean {
     return this.absent.size > 0
-  }
-
-  /** False if all locks from before the takeover belong to dead processes. */
-  get mayHaveLocks(): boolean {
-    return this.isAwaiting || this.isAnyClaimed
   }
 
   /** Guests that were awaited for too long do not count. */
@@ -84,7 +78,7 @@ export class GuestList {
     if (lastOwner !== undefined) this.holdsUntilMs = nowMs + recoveryMs
     this.wasOwnerKilled ||= lastOwner === "killed"
     for (const { ageMs, ts } of reads) this.reads.push({ ts, usedAtMs: nowMs - ageMs })
-    for (const startTs of transactions) if (this.unclaimed.delete(startTs)) this.isAnyClaimed = true
+    for (const startTs of transactions) this.unclaimed.delete(startTs)
     if (id === undefined) return lostWrites.map(() => "unknown")
     if (!isGuestId(id)) throw new Error("the id of the guest is malformed")
     this.absent.delete(id)

@@ -4,12 +4,14 @@ import type { KvError } from "@reefkv/network-client/internal"
 import { Effect, Latch, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, Sharing } from "../../host/Host.ts"
-import { checkEveryMs, Outages } from "../../host/Outages.ts"
+import { Outages } from "../../host/Outages.ts"
 import { guestIds, writeLogPath } from "../protocol/files.ts"
 import type { DirectoryOptions } from "../protocol/SharedDirectory.ts"
 import { acceptGuests } from "./acceptGuests.ts"
 import type { GuestServer } from "./GuestServer.ts"
 import { RememberedHistory } from "./RememberedHistory.ts"
+
+const checkEveryMs = 100
 
 export class Ownership implements Sharing {
   /** Undefined until the directory has had a guest. */
@@ -64,7 +66,7 @@ export class Ownership implements Sharing {
       this.mayHaveGuests = false
       yield* acceptGuests(directory, guests)
       const check = Effect.suspend(() => {
-        this.outageMs()
+        this.outages.check()
         return this.guests?.list.check ?? Effect.void
       })
       const checks = Effect.forever(Effect.andThen(Effect.sleep(checkEveryMs), check))
@@ -92,7 +94,7 @@ export class Ownership implements Sharing {
   }
 
   outageMs(): number {
-    return this.guests === undefined ? 0 : this.outages.check(this.guests.list.mayHaveLocks)
+    return this.guests === undefined ? 0 : this.outages.check()
   }
 
   private rememberedMs(): number {
