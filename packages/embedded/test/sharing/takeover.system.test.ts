@@ -104,7 +104,8 @@ describe.concurrent("history", () => {
   })
 })
 
-describe.concurrent("transactions", () => {
+// One at a time: a heartbeat must arrive within 3 s of a takeover, and other tests would block the thread of the new owner.
+describe("transactions", () => {
   /** Its body has locked `key`, and waits until `finish` is called. */
   const beginLocking = async (kv, key) => {
     const [locked, finished] = [Promise.withResolvers(), Promise.withResolvers()]
