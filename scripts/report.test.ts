@@ -47,6 +47,12 @@ test("only the last summary can rule out an error outside of a test", () => {
   expect(outputs.map(hasNoStrayError)).toEqual([false, false, true])
 })
 
+test("a long message keeps its start and its end", () => {
+  const message = `${"a".repeat(300)}${"b".repeat(1_000)}${"c".repeat(300)}`
+  const xml = `<testsuites tests="1" failures="1"><testcase name="n" file="f"><failure message="${message}" />`
+  expect(parseReport(xml).failures).toEqual([`f: n: ${"a".repeat(300)} ... ${"c".repeat(300)}`])
+})
+
 test("a missing report is a failure", () => {
   expect(parseReport("")).toMatchObject({ passed: 0, failed: 1 })
 })

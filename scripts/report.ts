@@ -3,11 +3,11 @@
 export interface Report {
   readonly passed: number
   readonly failed: number
-  /** One line for each failed test: its file, its name, and the start of its message. */
+  /** One line for each failed test: its file, its name, and both ends of its message. */
   readonly failures: ReadonlyArray<string>
 }
 
-const messageLengthMax = 300
+const messageEndLength = 300
 const entities: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' }
 
 /** On one line. Empty if the tag has no such attribute. */
@@ -16,6 +16,10 @@ const attribute = (tag: string, name: string): string =>
     .replace(/&(#?\w+);/g, (_, entity: string) => entities[entity] ?? " ")
     .replace(/\s+/g, " ")
     .trim()
+
+/** A message that quotes a program's log has the cause at its end. */
+const bothEnds = (text: string): string =>
+  text.length > 2 * messageEndLength ? `${text.slice(0, messageEndLength)} ... ${text.slice(-messageEndLength)}` : text
 
 /** A report that counts no test is a failure. */
 export const parseReport = (xml: string): Report => {
@@ -28,7 +32,7 @@ export const parseReport = (xml: string): Report => {
     xml.matchAll(/(<testcase\b[^>]*>)\s*(<(?:failure|error)\b[^>]*>)/g),
     ([, test = "", failure = ""]) => {
       const why = attribute(failure, "message") || attribute(failure, "type")
-      return `${attribute(test, "file")}: ${attribute(test, "name")}: ${why.slice(0, messageLengthMax)}`
+      return `${attribute(test, "file")}: ${attribute(test, "name")}: ${bothEnds(why)}`
     }
   )
   return { passed, failed, failures }
@@ -58,7 +62,7 @@ export const parseCases = (xml: string): ReadonlyArray<TestCase> =>
     ([, test = "", failure, skipped]) => ({
       file: attribute(test, "file"),
       name: [attribute(test, "classname"), attribute(test, "name")].filter((part) => part !== "").join(" > "),
-      failure: failure && (attribute(failure, "message") || attribute(failure, "type")).slice(0, messageLengthMax),
+      failure: failure && bothEnds(attribute(failure, "message") || attribute(failure, "type")),
       isSkipped: skipped !== undefined
     })
   )
