@@ -29,3 +29,17 @@ test("slow flushes that run one after the other are answered together", async ()
 test("a request does not wait for others until its sender gives up", async () => {
   expect(await answersMs(inTurn(3_000), [0, 50, 600])).toEqual([8_000, 8_050, 9_000])
 })
+
+// The node that has the first answer stops. If it is the leader, an answer that is due a millisecond later is never sent.
+test.each([
+  ["the first request ends last", () => Effect.sleep(103), 1_000],
+  ["the last request ends last", () => Effect.sleep(1_203), 1_810],
+  ["the flushes run one after the other", () => inTurn(2_001), 6_003]
+])("all answers are given in the same millisecond if %s", async (_, flush, endMs) => {
+  expect(await answersMs(flush(), [0, 51, 607])).toEqual([endMs, endMs, endMs])
+})
+
+test("the requests of a later stop are answered together too", async () => {
+  const answers = await answersMs(Effect.sleep(103), [0, 51, 1_002, 1_053])
+  expect(answers).toEqual([1_000, 1_000, 2_002, 2_002])
+})
