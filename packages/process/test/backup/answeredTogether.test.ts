@@ -43,3 +43,17 @@ test("the requests of a later stop are answered together too", async () => {
   const answers = await answersMs(Effect.sleep(103), [0, 51, 1_002, 1_053])
   expect(answers).toEqual([1_000, 1_000, 2_002, 2_002])
 })
+
+test("no other task runs between the answers", async () => {
+  const order = []
+  const ask = Effect.map(answeredTogether(Effect.sleep(20), 8_000), () => {
+    order.push("answer")
+    queueMicrotask(() => order.push("task"))
+  })
+  await Effect.gen(function* () {
+    const fiber = yield* Effect.forkChild(Effect.all([ask, ask, ask], { concurrency: "unbounded" }))
+    yield* TestClock.adjust(20_000)
+    yield* Fiber.join(fiber)
+  }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise)
+  expect(order).toEqual(["answer", "answer", "answer", "task", "task", "task"])
+})
