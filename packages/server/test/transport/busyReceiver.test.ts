@@ -77,3 +77,15 @@ test.each([
   const { queuedMsMax } = await transfer(senders, 1_000_000, { bytesPerMs: 400, roundTripMs, turnsMs: [1] })
   expect(queuedMsMax).toBeLessThan(2.5 * queueMsMax)
 })
+
+/** A receiver that answers at once for 100 ms, and then pauses, as under a CPU quota. */
+const throttledMs = [600, 400, 100, 200].flatMap((pauseMs) => [pauseMs, ...Array(100).fill(1)])
+
+test.each([
+  [400, 1],
+  [1_000, 30]
+])("a link of %d bytes per ms keeps a short queue once its rate has shown", async (bytesPerMs, roundTripMs) => {
+  const { queuedMsMax, tookMs } = await transfer(1, 4_000_000, { bytesPerMs, roundTripMs, turnsMs: throttledMs })
+  expect(queuedMsMax).toBeLessThan(queueMsMax)
+  expect(tookMs).toBeLessThan(30_000)
+})

@@ -7,6 +7,7 @@
  * short, and shrinks when it exceeds `queueMsMax`. Source: LEDBAT (RFC 6817).
  */
 import { Deferred, Effect } from "effect"
+import { LinkRate } from "./LinkRate.ts"
 
 /** The delay that a snapshot may add to other traffic. It is far below the election timeout. */
 export const queueMsMax = 100
@@ -23,7 +24,7 @@ const togetherShare = { ofRoundTrip: 1 / 50, ofExcess: 1 / 10 }
 const busyGrowth = 1.5
 /** The share of the window that a probe keeps while others cause long delays, which make its comparison unreliable. */
 const keptShareMin = 0.75
-/** A busy receiver gets extra bytes only up to a window that the link is known to carry in this time. */
+/** Until the link's rate is measured, a busy receiver gets extra bytes up to what the link is known to carry in this time. */
 const busyQueueMsMax = 2 * queueMsMax
 
 export interface PacedLink {
@@ -46,6 +47,7 @@ export class SnapshotPacer {
   private readonly link: PacedLink
   private readonly onSent: (bytes: number) => void
   private readonly unconfirmed: Array<Piece> = []
+  private readonly linkRate = new LinkRate()
   private unconfirmedBytes = 0
   private windowBytes = 2 * windowBytesMin
   private nextProbeMs = 0
@@ -86,7 +88,10 @@ export class SnapshotPacer {
     const roundTripMs = Deferred.makeUnsafe<number>()
     const sentMs = this.link.nowMs()
     this.link.ping(() => {
-      if (afterBytes > 0) this.onSent(afterBytes)
+      if (afterBytes > 0) {
+        this.linkRate.add(afterBytes, sentMs, this.link.nowMs())
+        this.onSent(afterBytes)
+      }
       Deferred.doneUnsafe(roundTripMs, Effect.succeed(this.link.nowMs() - sentMs))
     })
     return roundTripMs
@@ -134,7 +139,9 @@ export class SnapshotPacer {
       const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
       const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
       this.provenBytesPerMs = Math.max(this.provenBytesPerMs, bytesPerMs)
-      const provenBytes = this.provenBytesPerMs * busyQueueMsMax
+      // The longer queue is needed only to find the link's rate. A measurement also ignores a traffic shaper's bursts.
+      const measured = this.linkRate.bytesPerMs
+      const provenBytes = measured === undefined ? this.provenBytesPerMs * busyQueueMsMax : measured * burstMs
       const fittedBytes = isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs
       // A busy receiver also hides a slow link, so the extra bytes must not double beyond their bound.
       const plainBytes = Math.max(windowBytesMin, this.plainShare * fittedBytes)
