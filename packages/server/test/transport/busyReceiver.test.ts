@@ -34,7 +34,8 @@ const transfer = async (senders: number, bytes: number, { bytesPerMs, roundTripM
   while (fiber.pollUnsafe() === undefined) {
     await new Promise(setImmediate)
     const answer = answers.shift()
-    result.tookMs = answer?.atMs ?? result.tookMs
+    // Real answers are never simultaneous.
+    if (answer) result.tookMs = Math.max(answer.atMs, result.tookMs + 0.01)
     answer?.onAnswer()
   }
   return result
@@ -88,4 +89,9 @@ test.each([
   const { queuedMsMax, tookMs } = await transfer(1, 4_000_000, { bytesPerMs, roundTripMs, turnsMs: throttledMs })
   expect(queuedMsMax).toBeLessThan(queueMsMax)
   expect(tookMs).toBeLessThan(30_000)
+})
+
+test("a measured rate leaves at least half of a long link in use", async () => {
+  const { tookMs } = await transfer(1, 4_000_000, { bytesPerMs: 400, roundTripMs: 300, turnsMs: [1] })
+  expect(tookMs).toBeLessThan(20_000)
 })

@@ -139,9 +139,9 @@ export class SnapshotPacer {
       const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
       const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
       this.provenBytesPerMs = Math.max(this.provenBytesPerMs, bytesPerMs)
-      // The longer queue is needed only to find the link's rate. A measurement also ignores a traffic shaper's bursts.
-      const measured = this.linkRate.bytesPerMs
-      const provenBytes = measured === undefined ? this.provenBytesPerMs * busyQueueMsMax : measured * burstMs
+      // The longer queue is needed only to find the link's rate.
+      const measuredBytes = this.linkRate.bytesPerMsAt(this.link.nowMs()) * burstMs
+      const provenBytes = Math.min(measuredBytes, this.provenBytesPerMs * busyQueueMsMax)
       const fittedBytes = isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs
       // A busy receiver also hides a slow link, so the extra bytes must not double beyond their bound.
       const plainBytes = Math.max(windowBytesMin, this.plainShare * fittedBytes)
