@@ -95,3 +95,15 @@ test("a measured rate leaves at least half of a long link in use", async () => {
   const { tookMs } = await transfer(1, 4_000_000, { bytesPerMs: 400, roundTripMs: 300, turnsMs: [1] })
   expect(tookMs).toBeLessThan(20_000)
 })
+
+test("a measured rate limits only the extra bytes when the receiver's turns become long and even", async () => {
+  const turnsMs = [...Array(20).fill(5), ...Array(200).fill(300)]
+  const { tookMs } = await transfer(1, 2_000_000, { bytesPerMs: 1_000, roundTripMs: 1, turnsMs })
+  expect(tookMs).toBeLessThan(10_000)
+})
+
+test("a rate that was measured before the receiver became busy expires", async () => {
+  const turnsMs = [...Array(100).fill(1), ...Array(2_000).fill([5, 600, 110]).flat()]
+  const { tookMs } = await transfer(1, 4_000_000, { bytesPerMs: 400, roundTripMs: 1, turnsMs })
+  expect(tookMs).toBeLessThan(90_000)
+})
