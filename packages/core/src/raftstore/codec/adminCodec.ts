@@ -13,15 +13,18 @@ export interface SplitPiece {
 export type AdminCommand =
   /** With `rightDerive` the right-most region keeps the parent's id, otherwise the left-most. */
   | { readonly type: "split"; readonly pieces: ReadonlyArray<SplitPiece>; readonly rightDerive: boolean }
-  /** In the source's log. */
+  /** Freezes the source region of a merge. Proposed in the source's log. */
   | { readonly type: "prepareMerge"; readonly target: metapb.Region }
-  /** In the target's log. `source` is the frozen region, `freezeIndex` the index of its PrepareMerge. */
+  /**
+   * Merges the frozen region `source` into the target. Proposed in the target's log. `freezeIndex` is the index of the
+   * source's PrepareMerge entry.
+   */
   | { readonly type: "commitMerge"; readonly source: metapb.Region; readonly freezeIndex: number }
-  /** In the target's log. */
+  /** Records that the target region will not take over the source. Proposed in the target's log. */
   | { readonly type: "abortMerge"; readonly sourceId: number }
-  /** In the source's log. */
+  /** Unfreezes the source region of a merge. Proposed in the source's log. */
   | { readonly type: "rollbackMerge"; readonly freezeIndex: number }
-  /** No changes: leave the joint configuration. */
+  /** A membership change. An empty list of changes leaves the joint configuration. */
   | { readonly type: "changePeers"; readonly changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest> }
   /** The log may be truncated up to and including `index`. */
   | { readonly type: "compactLog"; readonly index: number; readonly term: number }
@@ -92,7 +95,7 @@ export const adminRequestOf = (admin: AdminCommand): raft_cmdpb.AdminRequest => 
   }
 }
 
-/** Undefined if the command is unknown or has no body. */
+/** Converts the request to a command. Returns undefined if the command is unknown or has no body. */
 export const adminCommandOf = (request: raft_cmdpb.AdminRequest): AdminCommand | undefined => {
   switch (request.cmdType) {
     case AdminCmdType.BatchSplit:

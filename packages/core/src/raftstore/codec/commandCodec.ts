@@ -225,8 +225,8 @@ export const decodeCommand = (data: Uint8Array): Command => {
 }
 
 /**
- * The header has the safe points of all deletes. An entry is applied as a whole, so they can all go on the first
- * delete.
+ * Attaches the safe points from the entry's header to the first delete. The header does not say which delete each safe
+ * point came from, and that does not matter, because an entry is applied atomically.
  */
 const addSafePoints = (commands: Array<WriteCommand>, safePoints: ReadonlyArray<SafePoint>): void => {
   const at = commands.findIndex(({ type }) => type === "delete")
@@ -351,7 +351,10 @@ const familyNames = dualFamilies.map((name) => ({
   name,
   bytes: new TextEncoder().encode(name)
 }))
-/** Compares the bytes in place: decoding UTF-8 for each key would cost more than all other decoding. */
+/**
+ * Reads the name of a column family. Known names are matched byte by byte in the buffer, because decoding UTF-8 for
+ * each key would cost more than all other decoding.
+ */
 const readFamilyName = (r: Reader): string => {
   const { buffer, pos } = r
   const length = buffer[pos]!

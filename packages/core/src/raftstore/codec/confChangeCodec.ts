@@ -32,7 +32,7 @@ export const encodeConfChange = (change: ConfChangeV2): Uint8Array =>
     context: change.context
   })
 
-/** Empty data is a leave-joint entry that Raft itself proposed. Throws CommandError. */
+/** Decodes a conf change entry. Empty data is a leave-joint entry that Raft itself proposed. Throws CommandError. */
 export const decodeConfChange = (data: Uint8Array): ConfChangeV2 => {
   const record = decodeRecord(data)
   return {

@@ -17,10 +17,10 @@ import { decodeConfChange } from "./confChangeCodec.ts"
 
 const { ConfChangeType } = eraftpb
 
-/** The maximum number of commands that are described for one entry. The others are only counted. */
+/** The maximum number of commands that are described for one entry. Further commands are only counted. */
 const commandsShownMax = 8
 
-/** One line. An entry that cannot be decoded gives the reason. */
+/** Describes the entry in one line. If the entry cannot be decoded, the line gives the reason. */
 export const describeEntry = (entry: Entry): string => {
   try {
     return textOfEntry(entry)
@@ -30,7 +30,7 @@ export const describeEntry = (entry: Entry): string => {
   }
 }
 
-/** `peer 6 on store 4 becomes a voter, peer 3 is removed from store 1`. */
+/** Describes membership changes, as in `peer 6 on store 4 becomes a voter, peer 3 is removed from store 1`. */
 export const describeChanges = (changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest>): string =>
   changes.length === 0
     ? "leaves the joint state"
@@ -75,7 +75,7 @@ const writeText = (command: WriteCommand): string => {
   }
 }
 
-/** `lock a`, `write a @460…`: transactional keys are decoded. A raw key is shown as it is. */
+/** Formats a stored key. A transactional key is decoded, as in `lock a` or `write a @460…`. A raw key is not. */
 const storedKeyText = (cf: WriteCommand["cf"], key: Uint8Array): string => {
   const family = cf === "default" || cf === "raw" ? "" : `${cf} `
   if (cf.startsWith("raw")) return `${family}${keyText(key)}`

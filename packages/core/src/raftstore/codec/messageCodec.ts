@@ -89,8 +89,8 @@ const toEraftConfState = (state: ConfState): eraftpb.ConfState => ({
 })
 
 /**
- * Raft's message, or undefined if there is none or its type is unknown because a newer store sent it. Raft checks the fields;
- * only a negative commit term is changed here, to 0.
+ * Converts a wire message to Raft's `Message`. Returns undefined if the message is missing, or if its type is unknown
+ * because a newer store sent it. Raft validates the fields; this function only changes a negative commit term to 0.
  */
 export const fromEraft = (message: eraftpb.Message | undefined): Message | undefined => {
   if (message === undefined || message.msgType < 0 || message.msgType >= messageTypeNames.length) return undefined
@@ -119,7 +119,7 @@ const fromEraftEntry = (entry: eraftpb.Entry): Entry => ({
   data: entry.data
 })
 
-/** Undefined for a snapshot without metadata: Raft then rejects the message as malformed. */
+/** Converts a wire snapshot. Returns undefined if it has no metadata: Raft then rejects the message as malformed. */
 export const fromEraftSnapshot = (snapshot: eraftpb.Snapshot | undefined): Snapshot | undefined => {
   const metadata = snapshot?.metadata
   if (snapshot === undefined || metadata === undefined) return undefined

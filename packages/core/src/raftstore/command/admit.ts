@@ -12,7 +12,7 @@ type Request = HeldRequest | Extract<StoreMessage, { readonly type: "admin" }>
 
 export const deadlineExceeded: RegionError = { _tag: "DeadlineExceeded" }
 
-/** On the store's monotonic clock. A request without a deadline gets `requestTimeoutMs` from now. */
+/** Returns the request's deadline on the store's monotonic clock. The default is `requestTimeoutMs` from now. */
 export const deadlineOf = (store: StoreState, { deadlineMs }: RequestHeader): number =>
   deadlineMs === 0 ? store.nowMs + store.config.requestTimeoutMs : deadlineMs
 

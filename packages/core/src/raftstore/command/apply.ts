@@ -110,7 +110,7 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
       return false
     }
     case "admin": {
-      // Nothing waits for a follower to compact its log.
+      // // Log compaction is left out, because nothing waits for a follower to learn that this entry is committed.
       if (command.admin.type !== "compactLog") noteAdminCommit(store, apply.peer)
       const outcome = orUndetermined(apply, proposal, () =>
         applyAdmin(store, pass, apply, entry, command.header, command.admin)
@@ -121,7 +121,10 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
   }
 }
 
-/** After a failure the outcome is undetermined for the caller: other replicas may decode and apply the entry. */
+/**
+ * Calls `run`. If it throws, the proposal is answered as undetermined, because other replicas may still decode and
+ * apply the entry.
+ */
 const orUndetermined = <A>(apply: PeerApply, proposal: Proposal | undefined, run: () => A): A => {
   try {
     return run()
@@ -182,8 +185,8 @@ const applyWrites = (
 ): RegionError | undefined => {
   const { region } = apply
   if (version !== epochOf(region).version) return epochNotMatch(store, region, version)
-  // The leader checked the keys before it proposed, and an equal version means an equal range. This check finds bugs: every
-  // replica rejects the entry then, and none writes outside the region.
+  // The leader checked the keys before it proposed, and an equal version means an equal range. So this second check
+  // fails only after a bug. Every replica then rejects the entry, instead of writing outside the region.
   for (const { commands } of writes) {
     const refusal = checkCommands(commands, region)
     if (refusal !== undefined) return refusal
@@ -231,8 +234,8 @@ const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: Wri
 }
 
 /**
- * Called after the batch is written, at `writtenMs`. One synchronous step, so that readers see either all results of
- * the pass or none.
+ * Publishes the results of the pass, after its batch was written at `writtenMs`. This is one synchronous step, so that
+ * readers see either all results of the pass or none.
  */
 export const publish = (store: StoreState, pass: ApplyPass, writtenMs: number): void => {
   store.writeObserver?.onWritten()
@@ -338,7 +341,10 @@ const withPublishedRegions = (
   return epochNotMatch(store, apply.region, version)
 }
 
-/** The store failed between apply and publish. The batch may be written or not, so the outcome is undetermined. */
+/**
+ * Answers the proposals of the pass as undetermined. Called if the store fails between apply and publish, when it is
+ * unknown whether the batch was written.
+ */
 export const failPass = (store: StoreState, pass: ApplyPass, why: string): void => {
   for (const { finished } of pass.peers) {
     for (const { proposal } of finished) {

@@ -34,8 +34,8 @@ export const applyCompactLog = (
   apply: PeerApply,
   { index, term }: Extract<AdminCommand, { type: "compactLog" }>
 ): AdminOutcome => {
-  // A late or repeated command has no effect. Neither has an index past the applied index: the log would lose entries that are
-  // not applied yet.
+  // Ignore a late or repeated command. Also ignore an index past the applied index, because the log would lose entries
+  // that are not applied yet.
   if (index > apply.truncatedIndex && index <= apply.appliedIndex) {
     apply.truncatedIndex = index
     apply.truncatedTerm = term

@@ -34,7 +34,7 @@ type Change = raft_cmdpb.ChangePeerRequest
 
 const refused = (message: string): RegionError => ({ _tag: "Refused", message })
 
-/** In election timeouts. A peer that sent no message for longer is not healthy. */
+/** A peer counts as unhealthy if it has sent no message for this many election timeouts. */
 const healthyElectionTimeouts = 2
 
 // ---- proposing
@@ -114,7 +114,10 @@ const checkHealthyQuorum = (store: StoreState, peer: Peer, next: metapb.Region):
   return undefined
 }
 
-/** The last message from the voter or from its store. Peers of a hibernating group send no messages, but their stores do. */
+/**
+ * Returns the time of the last message from the voter or from its store. The store counts too, because the peers of a
+ * hibernating group send no messages.
+ */
 const lastHeardMs = (store: StoreState, peer: Peer, voter: metapb.Peer): number =>
   Math.max(
     peer.lastHeardMs?.get(voter.id) ?? Number.NEGATIVE_INFINITY,

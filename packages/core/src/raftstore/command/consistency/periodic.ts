@@ -1,6 +1,7 @@
 /**
- * Starts the periodic consistency checks (protocol.ts). A store leads one at a time, at most one in each interval, and pauses after
- * each so that hashing stays within `hashTimeShare` (rounds.ts). The regions are checked round robin, in the order of their ids.
+ * Starts the periodic consistency checks (protocol.ts). A store leads one check at a time, and starts at most one per
+ * interval. It pauses after each check, so that hashing stays within `hashTimeShare` (rounds.ts). The regions are
+ * checked round robin, in the order of their ids.
  */
 import type { Peer } from "../../state/Peer.ts"
 import type { StoreState } from "../../state/StoreState.ts"
@@ -10,7 +11,7 @@ import { ownsItsData, periodicHashCommand, reportsHashes } from "./protocol.ts"
 import { wantHash } from "./replica.ts"
 import { onReport, openRound, requestHashes, stateOf } from "./rounds.ts"
 
-/** After this many incomplete checks, an unchanged region waits for its next change. */
+/** After this many incomplete checks of the same data, a region is not checked again until it changes. */
 const attemptsMax = 3
 
 /** Called at each tick. */
@@ -52,11 +53,11 @@ const isWorthChecking = (store: StoreState, peer: Peer): boolean => {
 const canAllAnswer = (store: StoreState, peer: Peer): boolean => {
   const { config, neighbours, nowMs } = store
   const heardSinceMs = nowMs - config.electionTicks * config.raftTickMs
-  // A group hibernates only if every peer has the whole log.
+  // The progress of a hibernating group needs no check: a group hibernates only if every peer has the whole log.
   const progress = peer.hibernating ? undefined : peer.raft.status().progress
   return peer.region.peers.every(({ id, storeId }) => {
     if (id === peer.id) return true
-    // A store that has just started is busy catching up, so it gets one interval for that.
+    // Skip the region if one of its stores started less than one check interval ago: that store is busy catching up.
     const runsMs = nowMs - (neighbours.runOf(storeId)?.sinceMs ?? nowMs)
     if (!reportsHashes(store, storeId) || runsMs < config.consistencyCheckIntervalMs) return false
     if (progress === undefined) return true
@@ -65,8 +66,8 @@ const canAllAnswer = (store: StoreState, peer: Peer): boolean => {
 }
 
 /**
- * An entry resets the idle timer that leads to hibernation. So a check proposes an entry only if a request has just
- * reset that timer anyway.
+ * True if the region hibernates or has had no recent request. Such a region is checked by messages instead of a log
+ * entry, because an entry would reset the idle timer that leads to hibernation.
  */
 const isIdle = ({ config }: StoreState, { hibernation }: Peer): boolean =>
   hibernation.asleep || hibernation.ask !== undefined || hibernation.idleTicks > config.heartbeatTicks

@@ -1,14 +1,17 @@
 /**
  * The entries and messages of the consistency check, which compares the data of a region's replicas at one log index.
  *
- * 1. Each replica takes an engine snapshot at that index, and a worker hashes it (replica.ts). In a busy region the index is that of
- *    a `computeHash` entry. An idle region needs no entry: the leader requests the hashes at its applied index (periodic.ts).
- * 2. The replicas report their hashes to the leader, which repeats its request for those that are missing (rounds.ts).
- * 3. If the hashes differ and a majority of the voters has the same one, the leader proposes it in a marked `verifyHash` entry.
- * 4. A replica whose hash differs from a marked one halts, even if it is the leader. The scheduler replaces it.
+ * 1. Each replica takes an engine snapshot at that index, and a worker hashes it (replica.ts). A busy region uses the
+ *    index of a `computeHash` entry. An idle region needs no entry: the leader requests the hashes at its applied index
+ *    (periodic.ts).
+ * 2. The replicas report their hashes to the leader, which repeats its request for missing hashes (rounds.ts).
+ * 3. If the hashes differ but a majority of the voters agrees, the leader proposes the majority's hash in a
+ *    `verifyHash` entry. This entry is the verdict. Its context marks the hash as the majority's.
+ * 4. A replica whose hash differs from the verdict halts, even if it is the leader. The scheduler replaces it.
  *
- * A store of release 0.6 ignores the contexts of the entries, reports no hash, and halts on any `verifyHash` that differs from its
- * own hash. As leader it proposes its own hash, unmarked. See docs/decisions/0045-majority-of-hashes.md.
+ * A store of release 0.6 ignores the contexts of the entries, reports no hash, and halts on any `verifyHash` that
+ * differs from its own hash. As leader it proposes its own hash, without the majority mark. See
+ * docs/decisions/0045-majority-of-hashes.md.
  */
 import { EMPTY, epochOf, equalBytes, type metapb, raft_serverpb, type StoreId } from "@reefkv/wire"
 import type { AdminCommand } from "../../codec/commandCodec.ts"
@@ -55,7 +58,10 @@ export const reportsHashes = ({ config, neighbours, nowMs, storeId: own }: Store
 export const isEpochUnchanged = ({ region }: Peer, then: metapb.Region): boolean =>
   epochOf(region).version === epochOf(then).version && epochOf(region).confVer === epochOf(then).confVer
 
-/** False for a peer whose data may be replaced or taken over by another region without an entry in its own log. */
+/**
+ * True if only the peer's own log can change its data. False if the peer is uninitialized, damaged, about to be
+ * destroyed, frozen for a merge, or if a snapshot is replacing its data.
+ */
 export const ownsItsData = (store: StoreState, peer: Peer): boolean =>
   peer.isInitialized &&
   peer.damaged === undefined &&
@@ -69,7 +75,9 @@ export const isHashMessage = ({ extraMsg }: raft_serverpb.RaftMessage): boolean 
 export const sendRequest = (store: StoreState, peer: Peer, to: metapb.Peer, index: number): void =>
   send(store, peer, to, raft_serverpb.ExtraMessage.create({ type: MsgHashRequest, index }))
 
-/** Without a hash, the report says that this replica cannot compute one for the index. */
+/**
+ * Sends this replica's hash to `to`. A report without a hash says that this replica cannot compute one for the index.
+ */
 export const sendReport = (
   store: StoreState,
   peer: Peer,

@@ -34,16 +34,16 @@ export const publishComputeHash = (
   { index, context }: Extract<AfterApply, { type: "computeHash" }>
 ): void => {
   const isPeriodic = isPeriodicContext(context)
-  // A check that an operator has started must survive a change of the leader, so each replica is ready to finish it.
+  // A manual check must survive a leader change. So every replica opens a round, in case it becomes the leader.
   if (peer.isLeader || !isPeriodic) openRound(store, peer, index, isPeriodic)
   wantHash(store, peer, index, isPeriodic)
 }
 
-/** The loop takes the engine snapshot at the end of this pass. */
+/** Schedules the hashing of the region. The loop takes the engine snapshot for it at the end of this pass. */
 export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodic: boolean): void => {
   const check = store.checks.onComputeHash(peer.regionId, index)
   check.region = peer.region
-  // If the replicas still differ, the leader of this check reports that again.
+  // A follower forgets an earlier unresolved mismatch. If the replicas still differ, the leader reports it again.
   if (!peer.isLeader) store.checks.undecided.delete(peer.regionId)
   store.hashesDue.push({ peer, region: peer.region, check, isPeriodic })
 }
@@ -52,7 +52,8 @@ export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodi
 export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "view" | "scope">): void => {
   const { check, isPeriodic, peer, region } = due
   const isWanted = () => store.checks.at(region.id, check.index) === check
-  // If a message requested the hash, the same pass may have applied more entries since.
+  // Give up if the data is no longer at the requested index. That can happen if a message requested the hash, and the
+  // same pass then applied more entries.
   if (peer.appliedIndex !== check.index || !ownsItsData(store, peer)) {
     store.viewsToClose.push(snapshot.scope)
     store.mailbox.put({ type: "result", run: () => endHash(store, due, noHash) })
@@ -66,7 +67,7 @@ export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTa
   })
 }
 
-/** Called instead of `startHash` if the engine has given no snapshot. */
+/** Called instead of `startHash` if the engine failed to take a snapshot. */
 export const skipHash = (store: StoreState, due: HashDue, error: EngineError): void =>
   void store.mailbox.put({ type: "result", run: () => onHashFailed(store, due, error) })
 
@@ -114,7 +115,10 @@ export const onHashMessage = (store: StoreState, message: raft_serverpb.RaftMess
   }
 }
 
-/** A replica that is behind or still hashing does not answer now. The leader repeats its request. */
+/**
+ * Handles the leader's request for the hash at `index`. A replica that is behind or still hashing does not answer yet:
+ * the leader will repeat its request.
+ */
 const onRequest = (store: StoreState, peer: Peer, from: metapb.Peer, index: number): void => {
   const check = store.checks.at(peer.regionId, index)
   if (!ownsItsData(store, peer)) sendReport(store, peer, from, index, undefined)
@@ -149,8 +153,9 @@ const onVerdict = (store: StoreState, peer: Peer, verdict: Verdict | undefined):
   if (verdict?._tag !== "Mismatch") return
   const { index, leader: expected, own } = verdict
   const check = store.checks.at(peer.regionId, index)
-  // After a split the difference may be in another region, and after a conf change the majority may have left. The region counts as
-  // changed, so it is checked again.
+  // Ignore the mismatch if the epoch has changed since the hash was taken. After a split the differing data may be in
+  // another region, and after a conf change the replicas of the majority may have left. The new epoch causes a new
+  // check.
   if (check?.region === undefined || !isEpochUnchanged(peer, check.region) || !ownsItsData(store, peer)) return
   if (check.hasMajority) {
     const hashes = `has hash ${hex(own)}, but a majority of the voters has ${hex(expected)}`

@@ -17,15 +17,18 @@ import { isEpochUnchanged, ownsItsData, reportsHashes, sendRequest, verdictComma
 /** The share of a store's time that the periodic checks of all leaders together may use for hashing. */
 export const hashTimeShare = 0.02
 const periodicRoundMsMax = periodicHashMsMax + 5_000
-/** Equal to the time for which `ctl consistency-check` waits. */
+/** The timeout of a check that an operator started. `ctl consistency-check` waits equally long. */
 const manualRoundMsMax = 120_000
-/** A store that has just started drops its first report, so a long election timeout must not delay the next request. */
+/**
+ * The leader repeats its hash request after one election timeout, but at most after this many ticks. The limit matters
+ * for a store that has just started, which drops its first report.
+ */
 const repeatTicksMax = 10
 
 /**
- * A fingerprint that changes whenever the region's data may have changed: by a write, a split, a merge, a new replica,
- * or while another of its stores was not running. Entries without writes, such as those of the check itself, do not
- * change it.
+ * Returns a fingerprint that changes whenever the region's data may have changed: after a write, a split, a merge, a
+ * membership change, or a restart of another store of the region. Entries without writes, such as the entries of the
+ * check itself, do not change the fingerprint.
  */
 export const stateOf = ({ neighbours }: StoreState, { lastWriteIndex, region }: Peer): string => {
   const { confVer, version } = epochOf(region)
@@ -44,7 +47,7 @@ export const openRound = (store: StoreState, peer: Peer, index: number, isPeriod
   return round
 }
 
-/** The replica `from`, which may be `peer` itself, has finished its hash. */
+/** Records the hash result of the replica `from`, which may be `peer` itself. */
 export const onReport = (store: StoreState, peer: Peer, from: PeerId, index: number, result: HashResult): void => {
   if (peer.isLeader) pauseChecks(store, result.busyMs)
   const round = store.checks.rounds.get(peer.regionId)
@@ -53,7 +56,10 @@ export const onReport = (store: StoreState, peer: Peer, from: PeerId, index: num
   advance(store, peer, round)
 }
 
-/** A store also hashes for the leaders on each of its neighbours, so each store may cause only its part of `hashTimeShare`. */
+/**
+ * Delays the next periodic check in proportion to the hashing time `busyMs`. A store also hashes for the checks that
+ * its neighbours lead, so `hashTimeShare` is divided among this store and its neighbours.
+ */
 const pauseChecks = ({ checks, neighbours, nowMs }: StoreState, busyMs: number): void => {
   const pauseMs = (Math.min(busyMs, periodicHashMsMax) * (neighbours.count + 1)) / hashTimeShare
   checks.nextMs = Math.max(checks.nextMs ?? 0, nowMs + pauseMs)
@@ -96,8 +102,9 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
   }
   // A store that has just started may not have announced itself yet.
   const isYoung = ageTicks <= config.electionTicks
-  // A manual check is not retried. So while it has no majority, it also waits for a store that has only paused, or that
-  // has not connected to this store yet. It gives up early only on a store that has announced an older release.
+  // A manual check is not retried. So until a majority agrees on a hash, the check also waits for a store that is
+  // paused or has not connected yet. It gives up before the timeout only on a store that has announced an older
+  // release.
   const waitsForSilent = !round.isPeriodic && majority === undefined
   const mayAnswer = ({ storeId }: metapb.Peer): boolean =>
     isYoung ||
@@ -112,7 +119,7 @@ const proposeVerdict = (store: StoreState, peer: Peer, round: HashRound, majorit
   wake(store, peer)
   const deadlineMs = store.nowMs + store.config.requestTimeoutMs
   proposeAdmin(store, peer, verdictCommand(round.index, majority), deadlineMs, () => {
-    // The entry was rejected or lost, so the next tick proposes it again.
+    // If the verdict is not applied by now, the entry was rejected or lost. The next tick proposes it again.
     if (round.verdict === "proposed") round.verdict = "none"
   })
 }
