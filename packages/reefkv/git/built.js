@@ -27,7 +27,8 @@ const bunCommand = () => {
   const bun = isBun ? process.execPath : "bun"
   const version = spawnSync(bun, ["--version"], { encoding: "utf8" }).stdout?.trim()
   if (`bun@${version}` === packageManager) return [bun]
-  return version === undefined ? ["npx", "-y", packageManager] : [bun, "x", packageManager]
+  // The install script of the package `bun` puts the executable in place, and npm 12 runs only allowed scripts.
+  return version === undefined ? ["npx", "-y", "--allow-scripts=bun", packageManager] : [bun, "x", packageManager]
 }
 
 const run = ([program, ...args], cwd) => {

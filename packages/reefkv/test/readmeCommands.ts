@@ -17,7 +17,7 @@ export const readmeCommands: ReadonlySet<string> = new Set(
 
 /** fromGit.system.test.ts runs these. */
 export const gitInstalls = {
-  npm: "npm install git+file:///path/to/reefkv",
+  npm: "npm install --allow-git=root git+file:///path/to/reefkv",
   bun: "bun add --trust git+file:///path/to/reefkv"
 } as const
 

@@ -116,7 +116,7 @@ testCommands(["bun run bench micro"], async (start) => {
   expect((await bench.ended).stderr).toContain("1/9 sqlite: engine put")
 })
 
-testCommands([`npx -y ${packageManager}`], async (start) => {
+testCommands([`npx -y --allow-scripts=bun ${packageManager}`], async (start) => {
   expect(`bun@${await stdoutOf(start("--version"))}`).toBe(packageManager)
 })
 
