@@ -1,9 +1,16 @@
 /** The client of the scheduler over gRPC. PdClient.ts has no sockets, so that the simulator can run it in a browser. */
 import { makeGrpcChannel, Security } from "@reefkv/grpc"
-import { addressOf, isAddress, makePdConnection } from "@reefkv/pd-client"
+import { addressOf, defaultPdTimes, isAddress, makePdConnection } from "@reefkv/pd-client"
 import { Effect, type Scope } from "effect"
 import { invalidArgument, type KvError } from "../contract/KvError.ts"
 import { type PdClient, pdClientOver } from "./PdClient.ts"
+
+/**
+ * A NAT or firewall can drop a connection without a reset, and only a ping then makes the channel open another. PD closes
+ * a connection whose pings are less than 5 s apart. The timeout is that of one attempt of a call, so a scheduler that
+ * answers calls in time also answers pings in time.
+ */
+const keepalive = { keepaliveMs: 10_000, keepaliveTimeoutMs: defaultPdTimes.attemptMs }
 
 export interface PdClientOptions {
   /** `host:port`, with or without `http://`; at least one. */
@@ -30,6 +37,7 @@ export const makePdClient = Effect.fnUntraced(function* (
     endpoints: given,
     connect: (address) =>
       makeGrpcChannel(address, {
+        ...keepalive,
         reconnectBackoffMs: 50,
         reconnectBackoffMaxMs: 1_000,
         keepsProcess: options.keepsProcess
