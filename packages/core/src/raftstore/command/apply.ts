@@ -110,7 +110,7 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
       return false
     }
     case "admin": {
-      // // Log compaction is left out, because nothing waits for a follower to learn that this entry is committed.
+      // Log compaction is left out, because nothing waits for a follower to learn that this entry is committed.
       if (command.admin.type !== "compactLog") noteAdminCommit(store, apply.peer)
       const outcome = orUndetermined(apply, proposal, () =>
         applyAdmin(store, pass, apply, entry, command.header, command.admin)

@@ -35,7 +35,7 @@ import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { transferLeader, waitingTransfer } from "./transferLeader.ts"
 
-/** Leader transfers in progress at the same time. */
+/** The maximum number of leader transfers in progress at the same time. */
 const transfersMax = 64
 const redirectTicks = 2
 
@@ -66,7 +66,10 @@ export const continueStop = (store: StoreState): void => {
   for (const onReady of stopping.onReady.splice(0)) onReady()
 }
 
-/** NotLeader makes clients try another store without a long wait; ServerIsBusy would make them wait for seconds. */
+/**
+ * Returns the error for a new request in the last phase of a graceful stop. The error is NotLeader, which makes clients
+ * try another store soon. ServerIsBusy would make them back off for seconds.
+ */
 export const refusalWhileStopping = (store: StoreState, regionId: RegionId): RegionError | undefined => {
   if (store.stopping?.rejectsRequests !== true) return undefined
   return store.peers.get(regionId)?.notLeader() ?? { _tag: "NotLeader", regionId, leader: undefined }
@@ -100,10 +103,10 @@ const transferLeaders = (store: StoreState, stopping: GracefulStop): void => {
     } else if (
       waiting?.targets.some(({ storeId }) => !stopping.unreachable.has(storeId) && !store.isStopping(storeId))
     ) {
-      // The target may just be slow, and there is no other target.
+      // Keep waiting for the pending transfer: its target may just be slow, and there is no other target.
       inProgress++
     } else if (voters.length === 0 || store.tick - transfer.sinceTick > store.config.electionTicks) {
-      // No other voter can lead the region, or none has caught up within an election timeout.
+      // Give up on this region: no other voter can lead it, or none has caught up within an election timeout.
       stopping.transfers.delete(regionId)
     }
   }
@@ -121,7 +124,10 @@ const otherVoters = (store: StoreState, stopping: GracefulStop, peer: Peer): Arr
       !store.isStopping(storeId)
   )
 
-/** The voter with the longest log. If several have the same log, the one on the store that got the fewest regions. */
+/**
+ * Chooses the voter with the longest log as the new leader. A tie goes to the store to which the fewest regions have
+ * been transferred.
+ */
 const chooseTarget = (
   store: StoreState,
   stopping: GracefulStop,
@@ -172,7 +178,10 @@ const canCommit = (stopping: GracefulStop, { raft, region }: Peer): boolean => {
 /** `extra_ctx` of the store-level message that a stopping store sends. */
 const stoppingMark = new Uint8Array([1])
 
-/** Sent to all stores that share a region with this one, when the stop begins and at each tick. */
+/**
+ * Informs all stores that share a region with this store that it is stopping. Called when the stop begins and at each
+ * tick.
+ */
 export const announceStop = (store: StoreState): void => {
   if (store.stopping === undefined) return
   const storeIds = new Set<StoreId>()

@@ -1,21 +1,24 @@
 /**
- * A store whose disk or network is much slower than that of the others (health/Pace.ts) does not lead:
+ * Moves leadership away from a store whose disk or network is much slower than that of other stores (health/Pace.ts):
  *
- * 1. It transfers each of its regions to a faster voter. That takes no write to its own disk.
- * 2. Its peers campaign an election timeout later than others. They still campaign, because they may be the only ones
- *    that can win.
- * 3. Other leaders refuse a transfer to it (transferLeader.ts).
+ * 1. The slow store transfers the leadership of each region to a faster voter. That needs no write to its own disk.
+ * 2. Its peers wait one extra election timeout before they campaign. They still campaign, because they may be the only
+ *    peers that can win.
+ * 3. Other leaders refuse a leader transfer to the slow store (transferLeader.ts).
  *
- * The scheduler moves leaders for smaller faults too, but later: its leader may be on the same machine, and its orders
- * would have to cross the bad network. Each member of a scheduler group runs its replica as a store, so the group's
- * leadership moves in the same way.
+ * The scheduler also moves leaders, even for smaller faults, but it reacts later: the scheduler's leader may be on the
+ * slow machine, and its commands would have to cross the bad network. Each member of a scheduler group runs its replica
+ * as a store, so this file also moves the leadership of the scheduler group.
  */
 import { isVoter, metapb } from "@reefkv/wire"
 import type { HandOvers, Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startTransferIfReady, transferLeader, waitingTransfer } from "./transferLeader.ts"
 
-/** The limit is high because a store with a slow disk handles few ticks. */
+/**
+ * The maximum number of leader transfers started per tick. It is high because a store with a slow disk handles few
+ * ticks.
+ */
 const transfersPerTick = 1_024
 
 /** Called at each tick. */
@@ -43,7 +46,10 @@ export const handOverIfSlow = (store: StoreState): void => {
   }
 }
 
-/** A damaged leader that still serves must not pass the leadership around forever, in case every voter is damaged. */
+/**
+ * The maximum number of leader transfers that a leader attempts if it suspects damage but still serves requests.
+ * Without a limit, the leadership would circulate forever if every voter is damaged.
+ */
 const servingHandOversMax = 3
 
 /** Called at each tick. A leader whose rows may be wrong, or have failed a check, transfers its leadership. */
@@ -61,11 +67,12 @@ const handOver = (store: StoreState, peer: Peer | undefined, attempts: HandOvers
   const voters = peer.region.peers.filter(
     (one) => one.id !== peer.id && isVoter(one) && one.role !== metapb.PeerRole.DemotingVoter
   )
-  // The first voter to respond may be damaged too. So a leader that serves nothing tries each voter in turn.
+  // Normally the first voter that responds becomes the leader, but that voter may be damaged too. So a leader that is
+  // too damaged to serve targets a different single voter in each attempt.
   const [target, ...others] = isServing ? voters : voters.filter((_, at) => at === attempts.handOvers % voters.length)
   if (target === undefined) return
   attempts.handOvers++
-  // A transfer waits up to one election timeout for its target, and takes up to another.
+  // A transfer waits up to one election timeout for its target to respond, and up to a second one for the election.
   attempts.nextHandOverTick = store.tick + 2 * store.config.electionTicks
   transferLeader(store, peer, target, () => {}, others)
 }

@@ -4,8 +4,8 @@ import type { StoreState } from "../state/StoreState.ts"
 const recoveryMs = 120_000
 
 /**
- * True while this store is short of CPU time, and a store of the region has lately started or fallen silent. Feeds,
- * logs and waiting calls then catch up, so no consistency check starts.
+ * True while this store is short of CPU time, and a store of the region has recently started or stopped responding. No
+ * consistency check starts then, because change feeds, Raft logs and waiting requests need the CPU to catch up.
  */
 export const isRecovering = ({ config, isShortOfCpu, neighbours, nowMs }: StoreState, { region }: Peer): boolean =>
   isShortOfCpu &&

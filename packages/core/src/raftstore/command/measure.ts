@@ -7,12 +7,15 @@ import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startSplitCheck } from "./split.ts"
 
-/** In each such interval, a store scans at most one large region just to measure its size. */
+/** A store scans at most one large region per interval of this length just to measure its size. */
 export const slowMeasureMs = 60_000
 
 const hasNeighbour = ({ region }: Peer): boolean => region.startKey.length + region.endKey.length > 0
 
-/** Called with a leader's regular heartbeat, so that a region is scanned at most once per interval. */
+/**
+ * Scans the region if its size is outdated, or if it seems small enough to merge and was never measured. Called with
+ * the leader's regular region heartbeat, so that a region is scanned at most once per heartbeat interval.
+ */
 export const measureIfWorth = (store: StoreState, peer: Peer): void => {
   const { size } = peer
   const { regionSplitBytes, regionSplitKeys } = store.config

@@ -63,7 +63,7 @@ export const askReadIndex = (store: StoreState, peer: Peer): void => {
   reads.onAsked(sequence, store.tick, atLeast)
 }
 
-/** Read indexes that Raft returned in a Ready. */
+/** Passes the read indexes that Raft returned in a Ready to the reads that wait for them. */
 export const onReadStates = (
   store: StoreState,
   peer: Peer,

@@ -38,7 +38,10 @@ type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
 const aliveElectionTimeouts = 2
 /** The maximum size of the entries that are in memory at the same time. */
 const scanPageBytes = 1 << 20
-/** Elections, splits and conf changes must be able to raise a term or an epoch: above 2^53 it cannot be encoded. */
+/**
+ * The highest term or epoch that a recovery request may set. Numbers above 2^53 cannot be encoded, and later elections,
+ * splits and conf changes must still be able to increase them.
+ */
 const counterMax = 2 ** 52
 
 const refused = (reason: string): RecoveryAnswer => ({ _tag: "RecoveryRefused", reason, isTemporary: false })
@@ -118,15 +121,17 @@ const refusalOf = (store: StoreState, peer: Peer | undefined, request: KeepAlone
 }
 
 /**
- * The log's last index, or the index before the first entry that removes this peer or cannot be read. Applying a
- * removal would delete the data, and an unreadable entry would halt the peer.
+ * Returns the highest index that the recovery may declare committed. That is the log's last index, or the index before
+ * the first entry that removes this peer or cannot be read. Applying a removal would delete the data, and an unreadable
+ * entry would halt the peer.
  */
 const committableIndex = ({ appliedIndex, id, storage }: Peer): number =>
   lastBefore(storage, appliedIndex, (command) => removes(command, id))
 
 /**
- * The new leader commits all its entries after `commit`. A removal has no effect then, because the epoch is higher. But
- * an entry that cannot be read would halt the last replica, so one empty entry replaces it and all later entries.
+ * Returns an empty entry that replaces the first unreadable entry after `commit` and all later entries, or nothing if
+ * the log is readable. The recovered peer becomes the leader and commits its whole log, so an unreadable entry would
+ * halt the last replica. An entry that removes the peer can stay: it has no effect under the new, higher epoch.
  */
 const unreadableCut = ({ storage }: Peer, commit: number, term: number): ReadonlyArray<Entry> => {
   const readable = lastBefore(storage, commit, () => false)
@@ -135,9 +140,10 @@ const unreadableCut = ({ storage }: Peer, commit: number, term: number): Readonl
 }
 
 /**
- * True if a read of the log has failed and may still succeed. The recovery must then wait, because the entries may have
- * been acknowledged. It gives them up once all rechecks have failed (peer/recheck.ts). The rechecks must not halt the
- * replica, however late the caller repeats its request.
+ * True if a read of the log has failed and a retry may still succeed. The recovery must then wait, because the unread
+ * entries may have been acknowledged to clients. The recovery discards them only after all rechecks have failed
+ * (peer/recheck.ts). `isForRecovery` keeps failed rechecks from halting the replica before the caller repeats its
+ * request.
  */
 const mustReadAgain = (store: StoreState, peer: Peer): boolean => {
   if (peer.storage.failedRead === undefined) return false
@@ -162,7 +168,7 @@ const lastBefore = (storage: PeerStorage, index: number, isStop: (command: Comma
   return last
 }
 
-/** Undefined if the entry cannot be decoded. */
+/** Decodes the entry's command. Returns undefined if it cannot be decoded. */
 const commandIn = ({ data, kind }: Entry): Command | undefined => {
   try {
     return decodeCommand(kind === EntryKind.normal || data.length === 0 ? data : decodeConfChange(data).context)
@@ -179,7 +185,7 @@ const removes = (command: Command, peerId: PeerId): boolean =>
     ({ changeType, peer }) => changeType === eraftpb.ConfChangeType.RemoveNode && peer?.id === peerId
   )
 
-/** `entries` overwrite the log, starting at the index of the first of them. */
+/** Writes the hard state to the Raft log. `entries` overwrite the log from the index of their first entry on. */
 const saveHardState = (store: StoreState, peer: Peer, state: HardState, entries: ReadonlyArray<Entry> = []) =>
   store.services.raftLog.append([{ groupId: peer.regionId, entries, state: encodeHardState(state) }])
 
@@ -187,7 +193,8 @@ const saveHardState = (store: StoreState, peer: Peer, state: HardState, entries:
 const restartPeer = (store: StoreState, old: Peer, region: metapb.Region): Peer => {
   const meta = findPeer(region, store.storeId) ?? old.meta
   const storage = new PeerStorage(store.services.raftLog, region, old.storage.applyState, store.outgoing)
-  // A peer whose region has other members may have voted recently.
+  // Keep the default period without votes after a restart, unless the peer is the only member: it may have promised a
+  // leader not to vote.
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: region.peers.length === 1 ? 0 : undefined })
   peer.logBytes = old.logBytes
   refuseAll(store, old, { _tag: "RegionNotFound", regionId: old.regionId }, "the region is being recovered")

@@ -1,6 +1,7 @@
 /**
- * Finds the writes that a stopped store without other replicas has in its Raft log and has not applied. Such a store commits every
- * entry of its log. Entries and records may be missing, so this works without peers; apply.ts has the rules that it follows.
+ * Finds the writes that a stopped store has in its Raft log but has not applied. This is only valid for a store whose
+ * regions have no other replicas, because such a store commits every entry of its log. Log entries and region records
+ * may be missing, so this code creates no peers, and repeats the rules of apply.ts instead.
  */
 import type { KeyRange, LogEntry } from "@reefkv/engine"
 import { compareBytes, EMPTY, epochOf, equalBytes, type metapb } from "@reefkv/wire"
@@ -27,7 +28,10 @@ interface Group {
   truncated: number
   /** The log had entries up to this index. */
   reached: number
-  /** The number of gaps in the log before the group's last entry. Earlier gaps show in the indexes of its entries. */
+  /**
+   * The number of gaps in the log files before the group's last entry. If such a gap has swallowed entries of this
+   * group, their indexes are missing from `entries`. A later gap cannot be detected in that way.
+   */
   gapsBefore: number
   readonly entries: Map<number, LogEntry>
 }
@@ -51,7 +55,10 @@ const isAlone = (regions: ReadonlyArray<metapb.Region>): boolean =>
         peers.length === 1 && equalBytes(startKey, all.at(i - 1)!.endKey) && (i > 0 || startKey.length === 0)
     )
 
-/** `records`: the rows of the raft family. `wasClosed`: the store has applied all that it has acknowledged. */
+/**
+ * Returns the unapplied writes in the order in which to replay them. `records` are the rows of the raft column family.
+ * `wasClosed` is true if the store was closed cleanly, and so has applied every write that it acknowledged.
+ */
 export const replayAlone = (
   records: Iterable<readonly [key: Uint8Array, value: Uint8Array]>,
   log: Iterable<LogFinding>,

@@ -21,8 +21,8 @@ import { proposeAdmin } from "../propose.ts"
 import { startSplitCheck } from "../split.ts"
 
 /**
- * Returns the index of the entry. Returns undefined if it was not proposed, for example because an earlier step or a
- * split is not applied yet.
+ * Proposes an entry of a merge, and returns its index. Returns undefined if the entry was not proposed, for example
+ * because an earlier merge entry or a split is not applied yet.
  */
 export const proposeMergeStep = (store: StoreState, peer: Peer, step: AdminCommand): number | undefined => {
   if (peer.rangeChangeIndex > peer.appliedIndex) return undefined
@@ -32,7 +32,10 @@ export const proposeMergeStep = (store: StoreState, peer: Peer, step: AdminComma
   return index
 }
 
-/** The source's leader asks for the decision. `isConfirmed`: all replicas of the source are frozen. */
+/**
+ * Handles the request of the source's leader to decide the merge: the target's leader proposes CommitMerge or
+ * AbortMerge. `isConfirmed` is true if all replicas of the source are frozen.
+ */
 export const onDecisionWanted = (
   store: StoreState,
   sourceId: RegionId,
@@ -51,8 +54,9 @@ export const onDecisionWanted = (
 }
 
 /**
- * The version rises above those of both regions, so that the scheduler and clients drop the source. The batch is synced, because it
- * has the source's tombstone, and because the entry cannot be applied twice.
+ * Extends the target by the source's range. The new version is higher than the versions of both regions, so that the
+ * scheduler and clients drop the source. The batch is synced, because it contains the source's tombstone, and because
+ * the entry cannot be applied twice.
  */
 export const applyCommitMerge = (
   store: StoreState,
@@ -64,8 +68,8 @@ export const applyCommitMerge = (
   const before = apply.region
   if (!sameEpoch(header.epoch, epochOf(before))) return { result: epochNotMatch(store, before, header.epoch.version) }
   const source = store.peers.get(commit.source.id)
-  // The source has confirmed that it is frozen. If it is not frozen here, it was halted at startup, or the directory is
-  // an older copy.
+  // Every replica of the source has confirmed that it is frozen. If the local replica is not frozen, it was halted at
+  // startup, or the data directory was replaced by an older copy.
   if (source?.freeze?.index !== commit.freezeIndex || source.destroyOrder !== undefined) {
     throw new CommandError({ message: `region ${commit.source.id} merges into it, but has no frozen replica here` })
   }
@@ -109,7 +113,8 @@ export const publishCommitMerge = (
   store.emit({ type: "MergeCommitted", storeId: store.storeId, regionId: region.id, source: source.region, region })
   if (!peer.isLeader) return
   heartbeatNow(store, peer)
-  // The local source may have been a follower, whose estimate only grows. The next merge waits for the true size.
+  // Measure the merged region, because the next merge needs its true size. The local replica of the source may have
+  // been a follower, whose size estimate never shrinks.
   startSplitCheck(store, peer, "size")
   peer.report.nextMs = Math.min(peer.report.nextMs, store.nowMs + store.config.splitCheckIntervalMs)
 }

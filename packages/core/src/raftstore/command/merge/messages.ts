@@ -1,4 +1,7 @@
-/** Passes the messages of a merge to their handlers. Each is from one peer of the source to another, and names the target. */
+/**
+ * Dispatches the messages of a merge. Each message goes from one peer of the source region to another, and names the
+ * target region.
+ */
 import { findPeerById, raft_serverpb } from "@reefkv/wire"
 import { readRegionState } from "../../disk/records.ts"
 import { answerIfMerged } from "../../peer/mergeSource.ts"

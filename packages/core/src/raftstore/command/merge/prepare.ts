@@ -45,7 +45,7 @@ export const startMerge = (store: StoreState, peer: Peer, target: metapb.Region,
     store.answers.add(answer, { _tag: "Refused", message })
     return
   }
-  // The local region equals the one in the merge request, and does not share memory with the request.
+  // Use the store's own copy of the target region. It equals `target`, but does not share memory with the request.
   if (!isRepeated) startProbe(store, peer, store.regions.get(target.id)!)
   store.answers.add(answer, { _tag: "AdminDone", regions: [peer.region] })
 }
@@ -66,7 +66,8 @@ const whyNotNow = (store: StoreState, peer: Peer, target: metapb.Region): string
 const changeUnderWay = (peer: Peer): string | undefined => {
   const { raft, regionId } = peer
   if (peer.damaged !== undefined) return `the replica of region ${regionId} is damaged`
-  // A mismatch in the rows moves to the target with them. A mismatch in the log would be lost with the source's log.
+  // A mismatch that was found in the rows does not prevent a merge, because it moves to the target along with the rows.
+  // A mismatch in the Raft log does, because the merge deletes the source's log.
   if (peer.mismatch?.error.groupId !== undefined) return `the Raft log of region ${regionId} has lost a write`
   if (peer.freeze !== undefined || peer.mergeRound !== undefined) return `region ${regionId} is in another merge`
   if (peer.pendingSplit !== undefined || peer.rangeChangeIndex > peer.appliedIndex) {
@@ -78,8 +79,9 @@ const changeUnderWay = (peer: Peer): string | undefined => {
 }
 
 /**
- * Both numbers of the epoch increase. So a write, split or conf change has no effect if it was proposed before this
- * entry was applied. The batch is synced, because the replica's confirmation must hold after a power loss.
+ * Freezes the source, and raises both its `version` and its `confVer`. So a write, split or conf change has no effect
+ * if it was proposed before this entry was applied. The batch is synced, because the replica will confirm that it is
+ * frozen, which must still be true after a power loss.
  */
 export const applyPrepareMerge = (
   store: StoreState,
@@ -97,7 +99,7 @@ export const applyPrepareMerge = (
   return setFreeze(pass, apply, { confVer: confVer + 1, version: version + 1 }, target, freeze)
 }
 
-/** A repeated or late entry has no effect. */
+/** Unfreezes the source. A repeated or late entry has no effect. */
 export const applyRollbackMerge = (
   pass: ApplyPass,
   apply: PeerApply,
@@ -139,7 +141,7 @@ export const publishFreeze = (
   const type = freeze === undefined ? "MergeRolledBack" : "MergeFrozen"
   store.emit({ type, storeId: store.storeId, regionId: region.id, targetId, version: epochOf(region).version })
   heartbeatNow(store, peer)
-  // Neither leader nor follower waits for the next tick, because requests are rejected until the merge has ended.
+  // Continue the merge now instead of at the next tick, because the region rejects requests until the merge has ended.
   if (peer.isLeader) driveMerge(store, peer)
   else if (peer.leader !== undefined) answerIfFrozen(store, peer, peer.leader)
 }

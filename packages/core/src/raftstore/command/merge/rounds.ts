@@ -1,15 +1,16 @@
 /**
- * The requests that the leader of a merge's source sends to all its peers, itself included, and their answers. Each
- * request is repeated until the merge has ended. A new leader of a frozen region begins its own round.
+ * The requests that the leader of a merge's source region sends to all its peers, itself included, and their answers.
+ * Each request is repeated until the merge has ended. A new leader of a frozen region begins its own round.
  *
  *   probe   "can you merge?"    all answer ─▶ PrepareMerge
- *                               timeout ────▶ refused; nothing has changed
- *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the target's leader proposes it
- *                               timeout ─────▶ the same for AbortMerge
- *                               one reports that the merge has failed, or all that they have no target ─▶ RollbackMerge
+ *                               timeout ────▶ the merge is refused; nothing has changed
+ *   frozen  "are you frozen?"   all confirm ─▶ each store is asked for CommitMerge; the target's leader proposes it
+ *                               timeout ─────▶ each store is asked for AbortMerge
+ *                               a peer reports that the merge has failed ─▶ RollbackMerge
+ *                               all peers report that the target is gone ─▶ RollbackMerge
  *
- * The probe keeps a region from freezing while a replica is down or far behind. And a store of an older version does
- * not answer it: that store would halt its replica at PrepareMerge.
+ * The probe keeps a region from freezing while a replica is down or far behind. It also detects a store of an older
+ * release, which does not answer the probe and would halt its replica at PrepareMerge.
  */
 import { type metapb, raft_serverpb } from "@reefkv/wire"
 import { wake } from "../../peer/hibernate.ts"
@@ -21,7 +22,7 @@ import { proposeMergeStep } from "./commit.ts"
 
 const Type = raft_serverpb.ExtraMessageType
 
-/** In election timeouts: how long the leader waits for the answers to a probe, and for the confirmations. */
+/** The number of election timeouts for which the leader waits for probe answers, and for freeze confirmations. */
 const probeElectionTimeouts = 2
 const freezeElectionTimeouts = 3
 
@@ -47,7 +48,10 @@ export const startProbe = (store: StoreState, peer: Peer, target: metapb.Region)
   driveMerge(store, peer)
 }
 
-/** Called at intervals for a peer that is frozen or has a round. */
+/**
+ * Sends the requests of the current phase, and handles its timeout. Called periodically for a peer that is frozen or
+ * has a merge round.
+ */
 export const driveMerge = (store: StoreState, peer: Peer): void => {
   const { freeze, mergeRound: last } = peer
   if (last !== undefined && (!peer.isLeader || last.term !== peer.raft.term)) {
@@ -76,7 +80,9 @@ const areAllIn = (peer: Peer, ids: ReadonlySet<number>): boolean => peer.region.
 
 // ---- answering
 
-/** `index`: the leader's commit index when it began the probe. */
+/**
+ * Answers the probe if this replica is ready to merge. `index` is the leader's commit index at the start of the probe.
+ */
 export const answerProbe = (
   store: StoreState,
   peer: Peer,
@@ -94,8 +100,9 @@ const answers = {
 } as const
 
 /**
- * A replica confirms only while the local target has the recorded epoch. So a target is never more than one merge behind, and its
- * snapshots need to name only the last source.
+ * Reports the state of the merge to the leader, if this replica is frozen. The replica confirms the freeze only while
+ * the local replica of the target has the epoch that PrepareMerge recorded. So a replica of the target is never more
+ * than one merge behind, and a snapshot of the target needs to name only the source of the last merge.
  */
 export const answerIfFrozen = (store: StoreState, peer: Peer, leader: metapb.Peer): void => {
   const { freeze } = peer
@@ -121,14 +128,14 @@ export const onMergeAnswer = (
     else proposePrepare(store, peer, round)
     return
   }
-  // The merge has also failed if every replica of the source reports that its store has lost its replica of the target.
-  // Some store was the first to apply the entry that changed the target's epoch. If that entry were CommitMerge, the
-  // store would no longer have the source.
+  // The merge has also failed if every replica of the source reports that its store has lost the target. The reason:
+  // some store was the first to apply the entry that changed the target's epoch. If that entry had been CommitMerge,
+  // that store would have destroyed its replica of the source, and could not have sent this report.
   const hasFailed = type === Type.MsgWantRollbackMerge || areAllIn(peer, round.withoutTarget.add(from.id))
   if (hasFailed) proposeMergeStep(store, peer, { type: "rollbackMerge", freezeIndex: index })
 }
 
-/** The source may have split or changed its members during the probe. */
+/** Proposes PrepareMerge, unless the source has split or changed its members during the probe. */
 const proposePrepare = (store: StoreState, peer: Peer, { source, target }: MergeRound): void => {
   peer.mergeRound = undefined
   const index = peer.region === source ? proposeMergeStep(store, peer, { type: "prepareMerge", target }) : undefined
