@@ -1,4 +1,7 @@
-/** The pessimistic locks that the body of one attempt takes, with `getForUpdate` and `lock`. The first key is the primary key. */
+/**
+ * The pessimistic locks that a transaction's function (its body) takes in one attempt, with `getForUpdate` and `lock`.
+ * The first locked key becomes the primary key.
+ */
 import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { own } from "../contract/Bytes.ts"
@@ -36,11 +39,13 @@ export interface LockingAttempt {
 }
 
 export class BodyLocks {
-  /** Undefined until a key is locked. */
+  /** The primary key of the locks. It is undefined until a key is locked. */
   primary: Uint8Array | undefined
-  /** See `Writing`. */
+  /** The newest timestamp at which the body has locked keys, or 0n before the first lock request. */
   forUpdateTs = 0n
-  /** See `Prewriting`. */
+  /**
+   * The `forUpdateTs` of each lock, by `mapKey`. It is only recorded for TiKV, which can lose locks (see `Prewriting`).
+   */
   lockedAt: Map<string, bigint> | undefined
   private readonly open: LockingAttempt
   private readonly clearLocks: ClearLocks
@@ -58,7 +63,9 @@ export class BodyLocks {
       if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
       const asked = this.ask(items, startTs, new LockWait(open.parts, this.clearLocks, open.call))
       const [item] = items
-      // An outer function may hold the lock for which the earlier transactions wait.
+      // The first lock request of a transaction queues in this client behind earlier requests for the same key. A
+      // nested transaction skips the queue, because the earlier requests may be waiting for a lock of its outer
+      // transaction.
       if (item === undefined || this.first !== undefined || open.blocksOthers || open.call.nesting.isInner) return asked
       const first = new QueueWait(open.parts, open.parts.firstLocks, item.key)
       this.first = first
@@ -70,7 +77,9 @@ export class BodyLocks {
     })
   }
 
-  /** A transaction that has a lock or has ended must not wait in this client. */
+  /**
+   * Leaves the client's queue of first lock requests. A transaction that has a lock or has ended must not stay in it.
+   */
   stopWaiting(): void {
     this.first?.leave()
   }
@@ -110,7 +119,7 @@ export class BodyLocks {
     for (const { conflictTs, key, value } of locks) {
       this.primary ??= key
       open.writes.setLocked(key, value && own(value))
-      // The value is that of a newer version, and the commit must follow it.
+      // If the key was locked at a newer version than requested, the transaction must commit after that version.
       if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
       if (isKnownToHave(open.parts.routing, "durableLocks")) continue
       this.lockedAt ??= new Map()
@@ -121,7 +130,9 @@ export class BodyLocks {
     this.stopWaiting()
   }
 
-  /** Prepares the next attempt to lock the keys, or fails. */
+  /**
+   * Handles the errors of a lock request. Fails on an error that cannot be retried, and otherwise prepares the retry.
+   */
   private afterErrors(errors: ReadonlyArray<kvrpcpb.KeyError>, wait: LockWait): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { open } = this
@@ -135,7 +146,8 @@ export class BodyLocks {
         }
         return yield* open.conflict ?? refusalOf(error)
       }
-      // The key was written after the timestamp of the lock request. A newer one sees that.
+      // A write conflict means that the key was written after the request's `forUpdateTs`. Retry with a newer
+      // timestamp.
       if (errors.some(({ conflict }) => conflict !== undefined)) {
         this.forUpdateTs = yield* open.parts.timestamp(open.deadlineMs)
       }

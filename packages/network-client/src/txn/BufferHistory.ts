@@ -1,6 +1,6 @@
 /**
- * What a write buffer had at earlier versions, as long as views of them are open. It keeps at most one value of a key
- * for each view that was opened, so a write costs the same however many views there are.
+ * Keeps the earlier values of a write buffer's keys while views of earlier buffer versions are open. At most one value
+ * of a key is kept for each view that was opened, so a write costs the same however many views there are.
  */
 import { firstNotBelow } from "@reefkv/wire/internal"
 import { SortedIds } from "./SortedIds.ts"
@@ -11,9 +11,9 @@ export interface Known {
 }
 
 interface Replaced {
-  /** The last version that had it. */
+  /** The last version of the buffer that contained this value. */
   readonly until: number
-  /** Undefined if the key was not in the buffer. */
+  /** The replaced entry, or undefined if the key was not in the buffer. */
   readonly known: Known | undefined
 }
 
@@ -24,7 +24,9 @@ export class BufferHistory {
   readonly overwritten = new SortedIds()
   private readonly replaced = new Map<string, Array<Replaced>>()
 
-  /** Call it before the id is changed. */
+  /**
+   * Saves the current entry of a key if an open view may need it. Call this before the key is changed in the buffer.
+   */
   keep(id: string, known: Known | undefined, version: number): void {
     const earlier = this.replaced.get(id)
     if ((earlier?.at(-1)?.until ?? -1) >= this.newestView) return
@@ -33,7 +35,7 @@ export class BufferHistory {
     if (known?.value !== undefined) this.overwritten.add(id)
   }
 
-  /** Returns undefined if the id has not changed since this version. */
+  /** Returns the entry that the key had at `version`, or undefined if the key has not changed since then. */
   at(id: string, version: number): Replaced | undefined {
     const all = this.replaced.get(id)
     return all?.[firstNotBelow(all.length, (at) => (all[at] as Replaced).until < version)]

@@ -3,7 +3,7 @@ import type { Contention } from "./Contention.ts"
 import type { Nesting } from "./Nesting.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
 
-/** What the attempts of one transaction share. */
+/** The state and options that all attempts of one call of `transaction` share. */
 export interface Call {
   readonly time: TimeLimit
   readonly nesting: Nesting
@@ -15,6 +15,8 @@ export interface Call {
 
 export const isLastAttempt = ({ attemptsMax, contention }: Call): boolean => contention.attempts >= attemptsMax
 
-/** Until when a request that commits or locks is awaited, if it is sent now. See `TimeLimit.answerDeadlineMs`. */
+/**
+ * Returns the deadline for the response to a commit or lock request that is sent now. See `TimeLimit.answerDeadlineMs`.
+ */
 export const answerDeadlineMs = ({ contention, time }: Call, nowMs: number): number =>
   time.answerDeadlineMs(nowMs, { isContended: contention.key !== undefined })

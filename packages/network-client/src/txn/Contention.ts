@@ -1,19 +1,25 @@
-/** How long other transactions have kept one call of `transaction` from its commit, for the error with which it may end. */
+/**
+ * Records how long other transactions have delayed one call of `transaction`, so that an error can name contention as
+ * its cause.
+ */
 import { hex, printable } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 
 export class Contention {
-  /** The runs of the function so far. */
+  /** The number of times that the transaction's function has run so far. */
   attempts = 0
   /** Readers kept pushing the commit timestamp of an attempt, so later attempts take locks that cannot be pushed. */
   wasOvertaken = false
-  /** Where the call has lost or waited last. Undefined if it has met no other transaction. */
+  /** The key of the call's latest conflict or lock wait. It is undefined if the call has met no other transaction. */
   key: Uint8Array | undefined
-  /** The key of the last conflict, if its attempt had only read that key. */
+  /** The key of the last conflict, if the failed attempt had read that key without writing or locking it. */
   readKey: Uint8Array | undefined
-  /** The time of the waits, and of the attempts that were lost. */
+  /** The total time spent waiting for other transactions, and in attempts that ended in a conflict. */
   waitedMs = 0
-  /** Names the limit that keeps the call from getting a rerun lock on all its keys. */
+  /**
+   * Advice that is appended to the error message. It is set if the call has too many keys to lock them all before a
+   * retry (RerunLock.ts).
+   */
   advice: string | undefined
 
   onWaited(key: Uint8Array, ms: number): void {
@@ -21,7 +27,10 @@ export class Contention {
     this.waitedMs += ms
   }
 
-  /** For a conflict that ends the call. */
+  /**
+   * Adds the code `contention` and the statistics above to an error that ends the call. An error that has a code is not
+   * changed.
+   */
   named(error: KvError): KvError {
     const { advice, attempts, key, waitedMs } = this
     if (key === undefined || error.code !== undefined) return error
@@ -36,7 +45,10 @@ export class Contention {
     })
   }
 
-  /** For any error of a call that has taken `elapsedMs`. A timeout is due to contention if that has used most of the time. */
+  /**
+   * Marks a timeout as caused by contention if that took at least half of the call's `elapsedMs`. Other errors are not
+   * changed.
+   */
   explained(error: KvError, elapsedMs: number): KvError {
     return error.reason === "deadline" && this.waitedMs >= elapsedMs / 2 ? this.named(error) : error
   }

@@ -30,14 +30,21 @@ export class DirectReads {
   private readonly reads: (readable?: Uint8Array) => SnapshotReads
   private readonly writes: BufferView | undefined
 
-  /** `reads` throws KvError after the end of a transaction. Its argument is a key that the client may read, for a hold. */
+  /**
+   * `reads` returns the snapshot's reader, and throws KvError once the transaction has ended. Its argument is a key
+   * that the client has the right to read. Holds.ts reads that key periodically, to protect the snapshot from garbage
+   * collection.
+   */
   constructor(runner: Runner, reads: (readable?: Uint8Array) => SnapshotReads, writes?: BufferView) {
     this.runner = runner
     this.reads = reads
     this.writes = writes
   }
 
-  /** False only if the transaction has locked no key of the range. The value of a locked key can be newer than its snapshot. */
+  /**
+   * Returns true if the transaction may have locked a key in the range. The value of a locked key can be newer than the
+   * snapshot.
+   */
   mayHaveLocked(range: Range): boolean {
     return this.writes?.mayHaveLocked(range) === true
   }
@@ -46,19 +53,28 @@ export class DirectReads {
     return this.open().timestampNow()
   }
 
-  /** False if `lookUpNow` would not answer for any page of the range. */
+  /**
+   * Returns false if `lookUpNow` cannot serve scans of the range: the store is in another process, or the range may
+   * have buffered writes.
+   */
   mayScanNow(range: Range): boolean {
     return this.open().isInProcess && this.writes?.mayHave(range) !== true
   }
 
-  /** For a store in this process. Undefined: use the ordinary reads. */
+  /**
+   * Runs a lookup synchronously on a store in this process. If it returns undefined, the caller must use the ordinary
+   * reads.
+   */
   lookUpNow(asked: Lookup): LookedUp | undefined {
     const reads = this.open()
     const lookup = reads.isInProcess ? this.unwritten(asked) : undefined
     return lookup && reads.lookUpNow(lookup)
   }
 
-  /** The same for a store in another process. Undefined if it has not announced KvRead; otherwise the function that sends it. */
+  /**
+   * Returns a function that sends the lookup to a store in another process. Returns undefined if the lookup cannot be
+   * sent, for example because the store has not announced support for KvRead.
+   */
   lookUpLater(
     asked: Lookup
   ): ((done: (found: LookedUp | undefined) => void, onFail: (error: KvError) => void) => void) | undefined {
@@ -66,21 +82,25 @@ export class DirectReads {
     return lookup && ((done, onFail) => this.reads(firstKeyOf(lookup)).send(lookup, done, onFail))
   }
 
-  /** The entries of a scan, as pages that are read by offsets. No page is empty. */
+  /** Scans a range, and returns pages whose entries are accessed by offset. No page is empty. */
   pages(range: Range, limit: number, reverse: boolean): Stream.Stream<PairPage, KvError> {
     const scan = () =>
       this.reads(range.start.length > 0 ? range.start : undefined).scanPages({ ...range, limit, reverse }, this.writes)
     return Stream.unwrap(this.runner.started(() => Effect.succeed(scan())))
   }
 
-  /** With a limit, `rest` is the range without the counted keys: the way to skip entries without reading them. */
+  /**
+   * Counts the keys in a range. If the count reaches `limit`, the result's `rest` is the part of the range after the
+   * counted keys. Callers use that to skip entries without reading them.
+   */
   count(range: Range, limit: number, reverse: boolean): Effect.Effect<Counted, KvError> {
     return this.runner.started(() => {
       const { writes } = this
       const reads = this.reads(range.start)
       if (nonEmpty(range.start, range.end) === undefined) return Effect.succeed({ count: 0, rest: undefined })
       if (limit === 0 || writes?.mayHave(range) !== true) return reads.count(range, limit, reverse)
-      // A store does not know the writes of the transaction.
+      // The store cannot count this range, because it does not see the buffered writes. Count the keys of a scan
+      // instead.
       let count = 0
       let last: Uint8Array | undefined
       const pages = Stream.chunks(reads.scan({ ...range, keysOnly: true, limit, reverse }, writes))
@@ -97,17 +117,26 @@ export class DirectReads {
     })
   }
 
-  /** A serializable transaction does not check this read. It can use `relyOn` for what it has concluded. */
+  /**
+   * Reads keys without adding them to the read set, so a serializable transaction does not validate this read at
+   * commit. The caller can use `relyOn` to have its conclusion validated instead.
+   */
   peekKeys(range: Range, limit: number): Effect.Effect<PeekedKeys, KvError> {
     return this.runner.started(() => this.reads().peekKeys(range, limit, this.writes))
   }
 
-  /** A serializable transaction commits only if the absence holds at its commit timestamp. Equal names stand for equal absences. */
+  /**
+   * Makes a serializable transaction commit only if `absence` still holds at the commit timestamp. `name` identifies
+   * the absence, so that duplicates are checked once.
+   */
   relyOn(name: string, absence: Absence): void {
     this.open().relyOn(name, absence)
   }
 
-  /** What the store can answer of a lookup. It does not know the writes of the transaction. */
+  /**
+   * Returns the part of a lookup that the store can answer without seeing the transaction's buffered writes, or
+   * undefined.
+   */
   private unwritten(lookup: Lookup): Lookup | undefined {
     const { writes } = this
     const { keys, page, rowPrefix } = lookup

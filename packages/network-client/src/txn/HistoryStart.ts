@@ -1,7 +1,8 @@
 /**
- * A restore brings back keys without their history, so the stores would answer an earlier timestamp with wrong data. The
- * scheduler has the end of the last restore, and a timestamp that a program passes in is compared with it. The safe point cannot
- * do this: keyspaces share it, and stores learn of it late.
+ * Refuses reads at timestamps from before the last restore. A restore brings back keys without their history, so the
+ * stores would answer such a read with wrong data. The scheduler records when the last restore ended, and each
+ * timestamp that a program passes in is compared with that record. The GC safe point cannot do this job, because
+ * keyspaces share it and stores learn of it late.
  */
 import { EMPTY, pdpb, services, splitKeyspace } from "@reefkv/wire"
 import { historyStartName } from "@reefkv/wire/internal"
@@ -10,7 +11,10 @@ import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
-/** A read at a given timestamp needs no scheduler otherwise. So a cluster is asked only this often, and waited for only briefly. */
+/**
+ * How long the scheduler's answer is cached, and how long a refresh may take. A read at a given timestamp needs the
+ * scheduler for nothing else, so this check should rarely delay it.
+ */
 const freshMs = 1_000
 const refreshMsMax = 250
 const unsupportedMs = 60_000

@@ -1,6 +1,7 @@
 /**
- * Keeps the versions that open transactions, scans and waiting watches of this client still need. A read holds the safe point for one
- * life time, so while such a holder waits, the client reads one key at its timestamp at intervals. On TiKV it renews a barrier.
+ * Protects the versions that this client's open transactions, scans and waiting watches (the holders) need from garbage
+ * collection. A read holds back the GC safe point for one GC life time, so the client periodically reads one key at
+ * each holder's timestamp. On TiKV the client renews a GC barrier instead.
  */
 import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
@@ -11,9 +12,12 @@ import { getAtPeer } from "./getAtPeer.ts"
 import type { KeptVersions } from "./KeptVersions.ts"
 
 export const holdEveryMs = 1_000
-/** Only the oldest timestamp matters. But the stores refuse it if it is below the safe point already. */
+/**
+ * The number of oldest timestamps that are read in each interval. The oldest alone is not enough, because the stores
+ * refuse it if it is already below the safe point.
+ */
 const readsMax = 8
-/** Long enough for the dispatcher to ask the scheduler for another leader. */
+/** The timeout of a read. It is long enough for the dispatcher to ask the scheduler for another leader. */
 const answerMsMax = 700
 
 export interface Held {
@@ -23,7 +27,7 @@ export interface Held {
 }
 
 export interface Holder {
-  /** Undefined if it needs no old versions now. */
+  /** Returns the timestamp to protect, or undefined if the holder needs no old versions now. */
   held(nowMs: number): Held | undefined
 }
 
@@ -36,7 +40,10 @@ export class Holds {
   private readonly kept: KeptVersions
   private readonly holders = new ChurnSet<Holder>()
   private readonly hasHolders = Latch.makeUnsafe()
-  /** The highest timestamp that a store has refused. Holders that have lost their versions must not take the reads of the others. */
+  /**
+   * The highest timestamp that a store has refused as garbage-collected. Holders at or below it are skipped, so that
+   * they do not use up the `readsMax` reads of an interval.
+   */
   private collectedTs = -1n
 
   constructor(routing: Routing, kept: KeptVersions) {
@@ -52,7 +59,10 @@ export class Holds {
     this.holders.delete(holder)
   }
 
-  /** For a reader that may be dropped without an end, as an iterator can. The hold also ends when its result is garbage. */
+  /**
+   * Registers a reader that may be dropped without being closed, such as an iterator. The hold ends when it is
+   * released, or when JavaScript's garbage collector frees the returned object.
+   */
   hold(held: Holder["held"]): Hold {
     const hold = { held, release: () => this.delete(weak) }
     const weak = new WeakHolder(hold, this)
@@ -71,13 +81,16 @@ export class Holds {
         .filter(({ ts }) => ts > this.collectedTs)
         .sort((a, b) => Number(a.ts - b.ts))
         .slice(0, readsMax)
-      // The next interval does not wait for a silent store.
+      // Fork the reads, so that an unresponsive store does not delay the next interval.
       for (const one of oldest)
         yield* Effect.forkChild(isKnownToHave(this.routing, "protectedHistory") ? this.read(one) : this.keep(one))
     }
   })
 
-  /** After a failure the next interval tries again. If the versions are lost by then, the holder's next read fails. */
+  /**
+   * Protects a timestamp with a barrier on TiKV, or with a read on ReefKV. After a failure, the next interval retries.
+   * If the versions have been collected by then, the holder's next read fails.
+   */
   private keep(one: Held): Effect.Effect<void> {
     const deadlineMs = this.routing.runner.nowMs() + holdEveryMs
     return this.kept.ofTikv(deadlineMs).pipe(
@@ -90,7 +103,10 @@ export class Holds {
     if (code === "history-collected" && ts > this.collectedTs) this.collectedTs = ts
   }
 
-  /** Any store that receives the read holds the timestamp, also a follower that refuses it. So all get it if no leader answers. */
+  /**
+   * Protects a timestamp by reading a key at it. If no leader answers, the read is sent to all peers of the region,
+   * because even a follower that refuses the read protects its timestamp.
+   */
   private read({ key, ts }: Held): Effect.Effect<void> {
     const { cache, codec, runner } = this.routing
     const atAllPeers = () => {
@@ -125,5 +141,5 @@ class WeakHolder implements Holder {
   }
 }
 
-/** For a holder that knows no key. */
+/** The key to read for a holder that has no key of its own. */
 export const someKey = Uint8Array.of(0)

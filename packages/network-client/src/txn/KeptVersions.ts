@@ -1,4 +1,8 @@
-/** ReefKV's stores refuse a timestamp below the safe point, and hold any other. For TiKV the client does both (tikv/ReadBarriers.ts). */
+/**
+ * Makes sure that reads do not silently miss garbage-collected versions. ReefKV's stores refuse a timestamp below the
+ * GC safe point, and protect any other timestamp that is read. TiKV does neither, so there the client does both
+ * (tikv/ReadBarriers.ts).
+ */
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Routing } from "../routing/makeRouting.ts"
@@ -16,7 +20,7 @@ export class KeptVersions {
     this.historyMs = historyMs
   }
 
-  /** `takenMs`: when the scheduler gave the timestamp. */
+  /** Returns true if the client itself must check a timestamp that the scheduler issued at the time `takenMs`. */
   needsCheck(takenMs: number): boolean {
     return !isKnownToHave(this.routing, "protectedHistory") && this.routing.runner.nowMs() - takenMs >= trustedMs
   }
@@ -27,7 +31,7 @@ export class KeptVersions {
     return Effect.flatMap(this.ofTikv(deadlineMs), (barriers) => barriers?.check(ts, deadlineMs) ?? Effect.void)
   }
 
-  /** Undefined for ReefKV. */
+  /** Returns the read barriers if the cluster is TiKV, and undefined if it is ReefKV. */
   ofTikv(deadlineMs: number): Effect.Effect<ReadBarriers | undefined, KvError> {
     if (this.barriers !== undefined) return Effect.succeed(this.barriers)
     const load = Effect.promise(async () => {

@@ -10,18 +10,28 @@ import type { Range } from "../contract/keys.ts"
 import { endId } from "./RangeSet.ts"
 
 /**
- * One key, a function that lists several, or a range. A string is compared with the `mapKey` of bytes. A range with
- * `holdsNoKeys` waits for the earlier positions, but no later position waits for it.
+ * The keys that a position queues for: one key, a function that lists several keys, or a range. A string stands for the
+ * key whose `mapKey` it equals. A range with `holdsNoKeys` waits for earlier positions, but no later position waits for
+ * it.
  */
 export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | (Range & { readonly holdsNoKeys?: boolean })
 
 export class QueuePosition {
   readonly claim: Claim
-  /** Set it if `isWaiting`. It gets the position that has left last of those before this one. */
+  /**
+   * The callback for the end of the wait, which the owner sets if `isWaiting` is true. Its argument is the last
+   * predecessor to leave.
+   */
   onReady: ((previous: QueuePosition) => void) | undefined
-  /** For the owners of the following positions: the work of this one has failed because a store did not answer. */
+  /**
+   * True if this position's work has failed because a store did not answer. The owners of the following positions read
+   * this flag.
+   */
   hasStalled = false
-  /** Set if the owner of an earlier position has done the work of this one. It returns the result, or a promise of it. */
+  /**
+   * Returns the result of this position's work, or a promise of it. It is only set if the owner of an earlier position
+   * did that work.
+   */
   outcome: (() => unknown) | undefined
   /** The number of earlier positions that this one waits for. */
   ahead = 0
@@ -39,7 +49,10 @@ export class QueuePosition {
     return this.ahead > 0
   }
 
-  /** The positions that follow this one with no other between them, as long as `byClaim` has work for them that `fits`. */
+  /**
+   * Returns up to `max` positions that wait in a single chain directly behind this position, each with its work from
+   * `byClaim`. The chain ends at the first position that has no work there, or whose work `fits` rejects.
+   */
   nextInLine<Work>(
     byClaim: WeakMap<object, Work>,
     fits: (work: Work) => boolean,
@@ -59,11 +72,17 @@ export class QueuePosition {
 
 export class KeyQueue {
   size = 0
-  /** The keys of a position are listed only when a second one arrives. So a large write that runs alone pays nothing. */
+  /**
+   * The only position in the queue, if its keys are not registered yet. They are registered when a second position
+   * arrives, so a large write that runs alone pays nothing.
+   */
   private alone: QueuePosition | undefined
   private readonly lastOfKey = new ChurnMap<string, QueuePosition>()
   private ranges: Map<QueuePosition, { readonly start: string; readonly end: string }> | undefined
-  /** The positions whose followers are being notified. A long chain would overflow the stack in a recursion. */
+  /**
+   * The positions whose followers are being notified. This work list replaces recursion, which would overflow the stack
+   * on a long chain.
+   */
   private leaving: Array<QueuePosition> | undefined
 
   enter(claim: Claim): QueuePosition {
@@ -136,7 +155,10 @@ export class KeyQueue {
     }
   }
 
-  /** The range replaces the keys and ranges inside it, because what waits for this position waits for those too. */
+  /**
+   * Queues a range behind all positions that overlap it. The range then replaces the registered keys and ranges inside
+   * it, because a position that waits for this position indirectly waits for their positions too.
+   */
   private registerRange(position: QueuePosition, start: string, end: string, holdsKeys: boolean): void {
     for (const id of this.lastOfKey.keys()) {
       if (id < start || id >= end) continue

@@ -17,9 +17,12 @@ import type { ClearLocks } from "./clearLocks.ts"
 import { type Locking, pessimisticLockCommand } from "./commands.ts"
 import { conflictAt, type TxnParts } from "./TxnParts.ts"
 
-/** With less time than this, a transaction could not use a lock any more. */
+/**
+ * A wait fails when less time than this is left before the deadline, because the transaction could no longer use the
+ * lock.
+ */
 const leftMsMin = 10
-/** A request that has taken this long needs no pause after it. */
+/** A lock request that took this long has waited in the store's queue, so it is retried without a backoff. */
 const queuedMsMin = 100
 
 /** The keys that were not locked, and why. */
@@ -30,7 +33,9 @@ export interface Refused {
 
 export interface GrantedLock {
   readonly key: Uint8Array
-  /** The newest value; undefined if the key does not exist. It is a part of the reply. */
+  /**
+   * The key's newest value, or undefined if the key does not exist. The bytes are a view into the reply, not a copy.
+   */
   readonly value: Uint8Array | undefined
   /** The commit timestamp of a version after the request's `forUpdateTs`; 0n if there is none. */
   readonly conflictTs: bigint
@@ -41,7 +46,8 @@ export const grantedLocks = (
   { notFounds, results, values }: kvrpcpb.PessimisticLockResponse
 ): ReadonlyArray<GrantedLock> =>
   items.map(({ key }, i) => {
-    // A single key has a result, unless the store is older than TiKV 6.5.
+    // The reply to a single-key request uses `results`, unless the store is older than TiKV 6.5. Other replies use
+    // `values`.
     const result = results[i]
     if (result === undefined) return { key, value: notFounds[i] ? undefined : values[i], conflictTs: 0n }
     return { key, value: result.existence ? result.value : undefined, conflictTs: result.lockedWithConflictTs }
@@ -69,8 +75,11 @@ export class LockWait {
   }
 
   /**
-   * `onLocked` is also called after the caller was interrupted, or its time is over, and must then remove the locks. The store
-   * cannot know that a request was given up. It would grant the lock, and all other writers would wait until that has expired.
+   * Sends lock requests for the keys, and returns the keys that were refused.
+   *
+   * `onLocked` is called even after the caller was interrupted or has timed out, and must then remove the locks. The
+   * store cannot know that a request was abandoned, so it still grants the lock, and all other writers would wait until
+   * the lock expires.
    */
   ask(
     items: ReadonlyArray<KeyItem>,
@@ -81,7 +90,8 @@ export class LockWait {
     const { call, parts } = this
     const { codec, runner, settings } = parts.routing
     const sentMs = runner.nowMs()
-    // The answer must arrive before the attempt and the call end: it names the lock, which may have expired.
+    // Make the store end its wait before the request or the call times out. The client needs the response, because it
+    // names the blocking lock, which may have expired.
     const availableMs = Math.min(settings.attemptTimeoutMs, call.time.deadlineMs - sentMs)
     const waitMs = Math.max(1, Math.floor(Math.min(waitMsMax, availableMs / 2)))
     const make = (group: ReadonlyArray<KeyItem>) => pessimisticLockCommand(codec, group, { ...txn, waitMs })
@@ -115,7 +125,9 @@ export class LockWait {
     )
   }
 
-  /** Removes those of the locks whose transactions have ended, and returns one of the others. */
+  /**
+   * Resolves the locks whose transactions have ended. Returns one of the locks that are still held, if there is any.
+   */
   heldOf(locks: ReadonlyArray<kvrpcpb.LockInfo>): Effect.Effect<kvrpcpb.LockInfo | undefined, KvError> {
     const [first] = locks
     if (first === undefined) return Effect.undefined
@@ -136,7 +148,8 @@ export class LockWait {
       return contention.named(conflictAt(key, "stayed locked by another transaction"))
     }
     if (runner.nowMs() + leftMsMin >= time.deadlineMs) return Effect.fail(stayed())
-    // During a pause the transaction would be absent from the queue.
+    // Skip the backoff if the store queued the request, because the transaction would be out of that queue while it
+    // sleeps.
     return this.hasQueued ? Effect.void : this.parts.pause(this.backoff, time.deadlineMs, stayed)
   }
 

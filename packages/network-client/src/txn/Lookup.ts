@@ -1,4 +1,4 @@
-/** What the client asks with KvRead, and what it gets. The command is described in storage/src/txn/read.ts. */
+/** The client's types for the requests and results of KvRead. The command is described in storage/src/txn/read.ts. */
 import { EMPTY, type KeyCodec, kvrpcpb } from "@reefkv/wire"
 import { PairPage, StoreFeature } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
@@ -13,19 +13,25 @@ export interface Lookup {
   readonly keys: ReadonlyArray<Uint8Array>
   /** The first entries of a range, up to the end of a region or of a full page. `limit` is 1 or more. */
   readonly page?: { readonly range: Range; readonly limit: number; readonly reverse: boolean } | undefined
-  /** This prefix and the value of an entry make the key of its row. Without a page, the first key is the entry. */
+  /**
+   * Asks for the rows that index entries point to. A row's key is this prefix followed by the entry's value. The
+   * entries are those of `page`. If there is no page, the first of `keys` is the only entry.
+   */
   readonly rowPrefix?: Uint8Array | undefined
 }
 
-/** Its bytes must not be changed, because a store in this process may keep them. */
+/** The result of a lookup. Its bytes must not be changed, because a store in this process may still use them. */
 export class LookedUp {
   readonly ts: bigint
-  /** Those of the keys, and then those of the rows. The list ends early if the store could not read the rest at once. */
+  /**
+   * The values of the requested keys, followed by the values of the rows. The list ends early if the store could not
+   * read the rest immediately.
+   */
   readonly values: ReadonlyArray<Uint8Array | undefined>
   readonly page: PairPage
-  /** What is left of the range. */
+  /** The part of the range that remains to be read after this page. */
   readonly rest: Range | undefined
-  /** The store has ended the page because of its bytes. */
+  /** True if the store ended the page because it reached the size limit in bytes. */
   readonly isFull: boolean
   private views: ReadonlyArray<Entry> | undefined
 
@@ -46,7 +52,7 @@ export class LookedUp {
 
 const { APIVersion, Context, ReadResponse } = kvrpcpb
 const everywhere: Range = { start: EMPTY, end: EMPTY }
-/** A store in this process needs no region. */
+/** Placeholder regions that cover all keys. A store in this process does not need a real region to read single keys. */
 const inV1 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V1 }) }
 const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V2 }) }
 
@@ -73,7 +79,10 @@ const requestOf = (
   }
 }
 
-/** Undefined if the store has declined or refused. The ordinary commands then wait, or report the cause. */
+/**
+ * Decodes a KvRead reply. Returns undefined if the store declined the lookup or reported an error. The caller then
+ * falls back to the ordinary commands, which wait for locks or report the cause.
+ */
 export const lookedUpIn = (
   codec: KeyCodec,
   { page }: Lookup,
@@ -91,7 +100,7 @@ export const lookedUpIn = (
   return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse), reply.cut !== undefined)
 }
 
-/** Undefined also if the store is in another process. */
+/** Runs a lookup synchronously. Returns undefined if the store is in another process, or has declined the lookup. */
 export const lookUpNow = ({ cache, codec, stores }: Routing, lookup: Lookup, at: ReadPoint): LookedUp | undefined => {
   const { readNow } = stores
   if (readNow === undefined) return undefined
@@ -108,7 +117,7 @@ export const firstKeyOf = ({ keys, page }: Lookup): Uint8Array => page?.range.st
 
 const extension = { feature: StoreFeature.read, declined: { regionError: undefined, value: ReadResponse.create() } }
 
-/** With the timestamp 0 the store takes one. */
+/** Builds the KvRead command. If the timestamp in `at` is 0, the store obtains a timestamp itself. */
 export const lookupCommand = (
   codec: KeyCodec,
   lookup: Lookup,

@@ -5,13 +5,15 @@ export interface Mutation extends KeyItem {
   /** `lock`: the key stays as it is, and no other transaction may change it meanwhile. */
   readonly op: "put" | "insert" | "delete" | "lock"
   /**
-   * The key was locked when the transaction wrote it first. After a lock that came later, the key may have changed between the
-   * start of the transaction and the lock, so the store must still compare its version.
+   * True if the transaction had already locked the key when it first wrote it. A lock that was taken after the first
+   * write does not count: the key may have changed between the start of the transaction and that lock, so the store
+   * must still check for a conflict.
    */
   readonly isLocked: boolean
   /**
-   * The key as requests have it, if that needs no copy. A client can write before it has found out the cluster's API version, and
-   * the keys that it has buffered by then lack the prefix of their keyspace. So the caller says how long that prefix is now.
+   * Returns the key with its keyspace prefix, as requests need it, or undefined if that would require a copy.
+   * `prefixBytes` is the current length of the prefix. It is needed because keys that were buffered before the client
+   * detected the cluster's API version have no prefix.
    */
   requestKey?(prefixBytes: number): Uint8Array | undefined
 }

@@ -13,15 +13,22 @@ import { own } from "../contract/Bytes.ts"
 import type { Mutation } from "./Mutation.ts"
 
 /**
- * So many keys of a transaction go into blocks that all transactions share, so a small one allocates no block. Later keys get blocks
- * of their own, because a shared block stays in memory for as long as any of its mutations.
+ * The number of keys of a transaction that go into blocks shared by all transactions, so that a small transaction
+ * allocates no block. Later keys go into the transaction's own blocks, because a shared block stays in memory for as
+ * long as any of its mutations.
  */
 export const sharedKeysMax = 1_024
 const sharedBlockBytes = 16 * 1024
 const ownBlockBytes = 64 * 1024
-/** If a mutation is longer, its value is an array of its own, whose overhead matters less. */
+/**
+ * The largest mutation that is stored entirely in a block. The value of a larger mutation gets its own array, whose
+ * overhead matters less.
+ */
 const recordBytesMax = 1_024
-/** `owned` in `@reefkv/engine` recognizes a view by its offset, so no record of a block begins at 0. */
+/**
+ * The offset of a block's first record. It is not 0, because `owned` in `@reefkv/engine` recognizes a view by its
+ * nonzero offset.
+ */
 const firstOffset = 8
 
 class Blocks {
@@ -33,7 +40,10 @@ class Blocks {
     this.blockBytes = blockBytes
   }
 
-  /** Returns an offset in `block`, which may be a new one. No place is used twice. */
+  /**
+   * Reserves bytes in `block`, after replacing the block if it is full, and returns their offset. Space is never
+   * reused.
+   */
   reserve(bytes: number): number {
     if (this.used + bytes > this.block.length) {
       this.block = new Uint8Array(this.blockBytes)
@@ -46,7 +56,10 @@ class Blocks {
 
 const shared = new Blocks(sharedBlockBytes)
 
-/** `key` and `value` are getters, so a copy by spreading would lack them. */
+/**
+ * A mutation whose bytes are in a block. `key` and `value` are getters, so a copy made with the spread operator would
+ * lack them.
+ */
 export class BufferedMutation implements Mutation {
   readonly op: Mutation["op"]
   readonly isLocked: boolean
@@ -54,9 +67,9 @@ export class BufferedMutation implements Mutation {
   private readonly start: number
   private readonly keyStart: number
   private readonly keyEnd: number
-  /** The end of the value in the block, or the value itself if it is not there. */
+  /** The offset in the block at which the value ends, or the value itself if it is stored outside the block. */
   private readonly content: number | Uint8Array
-  /** A small commit reads each key many times. */
+  /** A cached view of the key. Only small transactions keep it, because their commit reads each key many times. */
   private readonly keyView: Uint8Array | undefined
 
   constructor(
@@ -96,7 +109,10 @@ export class BufferedMutation implements Mutation {
     return (typeof content === "number" ? content : keyEnd + content.length) - keyStart
   }
 
-  /** The next mutation of the same key. It takes no room in a block, or a loop that changes one key would fill block after block. */
+  /**
+   * Returns a new mutation of the same key. The new value is stored outside the blocks, because a loop that keeps
+   * changing one key would otherwise fill block after block.
+   */
   replacedBy(op: Mutation["op"], value: Uint8Array): BufferedMutation {
     const { block, isLocked, keyEnd, keyStart, start } = this
     const isSmall = this.keyView !== undefined
@@ -118,7 +134,7 @@ export class MutationBlocks {
   private count = 0
   private blocks = shared
 
-  /** Without a codec, requests have the keys unchanged. */
+  /** `codec` supplies the keyspace prefix. Without a codec, keys get no prefix. */
   constructor(codec: KeyCodec | undefined) {
     this.prefix = codec === undefined ? EMPTY : codec.encodeKey(EMPTY)
   }

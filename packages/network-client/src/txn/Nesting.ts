@@ -13,14 +13,21 @@ import { hex, mapKey, printable } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
-/** A function need not await the inner transaction. If the function ends within this time, both succeed. */
+/**
+ * The longest time that an inner transaction waits for a lock of the outer one. The wait is not always a deadlock,
+ * because the outer function need not await the inner transaction. If that function ends within this time, both
+ * transactions succeed.
+ */
 const lockWaitMsMax = 5_000
 /**
- * The inner transaction gives up this long before the outer one's deadline, which is more than a store lets it wait. Otherwise it would get
- * the lock when the outer one fails, and write although that error says that nothing was written.
+ * The inner transaction gives up this long before the outer transaction's deadline. The margin is longer than one lock
+ * wait in a store. Without it, the inner transaction would get the lock when the outer one times out, and would write
+ * although the timeout error says that nothing was written.
  */
 const beforeDeadlineMs = 1_500
-/** With a short deadline, a function that does not await the inner transaction still gets this time. */
+/**
+ * The shortest wait before an inner transaction gives up. It applies when the outer transaction's deadline is close.
+ */
 const lockWaitMsMin = 900
 /** The most keys of inner transactions that one run remembers. */
 const innerKeysMax = 1_048_576
@@ -30,24 +37,27 @@ export interface Run {
   readonly nesting: Nesting
   readonly isOpen: boolean
   readonly deadlineMs: number
-  /** Undefined before the first read. Until then no write of another transaction causes a conflict. */
+  /**
+   * The snapshot timestamp, or undefined before the first read. Until then, no write of another transaction causes a
+   * conflict.
+   */
   readonly startTs: bigint | undefined
-  /** The timestamp in its locks. */
+  /** The start timestamp that the run's locks carry. */
   readonly lockTs: bigint | undefined
-  /** See RerunLock.ts. */
+  /** The locks that were taken before this retry, so that it does not conflict again. See RerunLock.ts. */
   readonly rerunLock: { hasLockAt(key: Uint8Array): boolean; release(): void } | undefined
-  /** The function has started a transaction. */
+  /** True if the function has started an inner transaction. */
   hasInner: boolean
-  /** What inner transactions have committed since `startTs`, by `mapKey`. */
+  /** The keys that inner transactions have committed since `startTs`, indexed by `mapKey`. */
   innerKeys: Map<string, Uint8Array> | undefined
   /** True if the run cannot commit after another transaction has written the key. */
   canConflict(key: Uint8Array): boolean
 }
 
-/** For one call of `transaction`, with all its runs. */
+/** The nesting state of one call of `transaction`, shared by all runs of its function. */
 export class Nesting {
   private outer: Run | undefined
-  /** The keys that an earlier run has written both itself and by an inner transaction. */
+  /** The keys on which an earlier run conflicted with its own inner transactions. */
   private conflicting: ReadonlySet<string> | undefined
 
   constructor(outer: Run | undefined) {
@@ -66,19 +76,25 @@ export class Nesting {
     return false
   }
 
-  /** This transaction needs the key. An outer function may be waiting for it, so that one must not keep its rerun lock on it. */
+  /**
+   * Releases the rerun lock of each outer transaction that has locked `key`. This transaction needs the key, and the
+   * outer function may be waiting for this transaction, so keeping the lock could deadlock.
+   */
   releaseRerunLocksAt(key: Uint8Array): void {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
       if (run.isOpen && run.rerunLock?.hasLockAt(key) === true) run.rerunLock.release()
     }
   }
 
-  /** Otherwise transactions that each start the next one would keep all earlier ones in memory. */
+  /**
+   * Drops the reference to the outer run. Otherwise a chain of transactions that each start the next would stay in
+   * memory.
+   */
   end(): void {
     this.outer = undefined
   }
 
-  /** The error if a commit of these writes would repeat a conflict with an outer transaction. */
+  /** Returns an error if committing these writes would repeat a conflict with an outer transaction. */
   checkCommit(writes: WriteBuffer): KvError | undefined {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
       const { conflicting } = run.nesting
@@ -101,7 +117,10 @@ export class Nesting {
     }
   }
 
-  /** The error if the function must not run again after the conflict of `run`. */
+  /**
+   * Called after `run` had a conflict. Returns an error if inner transactions have now caused a conflict for the second
+   * time.
+   */
   checkRerun(run: Run): KvError | undefined {
     const both = [...(run.innerKeys?.values() ?? [])].filter((key) => run.canConflict(key))
     const [first] = both
@@ -113,7 +132,10 @@ export class Nesting {
     return undefined
   }
 
-  /** The error if the lock belongs to an outer transaction whose function does not end. */
+  /**
+   * Returns an error if the awaited lock belongs to an outer transaction whose function is still running after the
+   * allowed wait.
+   */
   checkWait(key: Uint8Array, lockTs: bigint, sinceMs: number, nowMs: number): KvError | undefined {
     if (nowMs - sinceMs < lockWaitMsMin) return undefined
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {

@@ -1,9 +1,15 @@
-/** A request waits in a KeyQueue of its client for earlier requests with the same keys, but not until its deadline. */
+/**
+ * Makes a request wait in a KeyQueue of its client behind earlier requests for the same keys. The wait ends before the
+ * request's deadline.
+ */
 import type { Claim, KeyQueue, QueuePosition } from "./KeyQueue.ts"
 import type { RunningBody } from "./RunningBodies.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** This long before its deadline the request is sent anyway. Its error then tells a locked key from a store that is down. */
+/**
+ * A waiting request is sent anyway this long before its deadline, so that its error can distinguish a locked key from a
+ * store that is down.
+ */
 const ownRequestMs = 2_000
 
 export class QueueWait implements RunningBody {
@@ -19,17 +25,21 @@ export class QueueWait implements RunningBody {
     this.position = queue.enter(claim)
   }
 
-  /** Calls `send` once, at the latest in `leave`. */
+  /**
+   * Calls `send` exactly once: when the earlier requests have left, when the deadline is near, or when `leave` is
+   * called.
+   */
   whenReady(deadlineMs: number, send: () => void): void {
     if (!this.position.isWaiting || this.position.hasLeft) return void send()
     this.dueMs = deadlineMs - Math.min(ownRequestMs, (deadlineMs - this.parts.routing.runner.nowMs()) / 2)
     this.send = send
-    // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the request alive.
+    // Use `bind` instead of an arrow function. V8 allocates a function literal that is assigned to a property in the
+    // old generation, where it would keep the request alive.
     this.position.onReady = this.onDue.bind(this)
     this.parts.bodies.add(this)
   }
 
-  /** Call it when the request has ended, or must not wait any longer. */
+  /** Leaves the queue. Call this when the request has ended, or must not wait any longer. */
   leave(): void {
     this.queue.leave(this.position)
     this.onDue()

@@ -1,9 +1,9 @@
-/** A set of keys that is given by ranges. Bounds are ids (`mapKey`). */
+/** A set of key ranges. Their bounds are ids, which are keys converted to strings by `mapKey`. */
 import { mapKey } from "@reefkv/wire"
 import type { Range } from "../contract/keys.ts"
 import { SortedIds } from "./SortedIds.ts"
 
-/** Greater than every id, whose characters are bytes. */
+/** A string that is greater than every id, because each character of an id is at most 0xff. */
 const afterAll = "\u0100"
 
 export const endId = ({ end }: Range): string => (end.length === 0 ? afterAll : mapKey(end))
@@ -12,7 +12,7 @@ export const nextId = (id: string): string => `${id}\0`
 const keyOf = (id: string): Uint8Array => Uint8Array.from(id, (byte) => byte.charCodeAt(0))
 
 export class RangeSet {
-  /** The ranges neither overlap nor touch. */
+  /** The start of each range. Ranges that overlap or touch are merged. */
   private readonly starts = new SortedIds()
   private readonly ends = new Map<string, string>()
 
@@ -35,7 +35,10 @@ export class RangeSet {
     return found !== undefined && id < found.end
   }
 
-  /** The range without that part of its beginning (with `reverse`: of its end) which is in the set. Undefined if nothing is left. */
+  /**
+   * Trims from the start of `range` (from its end, with `reverse`) the part that the set covers. Returns undefined if
+   * nothing is left.
+   */
   skip(range: Range, reverse: boolean): Range | undefined {
     if (this.ends.size === 0) return range
     const [start, end] = [mapKey(range.start), endId(range)]
