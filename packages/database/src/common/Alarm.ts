@@ -1,4 +1,4 @@
-/** A wait of one loop that other code can end early. */
+/** An interruptible sleep: a single loop calls `wait`, and other code wakes the loop early with `ring`. */
 import type { Clock } from "./Clock.ts"
 
 export class Alarm {
@@ -15,7 +15,9 @@ export class Alarm {
     this.waiting?.abort(null)
   }
 
-  /** Ends after `ms` or with `ring`; at once if the alarm has rung since the last wait. */
+  /**
+   * Waits for `ms`, or until `ring` is called. Returns at once if `ring` has been called since the previous wait ended.
+   */
   async wait(ms: number): Promise<void> {
     this.waiting = new AbortController()
     if (!this.hasRung) await this.clock.pause(ms, this.waiting.signal)

@@ -1,18 +1,18 @@
 /**
- * Work of an open database that no call waits for: filling indexes, deleting expired rows, consuming queues. It does not keep
- * the process alive.
+ * Runs the background work of an open database: filling indexes, deleting expired rows and consuming queues. No call
+ * waits for this work, and the work does not keep the process alive.
  */
 import { outsideTransaction } from "@reefkv/client/internal"
 import type { Clock } from "./Clock.ts"
 import { KvError } from "./errors.ts"
 
-/** How long closing waits for a step that is under way. */
+/** How long `close` waits for the background tasks that are still running. */
 const closeMsMax = 1_000
 
-/** How soon deferred work looks again. */
+/** The interval at which deferred work checks whether it may start. */
 export const deferredMs = 100
 
-/** How work waits, and when it has to end. */
+/** The clock with which a background task sleeps, and the signal that stops the task. */
 export interface Lifetime {
   readonly clock: Clock
   readonly signal: AbortSignal
@@ -20,7 +20,7 @@ export interface Lifetime {
 
 export class Background implements Lifetime {
   readonly clock: Clock
-  /** True while work must wait before it begins. Call it only if there is work to do. */
+  /** Returns true while background work must not start yet. Call this function only if there is work to do. */
   readonly isDeferred: () => boolean
   /** True while periodic cleanup is left to another database. */
   readonly skipsCleanup: () => boolean
@@ -38,7 +38,7 @@ export class Background implements Lifetime {
     return this.closing.signal
   }
 
-  /** `task` ends soon after the signal, and handles its errors. */
+  /** Starts a background task. The task must handle its own errors, and must end soon after `signal` is aborted. */
   run(task: () => Promise<void>): void {
     const running = outsideTransaction(task).finally(() => this.tasks.delete(running))
     this.tasks.add(running)

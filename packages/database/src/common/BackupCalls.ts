@@ -1,19 +1,25 @@
 /** The types of `db.backup` and `db.restore`. */
 
-/** What the function `s3.credentials` returns. It is called again before they expire, and after a refusal. */
+/**
+ * The result of the function `s3.credentials`. That function is called again before the credentials expire, and after
+ * the server has refused them.
+ */
 export interface S3Credentials {
   readonly accessKeyId: string
   readonly secretAccessKey: string
   readonly sessionToken?: string | undefined
-  /** Without it, the credentials are used until the server refuses them. */
+  /** When the credentials expire. By default they are used until the server refuses them. */
   readonly expiration?: Date | undefined
 }
 
-/** The keys of a backup, and the access to its bucket. They also apply to the backups that it builds on. */
+/**
+ * The encryption keys of a backup, and the settings for its S3 bucket. Both also apply to the earlier backups that an
+ * incremental backup builds on.
+ */
 export interface ArchiveAccess {
   /** The key that encrypts the backup: 32 random bytes, also as base64 or hex. The default is `REEFKV_BACKUP_KEY`. */
   readonly key?: string | Uint8Array | undefined
-  /** Earlier keys, which only decrypt. The default is the variable `REEFKV_BACKUP_OLD_KEYS`. */
+  /** Earlier encryption keys, which are used only to decrypt. The default is the variable `REEFKV_BACKUP_OLD_KEYS`. */
   readonly oldKeys?: ReadonlyArray<string | Uint8Array> | undefined
   /** The server and the credentials. The defaults are the usual `AWS_` variables, and then the profile or the role. */
   readonly s3?:
@@ -43,7 +49,7 @@ export interface BackupProgress {
   /** `done / total` is the finished share of the step. */
   readonly done: number
   readonly total: number
-  /** The amount so far, for people, such as "1,200 keys". */
+  /** A human-readable description of the work done so far, such as "1,200 keys". */
   readonly note: string
 }
 
@@ -64,23 +70,28 @@ export interface RestoreOptions extends CallOptions {
    */
   readonly at?: Date | bigint | undefined
   /**
-   * A folder in which the restore of a manual backup also saves its progress. Only a cluster that cannot save it needs one,
-   * and then the default is the backup's folder.
+   * A folder in which the restore of a manual backup also saves its progress. The folder is needed only if the cluster
+   * cannot store the progress itself. In that case the default is the backup's folder.
    */
   readonly progressDir?: string
 }
 
 export interface Restored extends Copied {
-  /** The time of the restored transactions. Only the restore of a continuous backup has it. */
+  /**
+   * The point in time to which the transactions were restored. Present only after the restore of a continuous backup.
+   */
   readonly at?: Date
-  /** The time of the restored raw keys, which the log of a continuous backup does not have. */
+  /**
+   * The point in time to which the raw keys were restored. It can differ from `at`, because the log of a continuous
+   * backup does not contain raw keys.
+   */
   readonly rawKeysAt?: Date
   /**
-   * Up to this time, the archive of a continuous backup is known to have all transactions. If you asked for a later time, you
-   * get the state of this one: the database was idle afterwards, or its backup had stopped.
+   * The archive of a continuous backup is known to contain all transactions up to this time. If you asked for a later
+   * time, you get the state as of `completeUntil`: either the database was idle afterwards, or its backup had stopped.
    */
   readonly completeUntil?: Date
-  /** Describes the missing or damaged objects that the restore went around. Absent if it met none. */
+  /** Describes the missing or damaged objects that the restore had to work around. Absent if there were none. */
   readonly damaged?: ReadonlyArray<string>
 }
 

@@ -14,7 +14,10 @@ export interface BackupStatus {
   readonly lagMs: number
   /** The periods that `restore` accepts for `at`, oldest first. Between two periods the archive has a gap. */
   readonly restorable: ReadonlyArray<{ readonly from: Date; readonly until: Date }>
-  /** What is wrong and what to do, if any backup is stalled, or a cluster's folder is not shared. */
+  /**
+   * Describes what is wrong and what to do. Present if any backup is stalled, or if a cluster's backup folder is not
+   * shared.
+   */
   readonly problem?: string
   /** Why the archive's server is unsafe, although the backup works. */
   readonly warning?: string

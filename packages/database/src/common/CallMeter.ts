@@ -1,12 +1,13 @@
 /**
- * Counts the work of one call, for the event `slow-call`. Only a database with `slowMs` has meters. A call hands its meter to the
- * snapshot or transaction that it uses, and the code that reads rows finds it there.
+ * Counts the work of one call, for the event `slow-call`. Meters exist only if the database has the option `slowMs`. A
+ * call attaches its meter to the snapshot or transaction that it uses, and the code that reads rows looks the meter up
+ * there.
  */
 
 export class CallMeter {
   rowsRead = 0
   attempts = 1
-  /** That of the first `find` that lacks an index. */
+  /** The index that is recommended for the call's first `find` that lacks an index. */
   advice: string | undefined
   readonly collections = new Set<string>()
 }
@@ -15,7 +16,7 @@ let starting: CallMeter | undefined
 let isUsed = false
 const meters = new WeakMap<object, CallMeter>()
 
-/** The meter of the call that is running its synchronous start. */
+/** Returns the meter of the call that is starting right now, that is, during the synchronous part of `startWith`. */
 export const startingMeter = (): CallMeter | undefined => starting
 
 export const startWith = <A>(meter: CallMeter | undefined, start: () => A): A => {
@@ -28,7 +29,7 @@ export const startWith = <A>(meter: CallMeter | undefined, start: () => A): A =>
   }
 }
 
-/** From now on, the rows that `reader` returns count for the meter. */
+/** Attaches the meter to a snapshot or transaction, so that the rows read through `reader` are counted from now on. */
 export const attachMeter = (reader: object, meter: CallMeter | undefined): void => {
   if (meter === undefined) return
   isUsed = true
@@ -42,7 +43,10 @@ export const onRowsRead = (reader: object, rows: number): void => {
   if (meter !== undefined) meter.rowsRead += rows
 }
 
-/** For the body of a transaction of the call whose meter `holder` has. A call with several reports the most runs of one. */
+/**
+ * Wraps the body of a transaction so that its attempts and reads are counted by the meter attached to `holder`. If a
+ * call runs several transactions, the meter keeps the highest number of attempts.
+ */
 export const metered = <Txn extends object, A>(holder: object, body: (txn: Txn) => A): ((txn: Txn) => A) => {
   const meter = meterOf(holder)
   if (meter === undefined) return body

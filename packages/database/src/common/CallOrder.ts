@@ -1,32 +1,40 @@
 /**
- * The calls of one transaction take effect in the order in which the program has made them, whether it awaits them or
- * not. A read waits for the earlier writes, and does not see later ones. Reads do not wait for each other.
+ * Orders the calls of one transaction: they take effect in the order in which the program has made them, whether or not
+ * the program awaits them. A read waits for earlier writes, and does not see later writes. Reads do not wait for each
+ * other.
  *
- * An asynchronous schema can use the transaction while it checks a write. Its calls count as a part of that write,
- * and so do not wait for it.
+ * An asynchronous schema can use the transaction while it validates a write. The schema's calls count as a part of that
+ * write, so they do not wait for the write.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { callingTransaction, contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
 import type { OnLateWrite } from "./lateWrites.ts"
 
 interface Part {
-  /** Unset when the part has ended, because a timer that it has started keeps its context. */
+  /**
+   * The order to which the part belongs. Unset when the part has ended, because a timer that was started within the
+   * part keeps the part's async context.
+   */
   order: CallOrder | undefined
-  /** The calls of a queue's schema wait for earlier calls, like those of the program. */
+  /** True for the schema of a queue, whose calls wait for earlier calls just as the program's calls do. */
   readonly isInLine: boolean
 }
 
 /**
- * The most event-loop ticks for which a commit waits for a task that does not call the transaction any more. Such a task may be a
- * loop that reads through `db` until the commit has happened.
+ * The most event-loop ticks that a commit waits for an unawaited task that has stopped calling the transaction. The
+ * wait is bounded because such a task may be a loop that reads through `db` until the commit has happened.
  */
 const idleTicksMax = 128
 /**
- * A task can also wait for another caller, such as a loader that it shares. That caller cannot be told from an endless
- * loop, so the commit waits for this many calls of each one. The count is per caller, so that other traffic does not use it up.
+ * How many calls each other caller may make while a commit waits for an unawaited task. The task may depend on another
+ * caller, such as a shared loader, but such a caller cannot be distinguished from an endless loop. The count is per
+ * caller, so that unrelated traffic does not use it up.
  */
 const otherCallsMax = 1_024
-/** Without a sign of a task, they get only these ticks and calls, so that a loop hardly delays an ordinary commit. */
+/**
+ * The ticks and calls for which a commit waits for other callers if there is no sign of an unawaited task. The limits
+ * are low, so that an unrelated loop hardly delays an ordinary commit.
+ */
 const withoutTask = { ticks: 2, otherCalls: 32 }
 
 const resolved: Promise<void> = Promise.resolve()
@@ -35,18 +43,20 @@ let context: AsyncLocalStorage<Part> | undefined
 let openParts = 0
 
 export class CallOrder {
-  /** The last call in the line. The time limit of the transaction bounds their number. */
+  /** The last call in the queue of ordered calls. The transaction's timeout bounds the length of this queue. */
   private last: { startNext: (() => void) | undefined } | undefined
   private open = 0
-  /** A read joins the line only behind a write, so any call that ends here shows that there was one. */
+  /** Set when any queued or tracked call ends. That implies a write, because a read is queued only behind a write. */
   private hasWritten = false
   private onSettled: (() => void) | undefined
   /** The ticks for which the commit has waited for delayed calls since the last call on the transaction. */
   private idleTicks = 0
-  /** The calls that each other caller could make in those ticks. */
+  /** How many calls each other caller was allowed to make during `idleTicks`. */
   private otherCalls = 0
   private hasFunctionEnded = false
-  /** A call has ended after the function, so the function has left a task running. */
+  /**
+   * True if the transaction was used after its function had returned, which shows that an unawaited task is running.
+   */
   private hasTask = false
   private readonly onLateWrite: OnLateWrite | undefined
 
@@ -68,21 +78,28 @@ export class CallOrder {
     return part?.order === this ? part : undefined
   }
 
-  /** Call it for each read of the transaction. */
+  /** Records activity on the transaction. Must be called for each read. */
   onRead(): void {
     this.onActivity()
   }
 
-  /** Call it when the program starts a write, and not for the further writes that this one consists of. */
+  /**
+   * Reports a write that starts after the transaction's function has returned. Must be called for each write that the
+   * program starts, but not for the internal writes that make up such a write.
+   */
   onWrite(collection: string | undefined): void {
     if (this.onLateWrite === undefined || this.callingPart !== undefined) return
-    // The function's return is noticed in a microtask. That one runs before this one exactly if the return came first.
+    // `hasFunctionEnded` is set in a microtask after the function returns. That microtask runs before the callback
+    // below exactly if the function returned before this write started.
     void resolved.then(() => {
       if (this.hasFunctionEnded) this.onLateWrite?.(collection)
     })
   }
 
-  /** Runs the schema of a queue, so that `onWrite` can tell its writes from those of the program. */
+  /**
+   * Runs the schema of a queue as a part, so that `onWrite` can distinguish the schema's writes from the program's
+   * writes.
+   */
   asMessageCheck<A>(check: () => A): A {
     return this.isInPart ? check() : this.asPart(check, true)
   }
@@ -122,8 +139,8 @@ export class CallOrder {
   }
 
   /**
-   * Resolves when no call is open. Returns undefined if that is so already. The end of a call can make the program start
-   * another one, as in `forEach(async ...)`, so it looks again in the next event-loop tick.
+   * Resolves when no call is open, or returns undefined if no call is open now. The end of a call can make the program
+   * start another call, as in `forEach(async ...)`, so this method checks again in the next event-loop tick.
    */
   settled(): Promise<void> | undefined {
     if (this.open === 0) return undefined
@@ -135,9 +152,10 @@ export class CallOrder {
   }
 
   /**
-   * Works like `settled`, for a function of the program. A task that it has not awaited can be between two of its calls
-   * just when the function ends. No call is open then, so this first lets all pending microtasks run. A loop of reads
-   * cannot prolong that, because the budget of the tick delays its calls. A transaction that only reads does not wait.
+   * Like `settled`, but used when the program's transaction function has returned. At that moment an unawaited task can
+   * be between two of its calls, so that no call is open. This method therefore first lets all pending microtasks run.
+   * A loop of reads cannot prolong that wait, because the tick's call budget (CallBudget.ts) delays the loop's calls. A
+   * read-only transaction does not wait.
    */
   settledWithFollowUps(): Promise<void> | undefined {
     this.hasFunctionEnded = true
@@ -145,7 +163,10 @@ export class CallOrder {
     return new Promise((resolve) => localProcess.nextTick(() => resolve(this.followUpsSettled())))
   }
 
-  /** The budget can also delay a call of the task, which then continues in the next tick. */
+  /**
+   * Waits for open calls, and also for calls that the call budget has delayed until the next tick, because a delayed
+   * call may belong to an unawaited task.
+   */
   private followUpsSettled(): Promise<void> | undefined {
     const waiting = this.settled() ?? this.delayedCalls()?.then(yieldToEventLoop)
     return waiting?.then(() => this.followUpsSettled())

@@ -1,14 +1,19 @@
-/** The time of this process, for leases and waiting. Times that are stored are those of the cluster (`timestamps.ts` of @reefkv/format). */
+/**
+ * The local clock of this process, used for leases and waits. Stored times come from the cluster's clock instead
+ * (`timestamps.ts` of @reefkv/format).
+ */
 import { realTimers } from "@reefkv/client/parts"
 
 export interface Clock {
-  /** Milliseconds since some moment. It does not follow changes of the machine's date. */
+  /**
+   * Returns monotonic milliseconds since an arbitrary moment. Changes of the machine's date do not affect the result.
+   */
   nowMs(): number
-  /** Ends early if the signal is aborted. It does not keep the process alive. */
+  /** Sleeps for `ms`, or until the signal is aborted. The sleep does not keep the process alive. */
   pause(ms: number, signal?: AbortSignal): Promise<void>
 }
 
-/** `setTimer` returns the function that cancels the timer. */
+/** Builds a clock from a time source and a timer. `setTimer` returns the function that cancels the timer. */
 export const makeClock = (nowMs: () => number, setTimer: (ms: number, ring: () => void) => () => void): Clock => ({
   nowMs,
   pause: (ms, signal) =>
@@ -27,18 +32,24 @@ export const makeClock = (nowMs: () => number, setTimer: (ms: number, ring: () =
 /** The longest timeout of a JavaScript timer. */
 export const timerMsMax = 2 ** 31 - 1
 
-/** While a test has faked the timers, a pause looks this often whether the test has let its time pass. */
+/**
+ * While a test uses fake timers, `pause` checks at this interval whether the fake time has reached the end of the
+ * pause.
+ */
 const fakeTimeCheckMs = 10
 const setTimeoutAtLoad = globalThis.setTimeout
 export const areTimersFaked = (): boolean =>
   globalThis.setTimeout !== setTimeoutAtLoad || "clock" in globalThis.setTimeout
 
 export interface MovableClock extends Clock {
-  /** Lets the time pass at once. */
+  /** Moves the clock forward by `ms`, and ends the pauses that are then due. */
   advance(ms: number): void
 }
 
-/** `node:timers/promises` has such a pause too, but Bun takes 8 ms to load it. */
+/**
+ * Creates a clock on the real timers. It does not use `node:timers/promises`, because Bun takes 8 ms to load that
+ * module.
+ */
 export const makeRealClock = (): MovableClock => {
   let aheadMs = 0
   const nowMs = (): number => Number(realTimers.monotonicNanos()) / 1e6 + aheadMs
@@ -70,5 +81,8 @@ export const makeRealClock = (): MovableClock => {
 
 export const realClock: Clock = makeRealClock()
 
-/** The time of an embedded store, and a timestamp that sees all commits and costs no write to the disk. */
+/**
+ * Returns the current time of an embedded store, and a timestamp that sees all commits. Getting this timestamp needs no
+ * disk write.
+ */
 export type PeekTime = () => { readonly timestamp: bigint; readonly nowMs: number } | undefined

@@ -1,4 +1,7 @@
-/** Iterates over the items of pages. An async generator would take several promises for each item, as long as it takes to read a row. */
+/**
+ * Iterates over the items of pages. This is not an async generator, because a generator creates several promises per
+ * item, which takes as long as reading a row.
+ */
 import { withCaller } from "./callerStack.ts"
 
 const done: IteratorReturnResult<undefined> = { done: true, value: undefined }
@@ -9,10 +12,13 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
   private page: ReadonlyArray<Item> = []
   private at = 0
   private isOver = false
-  /** The last call that has to wait. Calls that overlap are answered in their order. */
+  /**
+   * The promise of the latest call that could not be answered at once. Overlapping calls are chained to this promise,
+   * so that they resolve in order.
+   */
   private waiting: Promise<unknown> | undefined
 
-  /** `make` is called when an item is asked for. If it fails, the iteration ends. */
+  /** `make` converts each item when the consumer asks for the item. If `make` fails, the iteration ends. */
   constructor(pages: AsyncIterator<ReadonlyArray<Item>>, make: (item: Item) => A | Promise<A>) {
     this.pages = pages
     this.make = make
@@ -39,7 +45,9 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
     return this.afterEarlierCalls(() => this.end())
   }
 
-  /** Without it, `yield*` would replace the error by a TypeError. */
+  /**
+   * Ends the iteration and rethrows the error. Without this method, `yield*` would replace the error by a TypeError.
+   */
   async throw(error: unknown): Promise<never> {
     await this.return()
     throw error

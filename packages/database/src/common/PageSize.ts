@@ -1,4 +1,7 @@
-/** Bounds work on many rows by their bytes as well as by their number. The sizes of rows are known only after they were read. */
+/**
+ * Chooses how many rows to read per page, so that a page is bounded in bytes as well as in rows. The number adapts from
+ * page to page, because the size of a row is known only after the row has been read.
+ */
 
 /** A page ends with the row that reaches this size. */
 export const pageBytesMax = 2 ** 20
@@ -16,12 +19,18 @@ export class PageSize {
     this.rowsMax = rowsMax
   }
 
-  /** For a read that mostly needs one page. Short results before it do not make it ask for only a few small rows. */
+  /**
+   * How many rows to request for a read that usually needs only one page. Earlier short results lower `rows`, but if
+   * the rows are small, this number stays high enough for a typical result.
+   */
   get rowsOfFirstPage(): number {
     return Math.max(this.rows, Math.min(this.rowsMax, this.fitting, firstRows * growth))
   }
 
-  /** Returns the first of the rows that make one page, and chooses the next number by the sizes of all. */
+  /**
+   * Returns the leading rows that fit into one page. Also adjusts the number of rows to request next, from the average
+   * size of all given rows.
+   */
   cut<Row>(rows: ReadonlyArray<Row>, bytesOf: (row: Row) => number): ReadonlyArray<Row> {
     let bytes = 0
     let count = 0
@@ -29,13 +38,14 @@ export class PageSize {
       if (bytes < pageBytesMax) count += 1
       bytes += bytesOf(row)
     }
-    // Few rows say little about the next ones, so the number grows only with what was seen.
+    // A small sample says little about the size of later rows, so the next request is also limited to a multiple of the
+    // number of rows just read.
     this.fitting = bytes === 0 ? firstRows : Math.ceil((pageBytesMax * rows.length) / bytes)
     this.rows = Math.min(this.rowsMax, this.rows * growth, Math.max(firstRows, rows.length * growth), this.fitting)
     return rows.slice(0, count)
   }
 
-  /** After a page of this many rows has had a conflict. */
+  /** Reduces the page size after a transaction on a page of `rows` rows has had a conflict. */
   shrink(rows: number): void {
     this.rows = Math.max(1, Math.floor(rows / growth))
   }

@@ -1,14 +1,17 @@
 /**
- * Varies the plans of `find` between the runs of one transaction or live query. Estimates show which source is small,
- * but not which one other writers leave alone. So a run that their writes have wasted is followed by another policy.
+ * Varies the query plans of `find` between the runs of one transaction or live query. Estimates show which source of
+ * rows is small, but not which source is free of concurrent writes. So after a concurrent write has invalidated a run,
+ * the next run uses another policy.
  */
 import { packKey, tuplesWith } from "@reefkv/format"
 import { keyInRange } from "@reefkv/wire"
 
 /**
- * - `cheapest` leaves the first source for a cheaper one.
- * - `first` keeps a small first source, unless the cheaper one is a part of it, or the write was in it too.
- * - `patient` keeps even a large first source. It is slow, and so comes last.
+ * Decides whether a `find` switches from its first source of rows to a cheaper source.
+ * - `cheapest` switches to the cheaper source.
+ * - `first` keeps a small first source. It still switches if the cheaper source is a part of the first source, or if
+ *   the conflicting write was in the first source too.
+ * - `patient` keeps the first source even if it is large. This policy is slow, so it is tried last.
  */
 export type PlanPolicy = "cheapest" | "first" | "patient"
 
@@ -23,7 +26,10 @@ export const transactionPolicies: ReadonlyArray<PlanPolicy> = [
   "patient"
 ]
 
-/** A live query cannot fail for conflicts, and would pay for a slow policy at each change. */
+/**
+ * The policies of a live query. `patient` is left out, because a live query cannot fail with a conflict, and would pay
+ * for the slow policy at each change.
+ */
 export const livePolicies: ReadonlyArray<PlanPolicy> = ["cheapest", "first"]
 
 export interface PlanChoice {
@@ -34,11 +40,14 @@ export interface PlanChoice {
 export class PlanRotation {
   /** The stored key whose change has led to this policy, if it is known. */
   changedKey: Uint8Array | undefined
-  /** Whether the policy `first` avoids that change for any `find` of this run. Undefined until one has checked. */
+  /**
+   * Whether the policy `first` avoids reading `changedKey` in any `find` of this run. Undefined until a `find` has
+   * checked.
+   */
   avoidsChange: boolean | undefined
   private readonly policies: ReadonlyArray<PlanPolicy>
   private position = 0
-  /** By the name of each collection in which a `find` has had more than one source. */
+  /** The collections in which a `find` could choose between several sources, by name. */
   private choices: Map<string, PlanChoice> | undefined
 
   constructor(policies: ReadonlyArray<PlanPolicy>) {
@@ -49,7 +58,10 @@ export class PlanRotation {
     return this.policies[this.position] as PlanPolicy
   }
 
-  /** A policy that was of no use is tried again after the next wasted run. */
+  /**
+   * Ends a run. If the policy `first` did not avoid the changed key, steps back, so that the next `advance` selects
+   * `first` again.
+   */
   onRunEnd(): void {
     if (this.avoidsChange === false && this.policy === "first") this.position -= 1
     this.avoidsChange = undefined
@@ -68,7 +80,10 @@ export class PlanRotation {
     return choice
   }
 
-  /** Undefined if no policy changes whether a run reads this stored key. */
+  /**
+   * Returns the choice for the collection that contains this stored key. Returns undefined if the policy has no effect
+   * on whether a run reads the key.
+   */
   choiceAt(key: Uint8Array | undefined): PlanChoice | undefined {
     if (key === undefined) return undefined
     for (const [collection, choice] of this.choices ?? []) {

@@ -1,17 +1,24 @@
 /**
- * When the lease of a lock or a message is renewed, and when it counts as lost.
+ * Decides when the lease of a lock or a message is renewed, and when the lease counts as lost.
  *
- * A process that computes without a pause can miss the end of its lease. That alone loses nothing, as no other process may have
- * wanted it. So the lease is renewed late, and is over only if the store has failed to answer while this process was listening.
+ * A process that blocks its event loop can miss the end of its lease. That alone does no harm, because no other process
+ * may have taken the lock or message meanwhile. So the renewal is still attempted, and the lease counts as lost only if
+ * the store has failed to answer while this process was not blocked.
  */
 import { type Clock, timerMsMax } from "./Clock.ts"
 
-/** Renewals in the time of a lease. */
+/** How many times a lease is renewed within its duration. */
 const renewals = 3
-/** The share of a lease that must be left when its work begins, because the clock of the database is not exactly ours. */
+/**
+ * The fraction of a lease that must remain when work under the lease begins. This margin is needed because the
+ * database's clock and the local clock can differ.
+ */
 const leftShareMin = 0.1
 
-/** Whether work may begin under a lease. The answer that grants a lease can arrive after another process has taken over. */
+/**
+ * Returns whether enough of a lease remains to begin work. The reply that grants a lease can arrive so late that
+ * another process has already taken over.
+ */
 export const hasTimeLeft = (clock: Clock, leaseMs: number, endMs: number): boolean =>
   endMs - clock.nowMs() > leaseMs * leftShareMin
 
@@ -19,7 +26,7 @@ export class Renewals {
   private readonly clock: Clock
   private readonly leaseMs: number
   private readonly intervalMs: number
-  /** Both are by the clock: the end of the lease, and the start of the last attempt. */
+  /** The end of the lease. Like `startMs`, the start of the last renewal attempt, it is a time of `clock`. */
   private endMs: number
   private startMs = 0
   private isOver = false
@@ -34,23 +41,24 @@ export class Renewals {
 
   untilDue(signal: AbortSignal): Promise<void> {
     const { clock, endMs, hasFailed, intervalMs, isOver } = this
-    // If the store was slow to give the lease, little of it is left, and the attempt needs that time. After a failure the pause comes first.
+    // Renew at least one interval before the lease ends, so that the attempt has enough time even if the store was slow
+    // to grant the lease. After a failed attempt, however, pause before the retry.
     const lastMs = hasFailed ? endMs : endMs - intervalMs
     return clock.pause(isOver ? intervalMs : Math.min(intervalMs, Math.max(0, lastMs - clock.nowMs())), signal)
   }
 
   /**
-   * Whether the lease has ended in the pause after a failed attempt. Call it before the next attempt, which can take a
-   * third of a lease to fail too.
+   * Returns whether the lease has ended during the pause after a failed attempt. Call this method before the next
+   * attempt, because that attempt can take another third of the lease to fail.
    */
   isOverAfterPause(): boolean {
     return this.hasFailed && this.isOverAfterFailure()
   }
 
-  /** Returns the time that the attempt may take. */
+  /** Records the start of a renewal attempt, and returns the timeout for the attempt. */
   begin(): number {
     this.startMs = this.clock.nowMs()
-    // A transaction refuses a longer time limit.
+    // A transaction refuses a timeout above `timerMsMax`.
     return Math.min(timerMsMax, this.startMs < this.endMs ? this.endMs - this.startMs : this.intervalMs)
   }
 
@@ -62,7 +70,7 @@ export class Renewals {
 
   isOverAfterFailure(): boolean {
     const nowMs = this.clock.nowMs()
-    // An attempt that fails long after its deadline was held up by this process.
+    // If an attempt fails long after its deadline, this process was blocked, and the store is not at fault.
     const wasBlocked = this.startMs < this.endMs && nowMs > this.endMs + this.intervalMs
     this.hasFailed = true
     this.isOver = nowMs >= this.endMs && !wasBlocked

@@ -5,18 +5,24 @@
  */
 import { yieldToEventLoop } from "@reefkv/client/internal"
 
-/** The work of one slice. It is a count and not a time, so that a simulated run is deterministic. */
+/**
+ * The number of rows in one slice. A slice is measured in rows and not in time, so that a simulated run is
+ * deterministic.
+ */
 export const rowsPerYield = 2_048
 
 export class TimeSlices {
   private rows: number
 
-  /** `rows` is the work that was done in this slice already. */
+  /** `rows` is the number of rows that were already processed in the current slice. */
   constructor(rows = 0) {
     this.rows = rows
   }
 
-  /** Call it before the work on `rows` rows. If they do not fit into this slice, it returns a promise of the next one. */
+  /**
+   * Must be called before `rows` rows are processed. If they do not fit into the current slice, returns a promise that
+   * resolves when the next slice begins.
+   */
   before(rows: number): Promise<void> | undefined {
     const isUsedUp = this.rows > 0 && this.rows + rows > rowsPerYield
     this.rows = isUsedUp ? rows : this.rows + rows

@@ -1,8 +1,10 @@
 /**
- * Aborts `target` if `source` is aborted before `ended`, which must follow `source` and be aborted in the end in any case.
+ * Forwards an abort from `source` to `target`, without adding a listener to `source`. The listener is added to `ended`
+ * instead, so the caller must abort `ended` when `source` is aborted, and in any case when the work is over.
  *
- * A user's function must not get a signal of `AbortSignal.any` with a source that lives as long as the database. Node keeps such a signal,
- * and all that its listeners hold, until that source is aborted.
+ * `AbortSignal.any` is no alternative for a signal that a user's function receives, if `source` lives as long as the
+ * database. Node would keep the combined signal, and everything that its listeners reference, until `source` is
+ * aborted.
  */
 export const abortWith = (source: AbortSignal, target: AbortController, ended: AbortSignal): void => {
   const follow = (): void => {

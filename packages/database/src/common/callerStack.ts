@@ -1,20 +1,25 @@
 /**
- * Adds the program's lines to the stack of an error. Most errors arise in a later event-loop tick, where the stack has only
- * ReefKV's functions. A runtime knows which functions await a promise, so a call that succeeds captures nothing.
+ * Adds the calling program's frames to the stack trace of an error. Most errors arise in a later event-loop tick, where
+ * the stack has only ReefKV's functions. The frames come from the runtime's async stack trace after a failure, so a
+ * successful call does not need to capture a stack.
  */
 import { localProcess } from "@reefkv/client/internal"
 import { CollectionError, KvError } from "./errors.ts"
 import { onProgramCall } from "./programCalls.ts"
 
-/** An error passes through nested transactions and locks, and each of them adds its caller. */
+/**
+ * The most callers that are added to one stack trace. An error can pass through nested transactions and locks, each of
+ * which adds its caller.
+ */
 const callersMax = 4
 
-/** How many callers the stack of an error has. */
+/** How many callers have been added to the stack trace of each error. */
 const callers = new WeakMap<Error, number>()
 
 /**
- * Every call of a program passes here, so it is also counted for the budget of the event-loop tick (CallBudget.ts of the client).
- * `passesOn`: the error must stay the same object, because it is that of a transaction or of a function of the program.
+ * Awaits `call`, and adds the caller's frames to its error. Every call of a program passes through here, so this
+ * function also counts the call against the budget of the event-loop tick (CallBudget.ts of the client). Set `passesOn`
+ * if the error must not be copied, because it comes from a transaction or from a callback of the program.
  */
 export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise<A> => {
   onProgramCall()
@@ -24,7 +29,7 @@ export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise
     return result
   } catch (thrown) {
     if (!(thrown instanceof KvError || thrown instanceof CollectionError)) throw thrown
-    // Calls that have shared a request fail with one error.
+    // Calls that have shared a request fail with the same error object, so each further caller gets a copy.
     const error = callers.has(thrown) && !passesOn ? copyOfError(thrown) : thrown
     const count = callers.get(error) ?? 0
     if (count === 0) ownStacks.set(error, error.stack)
@@ -38,10 +43,10 @@ export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise
   }
 }
 
-/** The stacks without callers. */
+/** The original stack trace of each error, before callers were added. */
 const ownStacks = new WeakMap<Error, string | undefined>()
 
-/** The copy has the stack without the lines of callers. */
+/** Copies an error. The copy has the original stack trace, without the frames that `withCaller` has added. */
 export const copyOfError = (error: Error): Error => {
   const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error))
   const stack = { value: ownStacks.get(error) ?? error.stack, configurable: true, writable: true }

@@ -1,4 +1,7 @@
-/** Waits for changes of keys, with the watch of the store, and at long intervals without it: it may have been interrupted. */
+/**
+ * Waits for changes of keys by means of the store's watch. A waiter also polls at this long interval, because the watch
+ * may have been interrupted.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import { onUnordered } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
@@ -7,17 +10,20 @@ import type { Lifetime } from "./Background.ts"
 import { KvError } from "./errors.ts"
 
 export const lookAgainMs = 5_000
-/** A store that reports a lost history is serving, so the next watch can begin soon. */
+/**
+ * The delay before a new watch after the error `history-restored`. The delay is short, because a store that reports
+ * this error is reachable.
+ */
 const afterLossMs = 100
 
 export interface Changes {
-  /** Ends after a change since the last call, or after `ms`. It can end without a reason. */
+  /** Resolves when a key has changed since the previous call, or after `ms`. Spurious wake-ups are possible. */
   next(ms: number): Promise<void>
 }
 
 type Keys = Range | { readonly prefix: Uint8Array }
 
-/** Watches the keys until the signal. */
+/** Watches the keys until the signal is aborted. */
 export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Lifetime): Changes => {
   const alarm = new Alarm(clock)
   const notify = (): void => alarm.ring()
@@ -26,10 +32,10 @@ export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Li
   return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
-/** "gap": earlier changes may not have been reported. On TiKV, a change can be reported twice. */
+/** A change of a key, or "gap" if earlier changes may have been missed. On TiKV, a change can be reported twice. */
 export type Notice = { readonly type: "put" | "delete"; readonly key: Uint8Array; readonly revision?: bigint } | "gap"
 
-/** Calls `notify` after each change, until the signal. */
+/** Calls `notify` after each change, until the signal is aborted. */
 export const watch = async (
   store: ByteStore,
   keys: Keys,
@@ -47,11 +53,11 @@ export const watch = async (
         since,
         signal
       })
-      // The caller has to look once more: older changes are not reported.
+      // The new watch does not report older changes, so the caller has to read the keys again.
       if (given === undefined) notify("gap")
       for await (const change of changes) notify(change)
     } catch (error) {
-      // The caller looks at intervals too, so it misses nothing for long.
+      // The watch is restarted after any error. Meanwhile the caller's polling still finds the changes.
       if (error instanceof KvError && error.code === "history-restored") pauseMs = afterLossMs
     }
     await clock.pause(pauseMs, signal)

@@ -2,7 +2,10 @@
 import { Predicate } from "effect"
 import { KvError, type KvErrorCode } from "./errors.ts"
 
-/** By tag, because these packages are loaded on first use. */
+/**
+ * Maps the tag and the code or reason of an error to a `KvErrorCode`. Tags are used instead of the error classes,
+ * because the packages that define those classes are loaded on first use.
+ */
 const codes: Readonly<Record<string, KvErrorCode>> = {
   "ArchiveError damaged": "damaged",
   "ArchiveError wrong-key": "wrong-key",

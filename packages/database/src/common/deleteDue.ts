@@ -1,7 +1,10 @@
 /**
- * Works through a list of expiries, in small transactions. All collections or counters share the list. A store shows a client only the
- * entries of its rights, but a client that may read all keys also sees entries that it may not delete. It leaves them to other programs.
- * An entry or a row that cannot be read fails the run, but only after the entries of all other owners are deleted.
+ * Deletes the due entries of an expiry list, in small transactions. One list is shared by all collections, or by all
+ * counters. The collection or counter to which an entry belongs is its owner.
+ *
+ * A store shows a client only the entries that its access rights cover. A client that may read all keys can still see
+ * entries that it may not delete, and leaves those entries to other programs. An unreadable entry or row fails the run,
+ * but only after the entries of all other owners are deleted.
  */
 
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
@@ -12,14 +15,16 @@ import { pageBytesMax } from "./PageSize.ts"
 
 /** The most entries in one transaction. */
 const pageEntries = 64
-/** A run ends after it has had to skip the entries of so many owners. */
+/** A run ends after it has had to skip the entries of this many owners. */
 const skippedOwnersMax = 256
 
 export interface ExpiryList {
   readonly between: (fromMs: number, toMs: number) => Range
-  /** The name by which the right for an entry is given. */
+  /** Returns the name of the entry's owner. Access rights to the entry are granted by this name. */
   readonly ownerOf: (entry: Uint8Array) => string
-  /** Deletes the entry and what has expired with it. Returns how many bytes it has read for that. */
+  /**
+   * Deletes the entry and the expired data that it refers to. Returns the number of bytes that were read in doing so.
+   */
   readonly remove: (txn: KvTransaction, entry: Uint8Array, value: Uint8Array) => number | Promise<number>
 }
 
@@ -32,7 +37,7 @@ const ownerIn = (list: ExpiryList, entry: Uint8Array): string => {
   }
 }
 
-/** Deletes what has expired since `fromMs`. Returns the time up to which it has done so. */
+/** Deletes the data that has expired since `fromMs`. Returns the time up to which all due entries were processed. */
 export const deleteDue = async (
   store: ByteStore,
   list: ExpiryList,
@@ -45,17 +50,21 @@ export const deleteDue = async (
   try {
     if ((await snapshot.scan({ ...range, limit: 1 }).toArray()).length === 0) return untilMs
   } catch (error) {
-    // Stores of earlier releases show the list only to clients that may read all of it.
+    // Stores of earlier releases refuse the scan unless the client may read the whole list.
     if (isOutsideRights(error)) return fromMs
     throw error
   }
-  // A restore also writes entries that were due before `fromMs`.
+  // Delete nothing during a restore. The next run starts from time 0, because a restore also writes entries that were
+  // due before `fromMs`.
   if (await isRestoring(store)) return 0
-  /** Set by the first failure. From then on each transaction has the entries of one `owner`, so a failure tells which one it is. */
+  /**
+   * The owners whose entries are skipped. The first failure creates this set. From then on each transaction handles the
+   * entries of a single `owner`, so that a further failure identifies the owner to skip.
+   */
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined
   let owner: string | undefined
-  /** Returns the last entry that is done, or undefined at the end of the range. */
+  /** Deletes one page of entries. Returns the last processed entry, or undefined at the end of the range. */
   const deletePage = async (txn: KvTransaction): Promise<Uint8Array | undefined> => {
     owner = undefined
     const page = await txn.scan({ ...range, limit: pageEntries }).toArray()

@@ -1,4 +1,4 @@
-/** Times in words: `"30s"`, `"5m"`. */
+/** Parses durations such as `"30s"` and `"5m"`. */
 
 import { shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
@@ -8,10 +8,10 @@ import { KvError } from "./errors.ts"
 /** A number and its unit: milliseconds, seconds, minutes, hours or days. */
 export type Duration = `${number}${"ms" | "s" | "m" | "h" | "d"}`
 
-/** A thousand years. Later times have no date. */
+/** The longest duration: a thousand years. The limit keeps the resulting times within the range of dates. */
 export const msMax = 365_000 * unitMs.d
 
-/** Milliseconds. `option` is named in the error. */
+/** Converts a duration to milliseconds. Throws an error that names `option` if the duration is invalid. */
 export const millisOf = (option: string, duration: Duration, leastMs = 1): number => {
   const ms = (typeof duration === "string" ? parseDuration(duration) : undefined) ?? Number.NaN
   if (ms >= leastMs && ms <= msMax) return ms
@@ -20,7 +20,10 @@ export const millisOf = (option: string, duration: Duration, leastMs = 1): numbe
   throw new KvError({ reason: "invalid-argument", message: terminalLine(message) })
 }
 
-/** For a value such as `0` or `"-5m"`, which a correct unit alone would not repair. */
+/**
+ * Returns "positive " or "non-negative " for the error message if the value has the wrong sign, such as `0` or `"-5m"`.
+ * Correcting only the unit would not make such a value valid.
+ */
 const missedSign = (duration: unknown, leastMs: number): string => {
   const amount = typeof duration === "string" || typeof duration === "number" ? Number.parseFloat(`${duration}`) : 1
   if (leastMs > 0) return amount <= 0 ? "positive " : ""

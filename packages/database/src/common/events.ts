@@ -1,4 +1,4 @@
-/** What happens without a call that could report it. */
+/** The events of a database, which report what no call can return as a result or an error. */
 
 import { warnOfListener, warnOfRejection } from "@reefkv/client/internal"
 import { type KeyPart, shown, textOf } from "@reefkv/format"
@@ -17,9 +17,15 @@ interface JobFailure {
 export type DatabaseEvent =
   /** The new indexes of a collection are filled, and searches use them. */
   | { readonly type: "indexes-filled"; readonly collection: string }
-  /** The rows do not fit a new index, so searches read all rows. Correct the rows and call `indexed`. */
+  /**
+   * Existing rows violate a new index, so the index is not used and searches read all rows. Correct the rows and call
+   * `indexed`.
+   */
   | { readonly type: "index-refused"; readonly collection: string; readonly error: CollectionError }
-  /** A `put` has kept a stored value that the schema would change. The collection's option `fresh` decides that. */
+  /**
+   * A `put` has kept a stored value that the schema would change. The collection's option `fresh` controls whether such
+   * values are kept.
+   */
   | {
       readonly type: "transform-skipped"
       readonly collection: string
@@ -30,7 +36,10 @@ export type DatabaseEvent =
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** A read has used a definition with a reference that is not enforced yet. It is sent once per collection. */
   | { readonly type: "reference-not-stored"; readonly collection: string; readonly message: string }
-  /** Old rows lack a value that a default, a transform or a migration makes. `field` is empty for a migration. */
+  /**
+   * Old rows do not store a value that a default, a transform or a migration computes. `field` is empty for a
+   * migration.
+   */
   | { readonly type: "value-not-stored"; readonly collection: string; readonly field: string; readonly message: string }
   /**
    * A write has dropped a stored field that its schema does not know, and that the program has not removed. `field` is the
@@ -50,9 +59,9 @@ export type DatabaseEvent =
       readonly message: string
     }
   /**
-   * A search has a value or a bound of a type that the schema rules out for `field`, such as a string for a date. It
-   * still runs, and can return too many rows or none. Each such call sends the event, which does not contain the value.
-   * Without `onEvent`, each index is printed once.
+   * A search has a value or a bound of a type that the schema rules out for `field`, such as a string for a date. The
+   * search still runs, and can return too many rows or none. Each such call sends the event, which does not contain the
+   * value. Without `onEvent`, a warning is printed once per index.
    */
   | {
       readonly type: "search-type-mismatch"
@@ -63,7 +72,8 @@ export type DatabaseEvent =
     }
   /**
    * The program has started a write on `tx` after the transaction's function returned, so the transaction may commit
-   * without it. `collection` names the collection or queue, and is empty for a counter. Each `db` sends the event once.
+   * without the write. `collection` names the collection or queue, and is empty for a counter. Each `db` sends the
+   * event once.
    */
   | { readonly type: "task-not-awaited"; readonly collection: string; readonly message: string }
   /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
@@ -96,33 +106,43 @@ export type DatabaseEvent =
   /** The message of the preceding `job-failed` event has become a dead letter. */
   | ({ readonly type: "job-dead" } & JobFailure)
   /**
-   * A `send` has only returned its `id`, because a job with that id is running. That job may already have read what the
-   * message was about. The event is sent after the commit. A job sends its own successor with `job.again`.
+   * A `send` has returned its `id` without sending the message, because a job with that id is running. The running job
+   * may already have read the data that the message was about. The event is sent after the commit. To send its own
+   * successor, a job uses `job.again`.
    */
   | { readonly type: "send-dropped"; readonly queue: string; readonly id: string }
-  /** `repeat` has stored a `cron` or `timeZone` that people mean differently. The message says how it was read. */
+  /**
+   * `repeat` has stored a `cron` or `timeZone` that can be understood in several ways. The message says how it was
+   * interpreted.
+   */
   | { readonly type: "schedule-ambiguous"; readonly queue: string; readonly name: string; readonly message: string }
   /**
-   * Several processes have died while this message was running, so its next attempt runs alone. Until then and during
-   * it, the consumers of this database start no other jobs of its queue.
+   * Several processes have died while the job for this message was running, so its next attempt runs alone. Until that
+   * attempt has ended, the consumers of this database start no other jobs of the queue.
    */
   | { readonly type: "job-suspected"; readonly queue: string; readonly id: string; readonly attempt: number }
   /**
    * The continuous backup is stalled: it fails, it is more than 30 seconds behind, or no process runs its writer. The
-   * event is repeated every ten minutes, and for a new cause.
+   * event is repeated every ten minutes, and whenever the cause changes.
    */
   | { readonly type: "backup-stalled"; readonly message: string; readonly status: BackupStatus }
-  /** The continuous backup sends each change: for the first time since `open`, or again after `backup-stalled`. */
+  /**
+   * The continuous backup has caught up and sends each change. The event is sent the first time after `open`, and after
+   * each recovery from `backup-stalled`.
+   */
   | { readonly type: "backup-current"; readonly status: BackupStatus }
   /** The continuous backup of an embedded database has written a base backup, which is a copy of all data. */
   | { readonly type: "backup-base"; readonly message: string }
-  /** The archive of an embedded database cannot restore some times, or unsent writes were set aside. The message says why. */
+  /**
+   * The archive of an embedded database cannot be restored to some points in time, or unsent writes were set aside. The
+   * message says why.
+   */
   | { readonly type: "backup-gap"; readonly message: string }
   /** The backup works, but the archive's server is unsafe. */
   | { readonly type: "backup-warning"; readonly message: string }
-  /** Another database has taken over the archive, so this one is a standby. */
+  /** Another database has taken over the archive, so this database is now a standby. */
   | { readonly type: "backup-superseded"; readonly message: string }
-  /** This database has taken the archive from a holder that did not answer. */
+  /** This database has taken over the archive from another database, which did not answer. */
   | { readonly type: "backup-taken"; readonly message: string }
   /** The progress of `restoreIfEmpty` in an embedded database, every five seconds. */
   | { readonly type: "backup-restoring"; readonly message: string }
@@ -136,11 +156,13 @@ export type DatabaseEvent =
    */
   | { readonly type: "watch-waits"; readonly message: string }
   /**
-   * A call has taken `slowMs` or longer. `call` is the method, such as `update`,
-   * `by.toArray` or `transaction`. For a transaction, `collection` has the names that it has used, separated by commas.
-   * It is `db` for the other calls of the database, such as `add`, and `raw` for those of `db.raw`.
-   * `rowsRead` leaves out the rows that were only counted, and `attempts` is above 1 after a conflict.
-   * `advice` names the index that a `find` lacks, as its `explain` does.
+   * A call has taken `slowMs` or longer.
+   * - `call` is the method, such as `update`, `by.toArray` or `transaction`.
+   * - `collection` lists, for a transaction, the collections that were used, separated by commas. The value is `db` for
+   *   other methods of the database, such as `add`, and `raw` for the methods of `db.raw`.
+   * - `rowsRead` leaves out the rows that were only counted.
+   * - `attempts` is above 1 after a conflict.
+   * - `advice` names the index that a `find` lacks, as `explain` does.
    */
   | {
       readonly type: "slow-call"
@@ -178,7 +200,7 @@ export type DatabaseEvent =
 
 export type OnEvent = (event: DatabaseEvent) => void
 
-/** A call of the program sends these events, so a listener can fail that call by throwing. */
+/** The events that are sent from within a call of the program. A listener can fail that call by throwing. */
 const sentByCalls: ReadonlySet<DatabaseEvent["type"]> = new Set([
   "half-restored",
   "index-unused",
@@ -187,7 +209,10 @@ const sentByCalls: ReadonlySet<DatabaseEvent["type"]> = new Set([
   "value-not-stored"
 ])
 
-/** Any other error of the program's listener, and the rejection of an `async` one, becomes a warning. It must not end the process. */
+/**
+ * Wraps the program's listener so that its errors cannot end the process. An exception, or the rejection of an `async`
+ * listener, becomes a warning. Only an exception for an event in `sentByCalls` is rethrown.
+ */
 export const guarded =
   (onEvent: OnEvent): OnEvent =>
   (event) => {
@@ -202,7 +227,10 @@ export const guarded =
 
 export const print = (text: string): void => process.emitWarning(terminalLine(`reefkv: ${text}`))
 
-/** Prints an event that is a failure, unless it is that of a job or a slow call. */
+/**
+ * Prints a warning for an event that reports a problem. Events about jobs and slow calls are handled by `makeWarn`
+ * instead.
+ */
 export const warn: OnEvent = (event) => {
   if (event.type === "index-refused") {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
@@ -227,12 +255,15 @@ export const warn: OnEvent = (event) => {
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be retried`)
 }
 
-/** So many events of one type and queue are printed in each period. */
+/** The most warnings of one event type and queue that are printed in each period of `jobPeriodMs`. */
 const jobWarningsMax = 5
 const jobPeriodMs = 600_000
 const jobErrorLengthMax = 1_000
 
-/** For the events that can come often. */
+/**
+ * Returns the warning for an event that can occur often, and the `kind` by which such warnings are rate-limited.
+ * Returns undefined for other events.
+ */
 const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => string } | undefined => {
   if (event.type === "slow-call") {
     const { advice, attempts, call, collection, ms, rowsRead } = event
@@ -265,7 +296,10 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
 
 /** The most paths of dropped fields that are printed. The names of unknown fields can be data, so there can be any number. */
 export const droppedWarningsMax = 256
-/** The most indexes whose searches of the wrong type are printed. A program can define any number of collections. */
+/**
+ * The most indexes for which a `search-type-mismatch` warning is printed. A program can define any number of
+ * collections.
+ */
 export const mismatchWarningsMax = 256
 
 /** Returns a function that prints one warning for each collection and name, and at most `max` in all. */
@@ -280,7 +314,7 @@ const oncePerName = (what: string, max: number) => {
   }
 }
 
-/** For programs without `onEvent`: failures are printed by the runtime. */
+/** Creates the default listener for programs without `onEvent`. It prints problems as process warnings. */
 export const makeWarn = (nowMs = (): number => performance.now()): OnEvent => {
   const counts = new Map<string, number>()
   let periodEndMs = Number.NEGATIVE_INFINITY

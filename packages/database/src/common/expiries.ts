@@ -1,6 +1,7 @@
 /**
- * Expiry is no write, so a serializable transaction cannot notice it by reading again. Instead it commits only before the first
- * row or counter expires that it has seen alive. Otherwise it runs again.
+ * Keeps transactions serializable although rows and counters expire. An expiry is not a write, so conflict detection
+ * cannot notice it. Instead, a transaction must commit before the earliest expiry time among the live rows and counters
+ * that it has read. A transaction that misses this limit is retried.
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { later } from "@reefkv/format"
@@ -14,7 +15,10 @@ export interface ExpiryReader
 }
 
 class Expiries {
-  /** The expiry times that the transaction has chosen itself, by `mapKey`. It sees those rows however long it takes. */
+  /**
+   * The expiry times that the transaction itself has set, by `mapKey`. These times do not limit the commit: the
+   * transaction sees such rows however long it runs.
+   */
   readonly own = new Map<string, number>()
   firstMs = Number.POSITIVE_INFINITY
 }
@@ -28,7 +32,7 @@ const expiriesOf = (reader: ExpiryReader): Expiries | undefined => {
   return expiries
 }
 
-/** The reader has seen the row or counter with this key, which expires later. */
+/** Records that the reader has seen a live row or counter, and limits the commit to the time before `expiresMs`. */
 export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number): void => {
   const txn = reader.inner ?? reader
   const expiries = expiriesOf(txn)
@@ -36,7 +40,8 @@ export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number
   const hasLimit = expiries.firstMs !== Number.POSITIVE_INFINITY
   expiries.firstMs = expiresMs
   if (hasLimit) return
-  // One limit serves all rows, because the commit reads its timestamp after the function has ended.
+  // The limit is registered only once and follows `firstMs`. That suffices for all rows, because the commit reads the
+  // limit after the transaction's function has ended.
   const lastTs = () => later(0n, Math.ceil(expiries.firstMs)) - 1n
   txn.limitCommit?.({
     get timestamp() {
@@ -46,7 +51,7 @@ export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number
   })
 }
 
-/** The transaction gives the row or counter with this key a new expiry time. */
+/** Records that the transaction has set a new expiry time for the row or counter with this key. */
 export const onOwnExpiry = (txn: ExpiryReader, key: Uint8Array, expiresMs: number): void => {
   expiriesOf(txn.inner ?? txn)?.own.set(mapKey(key), expiresMs)
 }

@@ -1,19 +1,24 @@
 /**
- * Keeps background work away from a database that is being restored, whose keys are of different moments. Otherwise:
+ * Keeps background work from running in a database that is being restored, whose keys are from different points in
+ * time. Without this check, an index could lose entries:
  *
  * 1. The restore writes a row with a TTL that has passed, and its index entries.
  * 2. A program deletes the expired row with its entries.
- * 3. The restore replays the write that removed the TTL. That write changed no entry, so the row has none.
+ * 3. The restore replays the write that removed the TTL. That write changed no index entry, so the row now has none.
  *
- * A restore begins only in an empty database, and marks it before the first write. So this order needs no lock: see a key, find
- * no mark, and only then begin the transactions of the work. Any restore that wrote the key has ended, and no other can begin.
+ * The check needs no lock, because a restore begins only in an empty database, and marks the database before its first
+ * write. Background work first reads a key, then checks that the mark is absent, and only then begins its transactions.
+ * At that point any restore that wrote the key has ended, and no other restore can begin.
  */
 import type { Kv } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { restoreChecks } from "@reefkv/client/internal"
 import { errorIn } from "./errors.ts"
 
-/** The answer false stays valid only if the caller has seen a key of the database before this call. */
+/**
+ * Returns whether a restore is unfinished. The result false stays valid only if the caller has seen a key of the
+ * database before this call.
+ */
 export const isRestoring = async ({ txnClient }: ByteStore & Partial<Pick<Kv, "txnClient">>): Promise<boolean> =>
   (await (txnClient && restoreChecks.get(txnClient.watch))?.()) === true
 

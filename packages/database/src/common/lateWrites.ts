@@ -1,11 +1,13 @@
 /**
- * Sends the event `task-not-awaited`. In memory such a task usually ends before the commit, so without the event a
- * program would pass its tests, and lose writes where reads take longer.
+ * Sends the event `task-not-awaited`. With a database in memory, an unawaited task usually ends before the commit.
+ * Without the event, a program would therefore pass its tests, but lose writes on a database whose reads take longer.
  */
 import { outsideTransaction } from "@reefkv/client/internal"
 import type { OnEvent } from "./events.ts"
 
-/** A write has started after its transaction's function returned. `collection` is undefined for a counter. */
+/**
+ * Called when a write starts after its transaction's function has returned. `collection` is undefined for a counter.
+ */
 export type OnLateWrite = (collection: string | undefined) => void
 
 export const reportFirstLateWrite = (onEvent: OnEvent): OnLateWrite => {
@@ -16,7 +18,7 @@ export const reportFirstLateWrite = (onEvent: OnEvent): OnLateWrite => {
     const message =
       `${collection ?? "a counter"}: a write started after the transaction's function had returned, so the transaction ` +
       "may commit without it. Await every task, for example with Promise.all(items.map(...)) instead of forEach(async ...)"
-    // The listener is no part of the transaction, so it may use the database.
+    // Call the listener outside the transaction's context, so that the listener may use the database.
     outsideTransaction(() => onEvent({ type: "task-not-awaited", collection: collection ?? "", message }))
   }
 }

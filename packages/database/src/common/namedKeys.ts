@@ -1,11 +1,17 @@
-/** Errors about a stored key name it as the program does: `users[1]`, not its bytes. */
+/**
+ * Rewrites errors about a stored key so that they name the key as the program does, such as `users[1]`, instead of
+ * showing its bytes.
+ */
 import { KvError } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { ownTransaction } from "@reefkv/client/internal"
 import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
 
-/** The store, whose transactions reject with such errors. Those without options are the package's own: see `ownTransaction`. */
+/**
+ * Wraps a store so that the errors of its transactions have readable key names. A transaction without options is an
+ * internal transaction of this package, and gets the options `ownTransaction`.
+ */
 export const withNamedKeys = (store: ByteStore): ByteStore => ({
   ...store,
   transaction: (body, options = ownTransaction) => store.transaction(body, options).catch(throwNamed)

@@ -1,18 +1,24 @@
-/** Counts the calls of the program in this process, to which work on indexes gives way. A simulated process counts none. */
+/**
+ * Counts the program's calls in this process, so that background work on indexes can pause while the program is busy. A
+ * simulated process counts no calls.
+ */
 import { localProcess } from "@reefkv/client/internal"
 
 let calls = 0
 
 const isReal = (): boolean => localProcess.budget !== undefined
 
-/** Only the difference between two results has a meaning. */
+/** Returns the call counter. Only the difference between two readings is meaningful. */
 export const programCalls = (): number => (isReal() ? calls : 0)
 
 export const onProgramCall = (): void => {
   if (isReal()) calls += 1
 }
 
-/** The call reads all rows because its index is not filled yet. A pause would only prolong that, so it does not count. */
+/**
+ * Removes a call from the count if it scans all rows because its index is not filled yet. Pausing the index build for
+ * such calls would only prolong the time without the index.
+ */
 export const onSearchWithoutIndex = (): void => {
   if (isReal()) calls -= 1
 }
