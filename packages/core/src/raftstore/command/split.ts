@@ -58,7 +58,10 @@ type Split = Extract<AdminCommand, { type: "split" }>
 
 const refused = (message: string): RegionError => ({ _tag: "Refused", message })
 
-/** The reason why `region` cannot be split at these keys: there must be at least one, ascending, each strictly inside. */
+/**
+ * Returns an error unless the split keys are valid: at least one key, in ascending order, each strictly inside
+ * `region`.
+ */
 export const checkSplitKeys = (region: metapb.Region, keys: ReadonlyArray<Uint8Array>): RegionError | undefined => {
   if (keys.length === 0) return refused(`region ${region.id}: the split has no keys`)
   let previous = region.startKey
@@ -78,7 +81,10 @@ export const checkSplitKeys = (region: metapb.Region, keys: ReadonlyArray<Uint8A
 
 // ---- measuring
 
-/** If a region with split keys was not split, check it again after this many intervals. Each check scans the region. */
+/**
+ * If a check found split keys but the region was not split, the next check waits this many check intervals, because
+ * each check scans the region.
+ */
 const splitRetryChecks = 10
 
 /** Measures the region, unless a check or a split of it is in progress, and splits it if the check finds keys. */
@@ -117,7 +123,7 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
       if (peer.size === size && epochOf(peer.region).version === epochOf(region).version) {
         const estimatedBytes = size.bytes
         size.onMeasured({ bytes, keys }, since)
-        // A merge may wait for this size.
+        // Report a much smaller size at once, because the scheduler may be waiting for it to merge the region.
         if (splitKeys.length === 0 && size.bytes < estimatedBytes / 2) heartbeatNow(store, peer)
         if (splitKeys.length === 0 || !peer.isLeader) return
         size.expectSplit(store.nowMs + splitRetryChecks * store.config.splitCheckIntervalMs)
@@ -129,12 +135,16 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
 
 // ---- asking
 
-/** A follower accepts messages of up to 64 MiB. Only keys far above the default `keyMaxBytes` reach this limit. */
+/**
+ * The maximum total size of the keys in a split entry, which must fit into the 64 MiB that a follower accepts in one
+ * message. Only keys far longer than the default `keyMaxBytes` reach this limit.
+ */
 const splitBytesMax = 60 * 1024 * 1024
 
 /**
- * One entry splits the region at all keys of a request, as in TiKV. Only the leader checks these limits, so replicas of
- * releases with other limits apply the entry too. The split check has a limit of its own, `batchSplitLimit`.
+ * Checks the number and total size of the split keys, because one entry holds all keys of a request, as in TiKV. Only
+ * the leader checks these limits, so replicas of releases with other limits apply the entry too. Automatic splits by
+ * size have their own limit, `batchSplitLimit`.
  */
 const checkSplitSize = (regionId: RegionId, keys: ReadonlyArray<Uint8Array>): RegionError | undefined => {
   if (keys.length > SPLIT_KEYS_MAX) {
@@ -156,14 +166,15 @@ export const askSplit = (
   answer: Answer<AdminDone> | undefined
 ): void => {
   const { answers, storeId } = store
-  // A client may send the key of a version. All versions of a user key must stay in one region, so split at the user key.
+  // A client may send a key with a timestamp suffix. All versions of a user key must stay in one region, so split at
+  // the user key.
   const isDual = isDualStore(store.engine)
   const bounds = keys
     .map((key) => userKeyOf(key, isDual))
-    // Different raw keys can give the same bound.
+    // Remove duplicates: in a dual store, different raw keys can map to the same region boundary.
     .filter((key, i, all) => !isDual || i === 0 || !equalBytes(key, all[i - 1]!))
   const { region, regionId } = peer
-  // As in TiKV, the region's start key is skipped among other keys, and refused alone.
+  // As in TiKV, a split key that equals the region's start key is skipped. If it is the only key, the split is refused.
   const others = bounds.filter((key) => !equalBytes(key, region.startKey))
   const wanted = others.length > 0 ? others : bounds
   const refusal =
@@ -201,8 +212,8 @@ const onSplitRefused = (store: StoreState, pending: PendingSplit, region: metapb
 }
 
 /**
- * Ends the wait for ids. False if it ended earlier, because the peer lost its leadership or was destroyed, or the deadline
- * passed. The caller was answered then.
+ * Ends the split's wait for ids. Returns false if the wait has already ended and the caller was answered, because the
+ * peer lost its leadership or was destroyed, or the deadline passed.
  */
 const takePending = (store: StoreState, pending: PendingSplit, regionId: RegionId): boolean => {
   const peer = store.peers.get(regionId)
@@ -327,9 +338,9 @@ export const applySplit = (
 const cut = (region: metapb.Region, split: Split): { parent: metapb.Region; children: Array<metapb.Region> } => {
   const { pieces, rightDerive } = split
   const epoch = epochOf(region)
-  // One object for all resulting regions, which never change it.
+  // All resulting regions share this epoch object, which is never mutated.
   const regionEpoch = { confVer: epoch.confVer, version: epoch.version + pieces.length }
-  // Copy the keys: they are views into the bytes of the entry, and the regions would keep all of these in memory.
+  // Copy the keys: they are views into the entry, so the regions would keep the whole entry in memory.
   const keys = pieces.map((piece) => copyBytes(piece.splitKey))
   const bounds = [region.startKey, ...keys, region.endKey]
   const children = pieces.map((piece, i) => {
@@ -417,7 +428,10 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
   }
 }
 
-/** Why the child must not run: it existed before, and its log is lost, corrupt, or far ahead of this data. */
+/**
+ * Returns the reason to halt a new child, or undefined if it may run. A child is halted if it existed on this store
+ * before, and its log is lost, corrupt, or far ahead of the data at the split.
+ */
 const damageOfChild = (store: StoreState, regionId: RegionId): string | undefined => {
   try {
     startLog(store.services.raftLog, regionId, initialApplyState)
@@ -428,7 +442,10 @@ const damageOfChild = (store: StoreState, regionId: RegionId): string | undefine
   }
 }
 
-/** A vote request may have created an uninitialised peer. The child takes over its log, because the votes in it count. */
+/**
+ * Creates the child's peer. If a vote request has already created an uninitialised peer for the region, the child
+ * replaces that peer and takes over its log, because the votes recorded there still count.
+ */
 const makeChild = (store: StoreState, region: metapb.Region, meta: metapb.Peer, log: LogReads): Peer => {
   const uninitialized = store.peers.get(region.id)
   if (uninitialized !== undefined) {

@@ -16,7 +16,8 @@ import type { StoreState } from "../state/StoreState.ts"
 import { proposePending } from "./propose.ts"
 
 /**
- * `others`: targets of an earlier call that are still acceptable. The first target that responds gets the leadership.
+ * Accepts a leader transfer to `target`, and pings the followers. `others` are further acceptable targets. The first
+ * target that responds gets the leadership.
  */
 export const transferLeader = (
   store: StoreState,
@@ -46,8 +47,8 @@ const whyNotTarget = (store: StoreState, peer: Peer, target: metapb.Peer): strin
   if (to === undefined || !isVoter(to)) {
     return `region ${peer.regionId}: ${formatPeer(target)} is not a voter, so peer ${peer.id} remains leader`
   }
-  // A slow target would transfer the leadership again (handOver.ts). But for a stopping store, any successor is better
-  // than an election.
+  // Refuse a slow target, which would only transfer the leadership again (handOver.ts). A stopping store accepts it
+  // nevertheless, because any successor is better than an election.
   const faster = store.pace.fasterMajority(peer.region.peers.filter(isVoter), to.storeId, store.storeId)
   if (faster.length > 0 && to.id !== peer.id && store.stopping === undefined) {
     return `region ${peer.regionId}: the disk or the network of store ${to.storeId} is much slower than that of the others`
@@ -64,7 +65,10 @@ export const waitingTransfer = (store: StoreState, { raft, wantedTransfer }: Pee
     ? wantedTransfer
     : undefined
 
-/** A peer with a `wantedTransfer` has received a Raft message from peer `from`. */
+/**
+ * Starts the waiting leader transfer if `from` is one of its targets and has caught up. Called when a peer with a
+ * `wantedTransfer` receives a Raft message from peer `from`.
+ */
 export const startTransferIfReady = (store: StoreState, peer: Peer, from: PeerId): void => {
   const wanted = waitingTransfer(store, peer)
   peer.wantedTransfer = wanted
@@ -73,7 +77,7 @@ export const startTransferIfReady = (store: StoreState, peer: Peer, from: PeerId
   if ((peer.raft.status().progress.get(from)?.match ?? 0) < wanted.commit) return
   peer.wantedTransfer = undefined
   store.emit({ type: "LeaderTransferStarted", storeId: store.storeId, regionId: peer.regionId, toPeerId: from })
-  // During the transfer Raft would reject the writes that arrived earlier in this pass.
+  // Propose the writes that arrived earlier in this pass now, because Raft would reject them during the transfer.
   proposePending(store, peer)
   peer.raft.transferLeader(from)
   peer.transferEndsTick = store.tick + store.config.electionTicks

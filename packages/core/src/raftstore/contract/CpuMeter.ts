@@ -1,6 +1,6 @@
 /**
- * The CPU readings that a store sends with its heartbeats. The scheduler spreads hot regions only if the readings show
- * a need.
+ * The CPU readings that a store sends with its heartbeats. The scheduler uses them to decide whether hot regions need
+ * to be spread over other stores.
  */
 import type { metapb } from "@reefkv/wire"
 import { Context } from "effect"

@@ -31,8 +31,8 @@ export type RegionError =
   /** The deadline passed before the request was proposed or read, so nothing was written. */
   | { readonly _tag: "DeadlineExceeded" }
   /**
-   * The write was proposed, and may or may not be applied. Then the deadline passed, the leader changed, a snapshot replaced
-   * the log, the peer was destroyed, or the store stopped.
+   * The write was proposed, and may or may not be applied. Before its outcome was known, the deadline passed, the
+   * leader changed, a snapshot replaced the log, the peer was destroyed, or the store stopped.
    */
   | { readonly _tag: "UndeterminedResult"; readonly message: string }
   /** Any other reason, in words for an operator: an invalid admin request, a rejected conf change. */

@@ -1,14 +1,14 @@
 /**
- * Hooks for state above the store that depends on which regions it has and leads: lock waits, locks in memory, deadlock
- * detection, the largest timestamp read. The store's loop calls them in the same synchronous step in which the change becomes
- * visible. A hook must not throw, wait, or call the router.
+ * Hooks for the layers above the store, whose state depends on which regions the store has and leads. Examples are lock
+ * waits, in-memory locks, deadlock detection and the highest read timestamp. The store's loop calls a hook in the same
+ * synchronous step in which the change becomes visible. A hook must not throw, wait, or call the router.
  */
 import type { WriteBatch } from "@reefkv/engine"
 import type { metapb, RegionId, raft_serverpb } from "@reefkv/wire"
 
 /**
- * What has happened to a region on this store; `region` is its state afterwards. Handle every type by name, and end the switch
- * with `change satisfies never`: a new type must break the build and not the data.
+ * A change of a region on this store. `region` is the state afterwards. Handle every type by name, and end the switch
+ * with `change satisfies never`, so that a new type causes a compile error instead of being silently ignored.
  */
 export type RegionChange =
   /** The store now has the region: after startup, a split of its parent, or its first snapshot. */
@@ -18,8 +18,9 @@ export type RegionChange =
   /** A split gave a part of the range to new regions. */
   | { readonly type: "shrunk"; readonly regionId: RegionId; readonly region: metapb.Region }
   /**
-   * A merge added the range and the data of another region, whose `removed` came just before. That region may have had
-   * another leader, so this store's leader state is not valid for the new keys.
+   * A merge added the range and the data of a source region, whose `removed` change was reported just before. The
+   * source may have had its leader on another store, so this store's in-memory leader state is not valid for the new
+   * keys.
    */
   | { readonly type: "grown"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** Only the epoch has risen: a merge was prepared, aborted or rolled back. Range, members and data are the same. */
@@ -30,8 +31,8 @@ export type RegionChange =
   | { readonly type: "removed"; readonly regionId: RegionId }
 
 /**
- * Versions may be deleted if they are visible only to reads below `ts`. A safe point applies to one keyspace, or with
- * `KEYSPACE_ID_NONE` to all other keyspaces.
+ * A garbage collection safe point: versions that only reads below `ts` can see may be deleted. It applies to the
+ * keyspace `keyspaceId`. With `KEYSPACE_ID_NONE` it applies to all keyspaces that have no safe point of their own.
  */
 export interface SafePoint {
   readonly keyspaceId: number
@@ -42,12 +43,12 @@ export interface RegionObserver {
   /** This store's peer began to lead the region in `term`, or stopped. */
   readonly onRole?: (regionId: RegionId, role: { readonly isLeader: boolean; readonly term: number }) => void
   readonly onChange?: (change: RegionChange) => void
-  /** Called for the same changes as `onChange`, without their type. Undefined: the peer was destroyed. */
+  /** Called for the same changes as `onChange`, without their type. `region` is undefined if the peer was destroyed. */
   readonly onRegion?: (regionId: RegionId, region: metapb.Region | undefined) => void
   /**
-   * Another replica asks this store's peer, the leader, for a read index, to read at timestamp `ts`. Return false to
-   * delay the answer, and then call `askAgain` once, later. `isGiven` means that `ts` might not come from the
-   * scheduler.
+   * Called on the leader when another replica requests a read index for a read at timestamp `ts`. Return false to delay
+   * the answer, and then call `askAgain` once, later. `isGiven` is true if the client may have chosen `ts` itself
+   * instead of getting it from the scheduler.
    */
   readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void, isGiven?: boolean) => boolean
   /**
@@ -56,8 +57,8 @@ export interface RegionObserver {
    */
   readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
   /**
-   * Called when the store sends a snapshot of this region. The result covers the region's range deletions, which leave
-   * no trace in the data.
+   * Called when the store sends a snapshot of this region. Returns a range that covers the region's past range
+   * deletions, which the receiver could not detect from the data.
    */
   readonly deletedRangeIn?: (region: metapb.Region) => raft_serverpb.DeletedRange | undefined
   /**

@@ -29,7 +29,7 @@ export interface RequestHeader {
   readonly term: number
   /** Monotonic milliseconds of this store's clock; 0 means `requestTimeoutMs` from now. */
   readonly deadlineMs: number
-  /** Only for requests that are traced. */
+  /** Receives the time of each step of the write. Set only if the request is traced. */
   readonly trace?: WriteTrace | undefined
 }
 
@@ -57,7 +57,10 @@ export type WriteCommand =
       readonly type: "delete"
       readonly cf: DataFamily
       readonly key: Uint8Array
-      /** The entry deletes old versions. Each replica keeps their safe points, and tells its observers. */
+      /**
+       * Set if garbage collection deletes old versions. Each replica stores these safe points, and notifies its
+       * observers.
+       */
       readonly safePoints?: ReadonlyArray<SafePoint>
     }
   /** Both keys must lie in the region when it is proposed. An empty `end` means the region's end when it is applied. */
@@ -86,8 +89,8 @@ export interface WriteRequest {
   readonly header: RequestHeader
   readonly commands: ReadonlyArray<WriteCommand>
   /**
-   * The write has puts but adds no data, such as the lock of a delete, or a commit. Writes with only deletes are always
-   * allowed.
+   * Accepts the write on a full disk although it has puts. Meant for writes that add no user data, such as the lock of
+   * a delete, or a commit. Writes with only deletes are always allowed.
    */
   readonly isAllowedOnFullDisk?: boolean | undefined
 }
@@ -110,11 +113,17 @@ export interface ReadRequest {
   readonly replicaRead: boolean
   /** Reads what this replica has applied, without a read index. Writes that were acknowledged before can be missing. */
   readonly isLocal?: boolean | undefined
-  /** The leader first applies all writes that it received before this read, also those that are not acknowledged yet. */
+  /**
+   * Before the read, the leader applies all writes that it received earlier, including writes that are not acknowledged
+   * yet.
+   */
   readonly isAfterWrites?: boolean | undefined
   /** The timestamp of a transactional read. The leader's observers get it when a follower serves the read. */
   readonly readTs?: bigint | undefined
-  /** `readTs` might not come from the scheduler. This flag is also passed to the leader's observers. */
+  /**
+   * True if the client may have chosen `readTs` itself instead of getting it from the scheduler. Also passed to the
+   * leader's observers.
+   */
   readonly isGiven?: boolean | undefined
 }
 /**
@@ -200,13 +209,22 @@ export interface LogEntryText {
   readonly text: string
 }
 
-/** "kept" and "lost" are proofs: see docs/feed-history.md. */
+/**
+ * Whether a region's data still includes a given log position. "kept" and "lost" are proven, never guessed: see
+ * docs/feed-history.md.
+ */
 export type HistoryVerdict = "kept" | "lost" | "unknown"
 
 export interface RegionHistory {
-  /** Whether the region's data includes its log up to a position that a leader gave out for some of its keys. */
+  /**
+   * Checks whether the region's data includes all writes up to `seen`, a log position that some leader reported earlier
+   * for keys that are now in this region.
+   */
   readonly judge: (seen: metapb.LogPosition) => HistoryVerdict
-  /** Covers all writes that readers can see. Valid while the region keeps its leader and version. */
+  /**
+   * Returns a log position that covers all writes that readers can see. Valid while the region keeps its leader and
+   * version.
+   */
   readonly position: () => metapb.LogPosition | undefined
 }
 
@@ -241,23 +259,32 @@ export interface RouterService {
     chunks: Stream.Stream<Uint8Array, unknown>,
     watchBytes?: (onBytes: () => void) => void
   ): Effect.Effect<void, SnapshotRefused>
-  /** Messages to the store were lost. `isClosed`: because the connection was closed, as when its process ends. */
+  /**
+   * Reports that messages to the store were lost. `isClosed` is true if its connection was closed, as when its process
+   * ends.
+   */
   onUnreachable(storeId: StoreId, isClosed?: boolean): void
   /**
-   * To be called when a read of a `ReadDone.view` or of an engine snapshot finds corrupt data, or a check finds a mismatch. A mismatch
-   * concerns every replica in its `range`, whatever `regionId` is.
+   * Reports that a read of a `ReadDone.view` or of an engine snapshot found corrupt data, or that a check found a
+   * mismatch. A mismatch affects every replica in the error's `range`, regardless of `regionId`.
    */
   onDamage(error: EngineError, regionId?: RegionId): void
-  /** The engine's `checkPages` has failed. Ends when the store has saved that, so that a restart does not clear the finding. */
+  /**
+   * Reports that the engine's `checkPages` has failed. Completes when the store has recorded the failure on disk, so
+   * that it survives a restart.
+   */
   onFailedPageCheck?(error: EngineError): Effect.Effect<void>
-  /** True if no other replica can replace this store's peer. After `onDamage` such a peer keeps serving, and any other halts. */
+  /**
+   * True if no other replica can replace this store's peer. After `onDamage`, such a peer keeps serving instead of
+   * halting.
+   */
   isOnlyCopy?(regionId: RegionId): boolean
   /**
-   * Call it between two passes, after a read has confirmed that this store leads the region. Undefined if the peer has
-   * applied no entry of its term.
+   * Gives access to the region's log history. Call it between two passes, after a read has confirmed that this store
+   * leads the region. Returns undefined if the peer has not applied an entry of its current term.
    */
   history?(regionId: RegionId): RegionHistory | undefined
-  /** The kind of the store's engine, on which the advice in errors depends. */
+  /** The kind of the store's engine. Error messages use it to give advice that fits the engine. */
   engineKind?(): string
   /** Region metadata for the status port. */
   regions(): ReadonlyArray<RegionStatus>
@@ -288,11 +315,14 @@ export interface RouterService {
    * store already leads.
    */
   observe(observer: RegionObserver): void
-  /** A store has at most one such observer. Undefined removes it, and then the loop does no work for it. */
+  /**
+   * Sets the store's single write observer. Undefined removes the observer, which also saves the loop the work of
+   * calling it.
+   */
   observeWrites(observer: WriteObserver | undefined): void
   /**
-   * Calls `run` between two passes of the store's loop: readers then see exactly the writes that an observer was called for.
-   * False: the store is stopped or too busy, and `run` is never called.
+   * Calls `run` between two passes of the store's loop, when readers see exactly the writes that the write observer has
+   * received. Returns false, and never calls `run`, if the store is stopped or too busy.
    */
   betweenPasses(run: () => void): boolean
   /** Named counters for /metrics: mailbox drops, passes, proposals, reads by lease and by read index, … */

@@ -6,8 +6,9 @@ import type { ClusterId, metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { Context, type Effect, type Stream } from "effect"
 
 /**
- * `unavailable`: the scheduler did not answer; retry. All others are answers of the scheduler. `stale`: the epoch or range is
- * older than the one that it knows. `refused`: any other rejection.
+ * Why a call to the scheduler failed. `unavailable` means that the scheduler did not answer, so the call can be
+ * retried. Every other reason is an answer of the scheduler. `stale` means that the scheduler knows a newer epoch or
+ * range, and `refused` is any other rejection.
  */
 export type SchedulerErrorReason =
   | "unavailable"
@@ -38,11 +39,11 @@ export interface RegionWithLeader {
 export type OperatorStep = pdpb.RegionHeartbeatResponse
 
 export interface SchedulerClientService {
-  /** A store compares it with the cluster id in its data directory and does not start if they differ. */
+  /** The id of the scheduler's cluster. A store does not start if its data directory has a different cluster id. */
   readonly clusterId: Effect.Effect<ClusterId, SchedulerError>
   /**
-   * Called by a store that starts without an answer from the scheduler. From then on, schedulers of other clusters
-   * cause `clusterMismatch`.
+   * Sets the expected cluster id. Called by a store that starts while the scheduler is unreachable. From then on, calls
+   * fail with `clusterMismatch` if they reach the scheduler of another cluster.
    */
   readonly belongTo?: (clusterId: ClusterId) => void
   /**
@@ -51,7 +52,7 @@ export interface SchedulerClientService {
    */
   readonly onNewLeader?: (listener: () => void) => void
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
-  /** False or absent: the scheduler cannot serve a cluster of API version dual. */
+  /** Whether the scheduler can serve a cluster of API version dual. If the property is absent, it cannot. */
   readonly servesDual?: Effect.Effect<boolean, SchedulerError>
   /** Registers the cluster's first store and region. Only one call succeeds; all others fail with `alreadyBootstrapped`. */
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
@@ -69,7 +70,10 @@ export interface SchedulerClientService {
    * is no safe point.
    */
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
-  /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` applies. */
+  /**
+   * Reports the store's resolved timestamp and garbage collection state, and returns the scheduler's orders for garbage
+   * collection. PD and older releases return no orders: the store then uses `gcSafePoint`.
+   */
   readonly reportResolved?: (
     storeId: StoreId,
     resolvedTs: bigint,
@@ -79,7 +83,10 @@ export interface SchedulerClientService {
   getStore(storeId: StoreId): Effect.Effect<metapb.Store, SchedulerError>
   readonly getAllStores: Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>
   storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<void, SchedulerError>
-  /** Never waits. Only the latest unsent heartbeat of a region is kept; the number of regions bounds the queue. */
+  /**
+   * Queues a region heartbeat without waiting. Only the latest unsent heartbeat of each region is kept, so the number
+   * of regions bounds the queue.
+   */
   regionHeartbeat(heartbeat: pdpb.RegionHeartbeatRequest): void
   /** Operator steps for the regions that this store leads. The stream reconnects by itself. */
   operatorSteps(storeId: StoreId): Stream.Stream<OperatorStep>

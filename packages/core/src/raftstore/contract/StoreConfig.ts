@@ -8,9 +8,9 @@ export interface StoreConfig {
   /** A leader sends heartbeats every `heartbeatTicks` ticks. */
   readonly heartbeatTicks: number
   /**
-   * A leader sends a new commit index with its next entries, or alone after this time. So a follower applies the
-   * entries of one write together with the append of the next one. A busy store waits up to its next heartbeat instead.
-   * 0: always at once.
+   * How long a leader waits for new entries with which to send a new commit index, before it sends the index alone. The
+   * delay lets a follower apply one write while it appends the next. A busy store waits until its next heartbeat
+   * instead. With 0, the commit index is always sent at once.
    */
   readonly commitDelayMs: number
   /** A follower starts an election after [n, 2n) ticks without a message from a leader. */
@@ -78,7 +78,10 @@ export interface StoreConfig {
   readonly stalePeerCheckMs: number
   /** A leader reports a peer as down after this time without a message from it. */
   readonly peerDownMs: number
-  /** In each interval the replicas of at most one changed region that this store leads are compared by hash. 0 disables the check. */
+  /**
+   * The interval of the consistency check. In each interval the store picks at most one changed region that it leads,
+   * and compares the hashes of its replicas. 0 disables the check.
+   */
   readonly consistencyCheckIntervalMs: number
   /**
    * In each interval one replica on this store is read completely, so that corrupt data is found while the other replicas are

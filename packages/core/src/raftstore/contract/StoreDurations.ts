@@ -14,6 +14,6 @@ export class StoreDurations {
   readonly applyLog: Histogram = histogram()
   /** From the proposal of a write's entry until this store knows that it is committed. */
   readonly commitLog: Histogram = histogram()
-  /** From the proposal of a write until it is applied; one for each caller. */
+  /** The time from the proposal of a write until it is applied. Each write of a batched entry counts separately. */
   readonly write: Histogram = histogram()
 }

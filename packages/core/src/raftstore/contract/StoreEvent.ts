@@ -44,13 +44,16 @@ export type StoreEvent =
   | (AtRegion & { readonly type: "MergeRefused"; readonly targetId: RegionId; readonly reason: string })
   /** The source's leader has proposed PrepareMerge. */
   | (AtRegion & { readonly type: "MergePrepared"; readonly targetId: RegionId; readonly index: number })
-  /** A replica of the source has applied PrepareMerge, and serves no requests. `version` is the source's afterwards. */
+  /**
+   * A replica of the source has applied PrepareMerge, and serves no requests. `version` is the source's new epoch
+   * version.
+   */
   | (AtRegion & { readonly type: "MergeFrozen"; readonly targetId: RegionId; readonly version: number })
   /** A replica of the target `regionId` has taken over the source's keys. `region` is the target afterwards. */
   | (AtRegion & { readonly type: "MergeCommitted"; readonly source: metapb.Region; readonly region: metapb.Region })
   /** A replica of the target `regionId` has raised its version to `version`, so that the merge can never be committed. */
   | (AtRegion & { readonly type: "MergeAborted"; readonly sourceId: RegionId; readonly version: number })
-  /** A replica of the source serves requests again. `version` is the source's afterwards. */
+  /** A replica of the source serves requests again. `version` is the source's new epoch version. */
   | (AtRegion & { readonly type: "MergeRolledBack"; readonly targetId: RegionId; readonly version: number })
   | (AtRegion & {
       readonly type: "RegionCreated"
@@ -72,14 +75,19 @@ export type StoreEvent =
       readonly toPeerId: PeerId
       readonly ok: boolean
       readonly bytes: number
-      /** Why it failed. A snapshot that has arrived can still fail, if the log after it is truncated before the peer has it. */
+      /**
+       * Why the transfer failed. It can fail even after the snapshot has arrived, if the leader truncates the entries
+       * after the snapshot before the peer has received them.
+       */
       readonly reason?: string
     })
   | (AtRegion & { readonly type: "SnapshotApplied"; readonly index: number; readonly bytes: number })
   | (AtRegion & { readonly type: "SnapshotRefused"; readonly reason: string; readonly wasReceiving?: true })
   | (AtRegion & { readonly type: "LogCompacted"; readonly index: number })
   | (AtRegion & { readonly type: "ConsistencyChecked"; readonly index: number; readonly hash: string })
-  /** No majority is known, so no replica is halted. `hashes` says which store has which hash. */
+  /**
+   * The replicas' hashes differ, but no hash has a majority, so no replica is halted. `hashes` lists each store's hash.
+   */
   | (AtRegion & { readonly type: "ReplicasDiffer"; readonly index: number; readonly hashes: string })
   | (AtRegion & { readonly type: "OperatorStepReceived"; readonly step: string })
   | (AtRegion & {

@@ -1,7 +1,7 @@
 /**
- * Fills in the settings that are omitted. Each gets its default, unless that would break a rule of
- * `validateStoreConfig` together with the given settings. Then it is scaled to fit them, in about the same proportion
- * as the defaults. Given values never change, so values that contradict each other are still refused.
+ * Fills in omitted settings. Each omitted setting gets its default, unless the default and the given settings together
+ * would break a rule of `validateStoreConfig`. In that case the omitted setting is scaled to keep about the proportion
+ * of the defaults. Given values never change, so given values that contradict each other are still refused.
  */
 import { defaultStoreConfig, leaseBoundMs, type StoreConfig } from "./StoreConfig.ts"
 

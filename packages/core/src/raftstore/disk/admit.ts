@@ -10,11 +10,13 @@ import { type BootstrapError, checkIdent, retryUnavailable } from "./bootstrap.t
 import { readEngine } from "./readEngine.ts"
 import { readStoreIdent, type StoreIdent } from "./records.ts"
 
-/** Undefined if no store has started in the directory. */
+/** Reads the store's ident. Returns undefined if no store has started in the directory. */
 export const peekIdent = (peek: Pick<Peek, "getConstant">): Effect.Effect<StoreIdent | undefined, EngineError> =>
   readEngine(() => readStoreIdent({ get: peek.getConstant }))
 
-/** `store` does not have its id yet. */
+/**
+ * Fails if the store must not start on this directory. The id in `store` is not set yet: it is read from the directory.
+ */
 export const admitStore = Effect.fnUntraced(function* (
   peek: Peek,
   scheduler: SchedulerClientService,
@@ -27,7 +29,8 @@ export const admitStore = Effect.fnUntraced(function* (
     if (yield* readEngine(peek.isEmpty)) return
   }
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
-  // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
+  // Probe whether the scheduler would accept this store. It refuses a removed store, a second process of the same
+  // store, and an address that a running store uses.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
     const run = metapb.StoreRun.create({ isProbe: true, abilities: metapb.StoreAbilities.create({ canMerge: true }) })
     yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId, apiVersion, run })))

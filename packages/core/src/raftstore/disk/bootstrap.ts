@@ -80,8 +80,8 @@ const holdsAnything = (view: ReadView): boolean =>
   })
 
 /**
- * A store writes its ident before its log. If a store with a new id used an existing log, it would take over the votes
- * of other peers.
+ * Fails if the directory has a Raft log but no ident. A store writes its ident before its log, so files must be
+ * missing. Without this check the store would get a new id, and take over the votes of other peers from the old log.
  */
 export const checkFilesBelongTogether = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -95,7 +95,10 @@ export const checkFilesBelongTogether = Effect.fnUntraced(function* (
   })
 })
 
-/** The checks of `identify`. Returns the id of the scheduler's cluster. */
+/**
+ * Checks that the directory belongs to a store of this cluster and API version, or is empty. Returns the scheduler's
+ * cluster id.
+ */
 export const checkIdent = Effect.fnUntraced(function* (
   known: StoreIdent | undefined,
   isEmpty: () => boolean,
@@ -143,7 +146,7 @@ export const identify = Effect.fnUntraced(function* (
   return ident
 })
 
-/** Steps 2 to 4. Returns the first region if the scheduler accepted this store's, else undefined. */
+/** Steps 2 to 4. Returns the cluster's first region if this store has bootstrapped the cluster, otherwise undefined. */
 export const bootstrap = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
@@ -170,8 +173,9 @@ export const bootstrap = Effect.fnUntraced(function* (
 })
 
 /**
- * For stores that agree on their ids and their first region without a scheduler. All voters of `region` must start with the
- * same data. A store without `region` gets its peer from the leader.
+ * Adds the records of a new store to `batch`. Used by stores that agree on their ids and their first region without a
+ * scheduler. All voters of `region` must start with the same data. Without `region`, the store gets its peer from the
+ * leader later.
  */
 export const putPreparedStore = (batch: WriteBatch, ident: StoreIdent, region: metapb.Region | undefined): void => {
   putStoreIdent(batch, ident)
@@ -191,7 +195,10 @@ const prepare = (engine: EngineService, region: metapb.Region): Effect.Effect<vo
   return engine.write(batch, { sync: true })
 }
 
-/** True if the cluster's first region is the one that this store prepared. */
+/**
+ * Asks the scheduler to bootstrap the cluster with `region`. Returns true if `region` is now the cluster's first
+ * region.
+ */
 const tell = Effect.fnUntraced(function* (
   scheduler: SchedulerClientService,
   store: metapb.Store,
