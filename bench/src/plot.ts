@@ -1,4 +1,4 @@
-/** Draws lines over a common scale as SVG, readable on light and dark pages. Both axes begin at 0. */
+/** Draws line and bar charts as SVG, readable on light and dark pages. Each scale begins at 0. */
 
 export interface Series {
   readonly name: string
@@ -72,6 +72,16 @@ const style = (): string => {
   ].join("\n")
 }
 
+const svgOf = (title: string, pageHeight: number, elements: ReadonlyArray<string>): string =>
+  [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${pageHeight}" role="img" aria-label="${escaped(title).replace(/"/g, "&quot;")}">`,
+    `<style>\n${style()}\n</style>`,
+    `<rect class="page" width="${width}" height="${pageHeight}"/>`,
+    `<text class="title" x="${area.left}" y="28">${escaped(title)}</text>`,
+    ...elements,
+    "</svg>\n"
+  ].join("\n")
+
 export const plotSvg = ({ series, title, xLabel, yLabel }: Plot): string => {
   const points = series.flatMap((one) => one.points)
   const xTicks = ticksTo(Math.max(...points.map(({ x }) => x)))
@@ -83,11 +93,7 @@ export const plotSvg = ({ series, title, xLabel, yLabel }: Plot): string => {
     series.map((one) => toY(one.points.at(-1)?.y ?? 0)),
     labelGap
   )
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" role="img" aria-label="${escaped(title).replace(/"/g, "&quot;")}">`,
-    `<style>\n${style()}\n</style>`,
-    `<rect class="page" width="${width}" height="${height}"/>`,
-    `<text class="title" x="${area.left}" y="28">${escaped(title)}</text>`,
+  return svgOf(title, height, [
     ...yTicks.flatMap((tick) => [
       `<line class="grid" x1="${area.left}" x2="${area.right}" y1="${toY(tick)}" y2="${toY(tick)}"/>`,
       `<text x="${area.left - 8}" y="${toY(tick) + 4}" text-anchor="end">${shortNumber(tick)}</text>`
@@ -107,9 +113,40 @@ export const plotSvg = ({ series, title, xLabel, yLabel }: Plot): string => {
         `<line class="line ${colourClass}" ${dashed ? 'stroke-dasharray="6 5" ' : ""}x1="${area.right + 10}" x2="${area.right + 28}" y1="${at}" y2="${at}"/>`,
         `<text x="${area.right + 34}" y="${at + 4}">${escaped(name)}</text>`
       ]
-    }),
-    "</svg>\n"
-  ].join("\n")
+    })
+  ])
+}
+
+export interface BarChart {
+  readonly title: string
+  /** The names of the bars in each group, for the legend. */
+  readonly names: ReadonlyArray<string>
+  readonly groups: ReadonlyArray<{ readonly label: string; readonly values: ReadonlyArray<number> }>
+}
+
+const bars = { left: 300, right: 810, top: 76, height: 15, groupGap: 14, legendStep: 160 }
+
+/** Horizontal bars on one scale, each with its value beside it. */
+export const barsSvg = ({ groups, names, title }: BarChart): string => {
+  const max = Math.max(...groups.flatMap(({ values }) => values))
+  const groupHeight = names.length * bars.height + bars.groupGap
+  const bar = (colour: number, x: number, y: number, length: number, text: string): string =>
+    `<rect class="c${colour % colours.length}" x="${x}" y="${y}" width="${length}" height="${bars.height - 3}"/>` +
+    `<text x="${round(x + length + 6)}" y="${y + bars.height - 4}">${escaped(text)}</text>`
+  return svgOf(title, bars.top + groups.length * groupHeight, [
+    ...names.map((name, i) => bar(i, bars.left + i * bars.legendStep, 46, 12, name)),
+    ...groups.flatMap(({ label, values }, row) => {
+      const top = bars.top + row * groupHeight
+      const labelY = top + (names.length * bars.height) / 2 + 3
+      return [
+        `<text x="${bars.left - 10}" y="${labelY}" text-anchor="end">${escaped(label)}</text>`,
+        ...values.map((value, i) => {
+          const length = round((value / max) * (bars.right - bars.left))
+          return bar(i, bars.left, top + i * bars.height, length, value.toLocaleString("en-US"))
+        })
+      ]
+    })
+  ])
 }
 
 const round = (value: number): number => Math.round(value * 10) / 10
