@@ -1,4 +1,4 @@
-// The arrows between packages (docs/architecture.md). Each rule names what a room refuses to know.
+// The import rules between packages, and between the folders of a package (docs/architecture.md).
 const only = (name, from, allowed) => ({
   name: `${name}-imports`,
   comment: `${name} may import only ${allowed.length > 0 ? allowed.join(", ") : "nothing of ours"}`,
@@ -10,23 +10,23 @@ const only = (name, from, allowed) => ({
   }
 })
 
-/** The room `open` includes `open.ts` beside its folder. */
-const pathOf = (house, room) => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
+/** The pattern for the files of a folder. The folder `open` also includes the file `open.ts` beside it. */
+const pathOf = (parent, folder) => `^${parent}/${folder}${folder === "open" ? "[/.]" : "/"}`
 
-/** Rules for the folders of `house`, lowest row first: each imports only itself and rooms of the rows before. */
-const rooms = (name, house, rows) =>
+/** Rules for the folders in `parent`, lowest row first. A folder may import only itself and the folders of earlier rows. */
+const folders = (name, parent, rows) =>
   rows.flatMap((row, level) =>
-    row.map((room) => ({
-      name: `${name}-${room}-imports`,
-      comment: `${room} may import only the rooms before it: docs/architecture.md`,
+    row.map((folder) => ({
+      name: `${name}-${folder}-imports`,
+      comment: `${folder} may import only the folders before it: docs/architecture.md`,
       severity: "error",
-      from: { path: pathOf(house, room) },
-      to: { path: `^${house}/`, pathNot: [room, ...rows.slice(0, level).flat()].map((one) => pathOf(house, one)) }
+      from: { path: pathOf(parent, folder) },
+      to: { path: `^${parent}/`, pathNot: [folder, ...rows.slice(0, level).flat()].map((one) => pathOf(parent, one)) }
     }))
   )
 
-const roomRules = [
-  ...rooms("database", "packages/database/src", [
+const folderRules = [
+  ...folders("database", "packages/database/src", [
     ["common"],
     ["schemas", "counters", "locks"],
     ["collections"],
@@ -35,7 +35,7 @@ const roomRules = [
     ["database"],
     ["internal"]
   ]),
-  ...rooms("reefkv", "packages/reefkv/src", [
+  ...folders("reefkv", "packages/reefkv/src", [
     ["backup"],
     ["cluster"],
     ["open"],
@@ -43,7 +43,7 @@ const roomRules = [
     ["cli"],
     ["internal"]
   ]),
-  ...rooms("collections", "packages/database/src/collections", [
+  ...folders("collections", "packages/database/src/collections", [
     ["definitions"],
     ["contract", "keys", "shapes"],
     ["references"],
@@ -54,7 +54,7 @@ const roomRules = [
     ["find"],
     ["tables"]
   ]),
-  ...rooms("raftstore", "packages/core/src/raftstore", [
+  ...folders("raftstore", "packages/core/src/raftstore", [
     ["contract"],
     ["disk", "codec"],
     ["workers", "health"],
@@ -63,7 +63,7 @@ const roomRules = [
     ["command"],
     ["loop"]
   ]),
-  ...rooms("scheduler", "packages/scheduler/src", [
+  ...folders("scheduler", "packages/scheduler/src", [
     ["common"],
     ["config"],
     ["records"],
@@ -76,7 +76,7 @@ const roomRules = [
     ["state"],
     ["gc", "stores", "regions", "timers"]
   ]),
-  ...rooms("network-client", "packages/network-client/src", [
+  ...folders("network-client", "packages/network-client/src", [
     ["contract", "time"],
     ["servers"],
     ["pd", "tracing"],
@@ -88,7 +88,7 @@ const roomRules = [
     ["clients"],
     ["internal"]
   ]),
-  ...rooms("embedded", "packages/embedded/src", [
+  ...folders("embedded", "packages/embedded/src", [
     ["engines"],
     ["directory", "time"],
     ["inProcess"],
@@ -98,9 +98,9 @@ const roomRules = [
     ["convert", "salvage"],
     ["internal"]
   ]),
-  ...rooms("sharing", "packages/embedded/src/sharing", [["protocol"], ["owner", "guest"], ["open"]]),
-  ...rooms("client", "packages/client/src", [["facade"], ["parts", "embedded", "toNode", "internal"]]),
-  ...rooms("server", "packages/server/src", [
+  ...folders("sharing", "packages/embedded/src/sharing", [["protocol"], ["owner", "guest"], ["open"]]),
+  ...folders("client", "packages/client/src", [["facade"], ["parts", "embedded", "toNode", "internal"]]),
+  ...folders("server", "packages/server/src", [
     ["contract"],
     ["access"],
     ["port"],
@@ -109,7 +109,7 @@ const roomRules = [
     ["group"],
     ["parts"]
   ]),
-  ...rooms("backup", "packages/backup/src", [
+  ...folders("backup", "packages/backup/src", [
     ["common"],
     ["endpoint"],
     ["base"],
@@ -120,7 +120,7 @@ const roomRules = [
     ["service"],
     ["internal"]
   ]),
-  ...rooms("process", "packages/process/src", [
+  ...folders("process", "packages/process/src", [
     ["settings", "runtime", "queues"],
     ["security", "dashboard"],
     ["backup"],
@@ -128,7 +128,7 @@ const roomRules = [
     ["node", "local"],
     ["testing", "internal"]
   ]),
-  ...rooms("server-store", "packages/server/src/store", [
+  ...folders("server-store", "packages/server/src/store", [
     ["transport", "schedulerClient"],
     ["tikv", "deadlock"],
     ["status"]
@@ -183,7 +183,7 @@ module.exports = {
       from: { path: "^packages/core/src/raft/" },
       to: { pathNot: ["^packages/core/src/raft/", "effect/dist/(Result|Option|Data)\\.js$"] }
     },
-    ...roomRules,
+    ...folderRules,
     {
       name: "examples-use-offered-entries",
       comment: "users copy the examples, and an internal entry may change in any release",
