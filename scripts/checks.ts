@@ -10,7 +10,7 @@ export interface Check {
 export const checks: ReadonlyArray<Check> = [
   { name: "types", command: ["bun", "run", "--silent", "types"] },
   { name: "format and lint", command: ["bun", "run", "--silent", "lint"] },
-  { name: "arrows between packages", command: ["bun", "run", "--silent", "arrows"] },
+  { name: "import rules", command: ["bun", "run", "--silent", "arrows"] },
   { name: "generated code is current", command: ["bun", "packages/wire/scripts/generate.ts", "--check"] },
   { name: "generated SQL is current", command: ["bun", "packages/engine-sqlite/scripts/generate.ts", "--check"] },
   { name: "example configuration is current", command: ["bun", "scripts/exampleConfig.ts", "--check"] },
