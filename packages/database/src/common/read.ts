@@ -17,13 +17,16 @@ import type { ReadSource } from "./ReadSource.ts"
 
 /** A transaction or a snapshot. */
 export interface Reader extends KvSnapshot {
-  /** Replaces the direct reads of the snapshot that this reader guards. */
+  /** If this reader wraps a snapshot, the direct reads to use instead of the snapshot's own. */
   readonly direct?: KvDirectReads | undefined
 }
 
 /** The first entries of a range. `limit` is at most `smallReadMax`. */
 type PageRequest = { readonly range: Range; readonly limit: number; readonly reverse: boolean }
-/** `reader` is set if the read has taken one from the source. Further reads of the call must use it. */
+/**
+ * The result of reading one key. `reader` is set if the read has taken a reader from the `ReadSource`. Further reads of
+ * the same call must use that reader.
+ */
 type Found = FoundNow & { readonly reader?: Reader }
 type Value = Uint8Array | undefined
 type Values = ReadonlyArray<Value>
@@ -31,10 +34,13 @@ type Keys = ReadonlyArray<Uint8Array>
 type Entries = ReadonlyArray<Entry>
 type Page = Pick<NonNullable<ReturnType<KvDirectReads["lookUpNow"]>>, "page" | "rest">
 
-/** More keys take the ordinary way, which lets other work run. */
+/** The most keys that are read synchronously. A larger read uses `getMany`, which yields to the event loop. */
 export const smallReadMax = 128
 
-/** Reads a key, several keys, a page, or keys and a page. The answer is complete. It is a promise only if it needs a wait. */
+/**
+ * Reads a key, several keys, a page, or keys and a page. The result is always complete. It is a promise only if the
+ * store cannot answer synchronously.
+ */
 export function read(from: ReadSource, key: Uint8Array): Found | Promise<Found>
 export function read(from: Reader, key: Uint8Array): Value | Promise<Value>
 export function read(from: Reader, keys: Keys): Values | Promise<Values>
@@ -48,16 +54,23 @@ export function read(from: ReadSource | Reader, what: Uint8Array | Keys | PageRe
   return page === undefined ? readKeys(from, what) : readKeysAndPage(from, what, page)
 }
 
-/** Reads a key only if that needs no wait. It is for a shortcut whose alternative reads other keys. */
+/**
+ * Reads a key if the store can answer synchronously, and otherwise returns undefined. Used by fast paths whose fallback
+ * reads different keys.
+ */
 export const tryRead = (from: ReadSource, key: Uint8Array): FoundNow | undefined =>
   from.newestNow === undefined ? from().getNow(key) : from.newestNow(key)
 
-/** The same in a transaction. Returns undefined for a buffer in front of one, whose `get` must see each key. */
+/**
+ * Like `tryRead`, but within a transaction. Returns undefined for a buffer that wraps a transaction, because the
+ * buffer's `get` must see each key.
+ */
 export const tryReadIn: (txn: object, key: Uint8Array) => FoundNow | undefined = viewNow
 
 /**
- * Reads keys, index entries and the rows that they name, but only if the store can do that in one request. The entries are
- * those of `page`, or else the first key. `values` has those of the keys and then those of the rows, and can end early.
+ * Reads keys, index entries and the rows to which the entries point, but only if the store can do that in one request.
+ * The index entries are the entries of `page`. Without `page`, the first key is the index entry. `values` holds the
+ * values of the keys followed by the values of the rows, and can be incomplete.
  */
 export const tryReadIndex = (from: Reader, keys: Keys, page: PageRequest | undefined, rowPrefix: Uint8Array) =>
   inOneRequest(from, { keys, page, rowPrefix })
@@ -70,7 +83,10 @@ export type KeyReads = Pick<KvDirectReads, "count" | "mayHaveLocked" | "peekKeys
 
 export const keyReadsOf = (reader: Reader): KeyReads | undefined => directOf(reader)
 
-/** The same keys, with bounds that a store accepts. A search can have a longer value than any key, and then finds nothing. */
+/**
+ * Returns an equivalent range whose bounds are short enough for a store. A bound can be too long because a search value
+ * may be longer than any key. Such a search finds nothing.
+ */
 export const storable = (range: Range): Range => {
   const cut = (bound: Uint8Array) =>
     bound.length <= keyBytesMax + 1 ? bound : join(bound.subarray(0, keyBytesMax), Uint8Array.of(0))
@@ -85,14 +101,17 @@ const inOneRequest = (reader: Reader, lookup: Parameters<KvDirectReads["lookUpNo
   return direct?.lookUpNow(lookup) ?? direct?.lookUpLater(lookup)
 }
 
-/** As the first read of a snapshot, the lookup saves the request for a timestamp. */
+/**
+ * Reads a key as the first read of a snapshot. The lookup also fetches the snapshot's timestamp, which saves a request.
+ */
 const readFirstKey = async (from: ReadSource, reader: Reader, key: Uint8Array): Promise<Found> => {
   const asking = directOf(reader)?.lookUpLater({ keys: [key] })
   const found = asking && (await asking)
   try {
     return { value: found?.values.length === 1 ? found.values[0] : await reader.get(key), reader }
   } catch (error) {
-    // A full disk gives no timestamps. An embedded read needs one only while an earlier watch or snapshot waits for its own.
+    // A store with a full disk cannot issue timestamps, so retry without a snapshot. An embedded read needs a timestamp
+    // only while an earlier watch or snapshot is still waiting for its timestamp.
     const isTransaction = "put" in reader
     if (isTransaction || !(error instanceof KvError && error.reason === "unavailable")) throw error
     const now = from.newestNow?.(key)
@@ -136,11 +155,11 @@ const readPage = (reader: Reader, { limit, range: asked, reverse }: PageRequest)
   return scan(rest, limit - entries.length).then((others) => [...entries, ...others])
 }
 
-/** Entries of a page, and its bytes as far as the page before shows them. */
+/** The limits of one page of a scan, in entries and in bytes. The bytes are estimated from the previous page. */
 const pageEntriesMax = 512
 const pageBytesMax = 2 ** 20
 
-/** As `reader.scan(…).pages()`, for a long scan. */
+/** Yields the entries of a range in pages, like `reader.scan(…).pages()`. Meant for long scans. */
 export const entryPages = async function* (
   reader: Reader,
   all: Range,
@@ -150,7 +169,9 @@ export const entryPages = async function* (
   for await (const page of storedPages(reader, all, limit, reverse)) yield page.views()
 }
 
-/** The same pages, to be read by offsets without an object per entry. No page is empty. */
+/**
+ * Like `entryPages`, but yields packed pages that are read by offset, without an object per entry. No page is empty.
+ */
 export const storedPages = async function* (
   reader: Reader,
   all: Range,
@@ -165,7 +186,8 @@ export const storedPages = async function* (
     let isSparse = false
     for (let left = limit, size = pageEntriesMax; range !== undefined && left > 0; ) {
       const asked = Math.min(left, size)
-      // A scan reads several sparse regions at once, and lets other work run between them.
+      // After a sparse page, use a scan instead of a synchronous lookup. A scan reads several regions at once, and
+      // yields to the event loop between them.
       const now: Page | undefined = isSparse
         ? undefined
         : direct.lookUpNow({ keys: [], page: { range, limit: asked, reverse } })
@@ -186,7 +208,7 @@ export const storedPages = async function* (
 const scannedPages = (reader: Reader, range: Range, limit: number, reverse: boolean): AsyncIterable<PairPage> =>
   directOf(reader)?.pages(range, limit, reverse) ?? copiedPages(reader.scan({ ...range, reverse, limit }).pages())
 
-/** For a reader that has replaced `scan`. */
+/** Packs pages of entries into `PairPage`s. Used for a reader that overrides `scan` and so has no direct reads. */
 const copiedPages = async function* (pages: AsyncIterable<Entries>): AsyncGenerator<PairPage> {
   for await (const entries of pages) if (entries.length > 0) yield PairPage.of(entries)
 }

@@ -1,4 +1,4 @@
-/** Runs tasks one after the other, also after one has failed. */
+/** Runs tasks one at a time, in order. A failed task does not stop the later tasks. */
 export type Sequence = <A>(task: () => Promise<A>) => Promise<A>
 
 export const makeSequence = (): Sequence => {

@@ -1,8 +1,8 @@
-/** Work that concurrent calls share. */
+/** Lets concurrent calls share one run of the same work (single flight). */
 import type { Clock } from "./Clock.ts"
 import { KvError } from "./errors.ts"
 
-/** Runs `work`, or returns what is running for this key. */
+/** Returns the promise of the work that is already running for this key, or else starts `work`. */
 export const shared = <K, A>(running: Map<K, Promise<A>>, key: K, work: () => Promise<A>): Promise<A> => {
   const found = running.get(key)
   if (found !== undefined) return found
@@ -13,13 +13,14 @@ export const shared = <K, A>(running: Map<K, Promise<A>>, key: K, work: () => Pr
   return started
 }
 
-/** A caller that joins sooner than this after the start shares a failure too. */
+/** A caller that joins the work within this time after its start does not retry, but fails with the first caller. */
 const lateMsMin = 1_000
 const startsMs = new WeakMap<Promise<unknown>, number>()
 
 /**
- * Like `shared`, for work that has the timeout of its first caller. If it times out, a late caller tries once
- * more, for as long as it was late. So each caller waits for about one timeout.
+ * Like `shared`, for work that runs under the timeout of its first caller. If the work times out, a caller that joined
+ * late retries once, and waits for the retry as long as it was late. Each caller therefore waits for about one timeout
+ * in total.
  */
 export const sharedInTime = <K, A>(
   clock: Clock,

@@ -1,6 +1,7 @@
 /**
- * A getter for objects that are made for each call. V8 records the getter of an object literal in the old generation. All that it
- * can reach, such as a whole transaction, then survives until the next full garbage collection. So the objects share one getter.
+ * Lets objects that are created for each call share one getter function. V8 records the getter of an object literal in
+ * the old generation. Everything that such a getter references, such as a whole transaction, would survive until the
+ * next full garbage collection.
  */
 
 type AddGetter<Name extends string> = <Owner extends object, Value>(
@@ -8,7 +9,10 @@ type AddGetter<Name extends string> = <Owner extends object, Value>(
   read: () => Value
 ) => Owner & Readonly<Record<Name, Value>>
 
-/** Call it once for each name. The result gives an object that property, as `get name() { return read() }` would. */
+/**
+ * Returns a function that adds the property `name` to an object, as `get name() { return read() }` would. Call
+ * `sharedGetter` only once for each name.
+ */
 export const sharedGetter = <Name extends string>(name: Name): AddGetter<Name> => {
   const reader: unique symbol = Symbol(name)
   const descriptor: PropertyDescriptor = {

@@ -1,8 +1,8 @@
 import type { ByteStore } from "@reefkv/client/facade"
 
 /**
- * The store for the package's own transactions. They are correct with snapshot isolation, so they do not take the application's
- * default. Those without options never take it: see `ownTransaction`.
+ * Wraps a store so that this package's internal transactions use snapshot isolation, which suffices for them, instead
+ * of the application's default isolation. A transaction without options already does: see `ownTransaction`.
  */
 export const withSnapshotIsolation = (store: ByteStore): ByteStore => ({
   ...store,

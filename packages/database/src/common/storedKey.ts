@@ -1,13 +1,16 @@
-/** Keys that belong to no collection, so their parts can have any type. */
+/**
+ * Validates and encodes the keys of counters and locks. These keys belong to no collection, so their parts can have any
+ * type.
+ */
 
 import { counterKey, type KeyPart, keyBytesMax, lockKey, problemOf } from "@reefkv/format"
 import { CollectionError, tooLong } from "./errors.ts"
 
-/** A key of one part needs no array. */
+/** Returns the parts of a key. A key with a single part may be given without an array. */
 export const partsOf = (key: ReadonlyArray<KeyPart> | KeyPart): ReadonlyArray<KeyPart> =>
   Array.isArray(key) ? key : [key as KeyPart]
 
-/** Checks the key and returns its stored form. `kind` says what it is the key of. */
+/** Validates the key of a counter or a lock, and returns its stored form. */
 export const storedKey = (given: ReadonlyArray<KeyPart> | KeyPart, kind: "counter" | "lock"): Uint8Array => {
   const details = { collection: kind }
   const key = partsOf(given)

@@ -8,7 +8,10 @@ import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
 import { entryPages, storable, storedPages } from "./read.ts"
 
-/** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
+/**
+ * Returns whether the row has expired as of the reader's timestamp. No machine's clock is involved, so the contents of
+ * a snapshot do not change as time passes.
+ */
 export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: ExpiryReader): Promise<boolean> => {
   if (expiresMs === Number.POSITIVE_INFINITY) return false
   if (expiresMs <= msOf(await reader.timestamp())) return true
@@ -16,7 +19,7 @@ export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: Ex
   return false
 }
 
-/** A row that exists and has not expired. */
+/** Decodes a stored row. Returns undefined if the row does not exist or has expired. */
 export const rowIn = async (
   key: Uint8Array,
   bytes: Uint8Array | undefined,
@@ -28,13 +31,16 @@ export const rowIn = async (
   return (await hasExpired(key, row, reader)) ? undefined : row
 }
 
-/** The first rows of the range with their whole keys, also expired ones, and what is left of it. */
+/** Reads one page of rows with their full keys, including expired rows. Also returns the rest of the range. */
 export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize) => {
   const limit = size.rows
   return pageOf(reader, range, size, limit, await reader.scan({ ...storable(range), limit }).toArray())
 }
 
-/** As `readPage`, for work that ends with its transaction. The rows are views of the store's reply, and must not be changed. */
+/**
+ * Like `readPage`, but without copying: the rows are views of the store's reply. They must not be changed, and are
+ * meant for work that ends with the transaction.
+ */
 export const viewPage = async (txn: KvTransaction, range: Range, size: PageSize) => {
   const limit = size.rows
   const found: Array<Entry> = []
@@ -54,7 +60,10 @@ const pageOf = (reader: KvSnapshot, range: Range, size: PageSize, limit: number,
   return { rows: page.map(([key, bytes]) => [key, decodeRow(bytes)] as const), rest: last && restOf(range, last[0]) }
 }
 
-/** Keeps the versions of `reader` while the pages are consumed. A single scan does that by itself. */
+/**
+ * Yields the pages, and meanwhile protects the reader's MVCC versions from garbage collection. A single scan does not
+ * need this, because it protects them itself.
+ */
 export const holding = async function* <Page>(
   reader: KvSnapshot,
   pages: AsyncIterable<Page> | Iterable<Page>
@@ -67,7 +76,7 @@ export const holding = async function* <Page>(
   }
 }
 
-/** The same while `work` runs. */
+/** Protects the reader's MVCC versions from garbage collection while `work` runs. */
 export const held = async <A>(reader: KvSnapshot, work: () => Promise<A>): Promise<A> => {
   const hold = reader.hold?.()
   try {
@@ -77,7 +86,10 @@ export const held = async <A>(reader: KvSnapshot, work: () => Promise<A>): Promi
   }
 }
 
-/** Adds the rows before the first one with an expiry. V8 optimizes this loop much sooner than one in a generator. */
+/**
+ * Adds the page's leading rows to `rows`, up to the first row that has a TTL. This is a separate function because V8
+ * optimizes its loop much sooner than a loop in a generator.
+ */
 const addLasting = (page: PairPage, wanted: number, rows: Array<readonly [Uint8Array, Row]>): void => {
   for (let i = 0; i < page.length && i < wanted; i++) {
     const row = decodeRow(page.value(i))
@@ -97,7 +109,8 @@ export const scanRows = async function* (
   let wanted = limit ?? Number.POSITIVE_INFINITY
   let expired = 0
   while (wanted > 0) {
-    // Expired rows take the places of others. The more there were, the more will probably follow.
+    // Expired rows count against the scan's limit. Request as many extra rows as have expired so far, because more
+    // expired rows will probably follow.
     const asked = wanted + expired
     let last: Uint8Array | undefined
     let seen = 0
@@ -114,7 +127,7 @@ export const scanRows = async function* (
       seen += page.length
       onRowsRead(reader, page.length)
       wanted -= rows.length
-      // Another scan may follow, and nothing holds the versions between the two.
+      // Another scan may follow, so protect the MVCC versions from garbage collection between the two scans.
       if (expired > 0 && wanted > 0) yield* holding(reader, [rows])
       else yield rows
       if (wanted === 0) return

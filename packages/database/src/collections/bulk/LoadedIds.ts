@@ -1,6 +1,7 @@
 /**
- * The generated ids of a `load`. The schema must see a row's id before the row is written, so serial ids are reserved in blocks,
- * each by a transaction of its own. What is left of the last block is given back, unless a later id has been taken.
+ * Generates the ids for the rows of a `load`. The schema must see a row's id before the row is written, so serial ids
+ * are reserved in blocks, each in a separate transaction. The unused ids of the last block are released, unless another
+ * writer has taken a later id.
  */
 import { unpackKey } from "@reefkv/format/internal"
 import { isFields } from "../../schemas/withDefaults.ts"
@@ -13,7 +14,7 @@ const blockIds = 2_048
 
 const noRows = (): ReadonlyArray<Uint8Array> => []
 
-/** The database has failed, and not the row. */
+/** Thrown when ids cannot be reserved. This is a failure of the database, and not a bad row. */
 export class NoIds {
   readonly cause: unknown
 
@@ -24,7 +25,7 @@ export class NoIds {
 
 export class LoadedIds {
   private readonly writer: RowWriter
-  /** The last id that a row has had, and the last one that is reserved. */
+  /** The highest id that a row has used. `lastReserved` is the last id of the reserved block. */
   private lastUsed = 0
   private lastReserved = 0
 
@@ -32,7 +33,7 @@ export class LoadedIds {
     this.writer = writer
   }
 
-  /** Returns the row, or a copy with an id if it lacks one. Can reject with NoIds. */
+  /** Returns the row, or a copy with a generated id if the row has no id. Can reject with `NoIds`. */
   withId(row: unknown): unknown {
     const { generate, keyFields } = this.writer.definition
     const field = keyFields?.at(-1)
@@ -46,13 +47,19 @@ export class LoadedIds {
     )
   }
 
-  /** Call it with the key of each checked row. The row may not be written yet when the next id is made. */
+  /**
+   * Records the id of a validated row, so that later generated ids are higher even if the row is not written yet. Must
+   * be called for each row.
+   */
   note(packed: Uint8Array): void {
     if (this.writer.definition.generate !== "serial") return
     this.lastUsed = Math.max(this.lastUsed, Math.floor(Number(unpackKey(packed, ["number"])[0])))
   }
 
-  /** Call it after the last row. It also records the ids that the rows have brought, so that none is generated later. */
+  /**
+   * Releases the unused ids, and records the ids that the rows supplied themselves, so that these ids are never
+   * generated later. Must be called after the last row.
+   */
   async finish(): Promise<void> {
     const { lastReserved, lastUsed } = this
     const { definition, write } = this.writer

@@ -1,4 +1,7 @@
-/** The iterator of a `load`. Unlike `for await`, it makes no promise for a synchronous row, and an abort ends its wait. */
+/**
+ * Iterates over the input rows of a `load`. Unlike `for await`, it creates no promise for a row that is available
+ * synchronously, and an abort signal interrupts the wait for a row.
+ */
 import { errorIn } from "../../common/errors.ts"
 
 type Next = IteratorResult<unknown>
@@ -6,7 +9,7 @@ type Next = IteratorResult<unknown>
 export class RowSource {
   private readonly iterator: Iterator<unknown> | AsyncIterator<unknown>
   private readonly signal: AbortSignal | undefined
-  /** Set while a row is awaited. */
+  /** Rejects the pending `next`. Set only while a row is awaited. */
   private reject: ((reason: unknown) => void) | undefined
   private readonly onAbort = (): void => this.reject?.(this.signal?.reason)
 
@@ -39,10 +42,13 @@ export class RowSource {
     })
   }
 
-  /** Call it after an error. As in a loop, that error takes precedence over one of the iterator's `return`. */
+  /**
+   * Closes the iterator after an error. As in a `for` loop, an error of the iterator's `return` is ignored in favour of
+   * the original error.
+   */
   async close(): Promise<void> {
     const closing = Promise.allSettled([(async () => this.iterator.return?.())()])
-    // A generator returns only after the row that it is waiting for, which may never arrive.
+    // Do not wait if a row is pending: a generator's `return` finishes only after that row, which may never arrive.
     if (this.reject === undefined) await closing
   }
 

@@ -32,10 +32,10 @@ type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Prom
 interface Destination {
   readonly definition: AnyCollection
   readonly shapes: Shapes
-  /** Each page has a transaction of its own. */
+  /** True outside a transaction of the program. Each page is then written in its own transaction. */
   readonly isOwn: boolean
   readonly mayBeStale?: (() => boolean) | undefined
-  /** Calls `copy` after the earlier writes of the range. */
+  /** Calls `copy` after the earlier writes to the range have finished. */
   readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
 }
 
@@ -47,27 +47,28 @@ export interface Copied {
 
 type Pages = AsyncIterable<ReadonlyArray<Copied>> | Iterable<ReadonlyArray<Copied>>
 
-/** The most rows of one step. `PageSize` also bounds their bytes. */
+/** The most rows in one page of a copy. `PageSize` also bounds the bytes of a page. */
 const copiedRowsMax = 512
-/** The most rows that one call copies in one transaction. They are in memory until it commits. */
+/** The most rows that one call copies in a single transaction. The rows stay in memory until the commit. */
 const heldRowsMax = 100_000
 
 export const copyRows = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
   const { definition } = to
   const source = checkedSource(definition, table, options)
   const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
-  // The view of a transaction waits for the earlier calls, so it must be requested before this call takes its queue position.
+  // Request the view before this call joins the transaction's queue of calls. A transaction's view waits for all
+  // earlier calls, so it would otherwise wait for this call.
   const viewing = source.access.view?.()
   let count = 0
   const copy = async (write: Write): Promise<number> => {
-    // The source may be this database, so it must be current before the view is taken.
+    // A standby first becomes current through an empty write, because the source may be this same database.
     if (to.mayBeStale?.() === true) await write(async () => {})
     const view = (await viewing) ?? source.access.reader()
     const hold = view.hold?.()
     try {
       await source.access.shapes.check(source.definition)
       const pagesFrom = (start: Uint8Array) => pagesOf(view, { ...sourceRange, start }, source.definition, definition)
-      // A transaction that runs again needs its pages again.
+      // `pages` is a function because a retried transaction must read its pages again.
       const step = (pages: () => Pages, refusal?: CollectionError) =>
         write(async (txn, shape) => {
           const overwrites = options.overwrite === true
@@ -75,7 +76,8 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
           await writeCopies(txn, shape, to, copies)
           return copies.size
         })
-      // A program may catch the error and commit, so its transaction gets all rows or none.
+      // In a transaction of the program, copy all rows or none, because the program may catch an error and still
+      // commit.
       if (!to.isOwn) return await step(() => pagesFrom(sourceRange.start))
       for await (const page of pagesFrom(sourceRange.start)) {
         try {
@@ -141,7 +143,10 @@ const pagesOf = async function* (
   }
 }
 
-/** The rows to write, by the `mapKey` of their keys. `refusal` is set if a self reference has refused the first page. */
+/**
+ * Returns the rows to write, by the `mapKey` of their keys. `refusal` is set if writing the first page alone has
+ * violated a reference from the collection to itself.
+ */
 const chosenOf = async (
   txn: KvTransaction,
   shape: Shape,
@@ -193,10 +198,11 @@ export const writeCopies = async (
   if (hasSeveralForms(definition, shape))
     await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length))
   const rows = await inForm(shape.version)
-  // Rows may exchange unique values, so all of them are deleted first. Between pages that commit, that could lose rows.
+  // Delete all rows first, because rows may swap unique values. This is not done when each page commits separately,
+  // where it could lose rows.
   const deletesFirst = !isOwn && shape.target.indexes.some(({ isUnique }) => isUnique)
   const deletes = deletesFirst ? rows.map(({ packed }) => ({ packed, encoded: new Uint8Array() })) : []
-  /** The rows with unknown parts that are overwritten. */
+  /** The overwritten rows that have parts unknown to the schema, by the `mapKey` of their keys. */
   const origins = new Map<string, Origin>()
   const writes = PackedRows.from([...deletes, ...rows])
   await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { encoded, packed }) => {
@@ -204,7 +210,7 @@ export const writeCopies = async (
     const id = mapKey(packed)
     const row = encoded.length === 0 ? undefined : (copies.get(id) as Copied).row
     if (row !== undefined && Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
-    // A copy can replace a row whose value is damaged.
+    // Ignore decoding errors, because a copy may replace a row whose value is damaged.
     const before =
       previous?.isExpired === false && !isUnchecked(definition.schema)
         ? orElse(() => decodeValue(previous.encoded), undefined)
@@ -218,7 +224,10 @@ export const writeCopies = async (
   })
 }
 
-/** Another collection need not have the defaults of the source, so its copy gets those that a read of the source adds. */
+/**
+ * Returns the row as a read of the source collection would return it, including the source's defaults. Used for a copy
+ * into another collection, which may not have the same defaults.
+ */
 const asRead = async (from: AnyCollection, one: Copied): Promise<Copied> => {
   if (isUnchecked(from.schema)) return one
   const { key, packed, row } = one
@@ -227,7 +236,7 @@ const asRead = async (from: AnyCollection, one: Copied): Promise<Copied> => {
   return { ...one, row: { ...row, version: from.migrations.length, encoded: bytes } }
 }
 
-/** The row in the form that `to` has after `version` migrations. */
+/** Converts the row to the form that the collection `to` has after `version` migrations. */
 export const inVersion = async (
   version: number,
   from: AnyCollection,
@@ -236,7 +245,8 @@ export const inVersion = async (
 ): Promise<Row> => {
   const details = { collection: to.name, key }
   const isSame = from.name === to.name
-  // Two definitions of one collection share their first migrations. Two collections agree only in their newest forms.
+  // Two definitions of the same collection share their first migrations. Two different collections are compatible only
+  // in their newest forms.
   const reading = isSame && row.version <= to.migrations.length ? to : from
   const writing = isSame ? reading : to
   const newest = reading.migrations.length

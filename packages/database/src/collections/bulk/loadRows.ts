@@ -39,7 +39,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
   const ids = new LoadedIds(writer)
   const source = new RowSource(name, given, signal)
 
-  /** Returns false at the end of the source. */
+  /** Reads and validates rows until the batch is full. Returns false at the end of the source. */
   const fill = async (): Promise<boolean> => {
     while (!batch.isFull) {
       const reading = source.next()
@@ -49,7 +49,8 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
       const encoding = encode(row === next.value || !(row instanceof Promise) ? row : await row)
       const checked = encoding instanceof Promise ? await encoding : encoding
       ids.note(checked.packed)
-      // A generated id must not replace a row that another writer has put under it.
+      // A row with a generated id is always inserted, so that it cannot replace a row that another writer has stored
+      // under that id.
       batch.add(checked, overwrite === true && row === next.value ? "put" : "insert")
     }
     return true
@@ -58,7 +59,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
     for (let hasMore = true; hasMore; ) {
       hasMore = await fill().catch(async (error: unknown) => {
         signal?.throwIfAborted()
-        // One of the rows before this one may be bad too. Its error is then the one to report.
+        // Write the buffered rows first. If an earlier row is bad too, its error is reported instead of this error.
         await batch.write()
         throw error instanceof NoIds ? error.cause : new BadRow(error)
       })
@@ -88,7 +89,10 @@ const checkLoadOptions = (name: string, options: LoadOptions): void => {
   if (signal !== undefined && !(signal instanceof AbortSignal)) throw wrong("signal must be an AbortSignal", signal)
 }
 
-/** A row is encoded before the next one is read, because a source may use one object for all rows. */
+/**
+ * Returns the function that validates and encodes one input row. Each row is encoded before the next row is read,
+ * because a source may reuse one object for all rows.
+ */
 const encoderOf = (writer: RowWriter, putting: Putting) => {
   const { definition, rows } = writer
   const { keyFields, name: collection } = definition
@@ -106,7 +110,10 @@ const encoderOf = (writer: RowWriter, putting: Putting) => {
   }
 }
 
-/** The source and the schema can throw anything, also the error of another collection or of another `load`. */
+/**
+ * Builds the CollectionError that reports the position of a bad row. `cause` can be any value that the source or the
+ * schema has thrown, including the error of another collection or of another `load`.
+ */
 const atPosition = (collection: string, cause: unknown, position: number): CollectionError => {
   const done = `load has stopped at row ${position + 1}, and has written the ${position} before it`
   if (!(cause instanceof CollectionError) || cause.collection !== collection) {
@@ -116,7 +123,8 @@ const atPosition = (collection: string, cause: unknown, position: number): Colle
   const { field, issues, key, message, reason } = cause
   const details = { collection, cause, issues, position, ...(key && { key }), ...(field !== undefined && { field }) }
   const { length: start } = new CollectionError(reason, "", details).message
-  // The parent may follow. But reading ahead would consume the program's stream, or wait for one that has no end.
+  // The missing parent row may come later in the source. `load` does not read ahead to find it, because that would
+  // consume the program's stream, or wait forever on an endless stream.
   const advice = isSelfRefusal(cause) ? `. Load the parents first, or ${adviceToDrop}` : ""
   return new CollectionError(reason, `${message.slice(start).trimStart()}${advice}; ${done}`, details)
 }

@@ -3,7 +3,7 @@ import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Given } from "./arguments.ts"
 import type { Aggregates, FieldOrFunction, Group, GroupOptions, Sortable } from "./reports.ts"
 
-/** The methods of a table also take a read-only `Prefix`. */
+/** A range of keys. The methods of a table also accept read-only arrays as `Prefix`. */
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix> {
   /** Selects the rows whose keys begin with these parts. `from` and `to` must then begin with them too. */
   readonly prefix?: Prefix
@@ -19,13 +19,14 @@ export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   /** Skips this many rows. With a cursor, it counts from the cursor. */
   readonly offset?: number | undefined
   /**
-   * Keeps only the rows for which it returns true, before `offset` and `limit` apply. It must be synchronous. If it throws, the
-   * call rejects with a CollectionError that has the row's key, and the thrown error as its `cause`.
+   * A synchronous filter. Only the rows for which it returns true are kept, before `offset` and `limit` apply. If the
+   * filter throws, the call rejects with a CollectionError that has the row's key, and the thrown error as its `cause`.
    */
   readonly where?: ((value: Value, key: Key) => boolean | null | undefined) | undefined
   /**
-   * The `cursor` of an earlier page. The new list continues after the last row of that page. The collection, the index, the
-   * direction or `sort`, and the prefix or the values must be the same. Null and `""` start at the first row.
+   * The `cursor` of an earlier page. The new list continues after the last row of that page. The collection, the index,
+   * the direction or `sort`, and the prefix or the values must be the same as for that page. Null and `""` start at the
+   * first row.
    */
   readonly cursor?: string | null | undefined
 }
@@ -37,7 +38,10 @@ export interface ListOptions<
   Bound = Prefix
 > extends KeyRange<Key, Prefix, Bound>,
     FindOptions<Key, Value> {
-  /** Selects the rows whose first key part, or the one after `prefix`, begins with this text. */
+  /**
+   * Selects the rows whose first key part begins with this text. With `prefix`, it applies to the key part after the
+   * prefix.
+   */
   readonly startsWith?: string | undefined
 }
 
@@ -51,13 +55,19 @@ export interface IndexListOptions<Bound, Key = ReadonlyArray<KeyPart>, Value = u
   readonly from?: Bound | undefined
   /** The end of the range, exclusive. */
   readonly to?: Bound | undefined
-  /** Selects the rows whose first indexed field, or the one after `prefix`, begins with this text. */
+  /**
+   * Selects the rows whose first indexed field begins with this text. With `prefix`, it applies to the field after the
+   * prefix.
+   */
   readonly startsWith?: (Bound extends Exclude<KeyPart, string> | Date | null ? never : string) | undefined
 }
 
 export interface Page<Key, Value> {
   readonly rows: Array<readonly [key: Key, value: Value]>
-  /** Pass it as the option `cursor` to get the next page. It is safe in a URL. The last page has none. */
+  /**
+   * The position after this page. Pass it as the option `cursor` to get the next page. The cursor is safe in a URL, and
+   * is undefined on the last page.
+   */
   readonly cursor: string | undefined
 }
 
@@ -69,7 +79,7 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
   toArray(): Promise<Array<readonly [key: Key, value: Value]>>
   /** Returns the first row, or undefined if the list is empty. */
   first(): Promise<readonly [key: Key, value: Value] | undefined>
-  /** Returns the keys of the rows. Without `where` it mostly reads no values. */
+  /** Returns the keys of the rows. Without `where`, the values are usually not read. */
   keys(): Promise<Array<Key>>
   values(): Promise<Array<Value>>
   /**
@@ -112,12 +122,15 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
 }
 
 /**
- * A list of a table that can write. Its writes change each row once, and return the number of rows. In a transaction they change
- * all rows or none, up to 100,000. Outside they go page by page, and leave out a row that no longer matches. An error then has
- * the number of changed rows in `rowsChanged`. `where` can run more than once for a row.
+ * A list whose rows can be updated or deleted. Each of these methods changes each row once, and returns the number of
+ * changed rows.
  *
- * They refuse a bound or a `where` that is undefined, and a `from` or `to` that is outside the prefix or has
- * another type than the stored values.
+ * In a transaction, a method changes all rows or none, up to 100,000 rows. Outside a transaction, it commits page by
+ * page and skips rows that no longer match. An error then reports the number of changed rows in `rowsChanged`. `where`
+ * can run more than once for a row.
+ *
+ * The methods refuse a bound or a `where` that is undefined. They also refuse a `from` or `to` that is outside the
+ * prefix, or whose type differs from the stored values.
  */
 export interface WritableList<Key, Input, Output> extends List<Key, Output> {
   /** Works like the table's `update` for each row. */

@@ -19,7 +19,10 @@ export interface PutOptions {
 }
 
 export interface LoadOptions extends PutOptions, SignalOptions {
-  /** Replaces the rows that exist, but never by a row with a generated id. By default an existing key rejects with `exists`. */
+  /**
+   * Replaces existing rows. A row with a generated id never replaces a row. By default an existing key rejects with
+   * `exists`.
+   */
   readonly overwrite?: boolean
   /** Called after each commit, with the number of rows that are written so far. A returned promise is awaited. */
   readonly onProgress?: ((written: number) => unknown) | undefined
@@ -27,7 +30,7 @@ export interface LoadOptions extends PutOptions, SignalOptions {
 
 export interface CopyOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix>
   extends KeyRange<Key, Prefix, Bound> {
-  /** Also replaces the rows that this collection has. By default they are kept. */
+  /** Also replaces the rows that already exist in this collection. By default existing rows are kept. */
   readonly overwrite?: boolean
 }
 
@@ -50,13 +53,16 @@ type AllValuesOf<Value, Fields> = { readonly [I in keyof Fields]: NonNullable<Va
  */
 type Arity<F> = F extends string ? "one" : "several"
 
-/** A value in the index `F` on one field or path. The first member serves functions that are generic in the row. */
+/**
+ * A value in the index `F` on one field or path. The first member of the union is needed by functions that are generic
+ * in the row type.
+ */
 type OneValue<Output, F> = NonNullable<Output[F & keyof Output]> | NonNullable<ValueAt<Output, F>>
 
 /** What `getBy` takes for the index `F`. */
 type UniqueValue<Output, F> = { one: OneValue<Output, F>; several: AllValuesOf<Output, F> }[Arity<F>]
 
-/** What a search takes for the index `F`, which is one of the indexes `Field`. */
+/** The type of the value that a search accepts for the index `F`. `Field` is the union of all indexes. */
 export type SearchValue<Output, Field, F> = {
   one: OneValue<Output, F> | NullIn<Field, F>
   several: ValuesOf<Output, F, NullIn<Field, F>>
@@ -73,7 +79,7 @@ type AnyValue<Output, Field, F> = {
   several: EachValueOf<Output, F, NullIn<Field, F>>
 }[Arity<F>]
 
-/** A string is iterable too, but no list of values. */
+/** The list of values that `byAny` accepts. `& object` rules out a string, which is iterable too. */
 type AnyValues<Output, Field, F> = Iterable<AnyValue<Output, Field, F>> & object
 
 /** The options of `listBy` for the index `F`. */
@@ -179,8 +185,8 @@ export interface WatchOptions<Key extends ReadonlyArray<KeyPart>, Prefix = Prefi
 export type RowChange<Key, Value> = {
   readonly key: Key
   /**
-   * Pass it as `since` to resume after this change. Resuming inside a transaction repeats all changes of that
-   * transaction.
+   * The revision of this change. Pass it as `since` to resume after the change. Resuming in the middle of a
+   * transaction's changes repeats all changes of that transaction.
    */
   readonly revision: bigint
 } & ({ readonly type: "put"; readonly value: Value } | { readonly type: "delete"; readonly value: undefined })
@@ -252,12 +258,12 @@ export interface Table<
    */
   upsert(key: GivenKey<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
   /**
-   * Replaces these fields, and returns the new value. Returns undefined if there is no such row. A field is new
-   * input for the schema, unless it holds an object that a read has returned. The rest of the row stays as in an
-   * `update`. A nested object is replaced as a whole.
+   * Replaces the given fields, and returns the new value. Returns undefined if there is no such row. The schema treats
+   * each given field as new input, unless the field holds an object that a read has returned. The other fields are
+   * kept, as in an `update`. A nested object is replaced as a whole.
    *
-   * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
-   * A copy of the stored row, or of an object in it, is refused too if the schema would transform its values again.
+   * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`. A copy of
+   * the stored row, or of an object in it, is refused too if the schema would transform its values again.
    */
   patch(key: GivenKey<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
   /**
@@ -295,7 +301,10 @@ export interface Table<
   ): Promise<number>
 }
 
-/** `New` is `never` without `keyFields`, and then only the pair is left. */
+/**
+ * An input row of `load`: a key-value pair, or a value alone. Without `keyFields`, `New` is `never`, so only the pair
+ * is allowed.
+ */
 type LoadedRow<Key extends ReadonlyArray<KeyPart>, Input, New> =
   | readonly [key: GivenKey<Key>, value: Given<Input>]
   | Given<New>

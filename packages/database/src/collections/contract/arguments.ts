@@ -18,16 +18,19 @@ type Frozen<Value> = Value extends Opaque | string | number | bigint | boolean
           ? { readonly [Name in keyof Value]: Frozen<Value[Name]> }
           : Value
 
-/** A write does not change its argument, so the value can be read-only, such as one written `as const`. */
+/**
+ * A value as a write accepts it. The value may be read-only, for example declared `as const`, because a write does not
+ * change its argument.
+ */
 export type Given<Input> = Input | Frozen<Input>
 
-/** The only part of a key that has one. */
+/** The single part of a one-part key, without the array. It is `never` for longer keys. */
 type BareKey<Key extends ReadonlyArray<KeyPart>> = Key[0] & (Key["length"] extends 1 ? unknown : never)
 
-/** A key, which needs no array if it has one part. */
+/** A key as a call accepts it. A key with a single part may be given without an array. */
 export type GivenKey<Key extends ReadonlyArray<KeyPart>> = Readonly<Key> | BareKey<Key>
 
-/** A string is iterable too, but no list of keys. */
+/** A list of keys. `& object` rules out a string, which is iterable too. */
 export type GivenKeys<Key extends ReadonlyArray<KeyPart>> = Iterable<GivenKey<Key>> & object
 
 type FrozenParts<Parts> = Parts extends ReadonlyArray<KeyPart> ? readonly [...Parts] : never

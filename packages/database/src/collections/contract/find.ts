@@ -7,7 +7,10 @@ import type { FieldOfType, Sortable, SortOptions } from "./reports.ts"
 /** The fields and paths that a condition can name. */
 type ConditionField<Value> = unknown extends Value ? string : IndexPath<Value> | FieldOfType<Value, Sortable>
 
-/** A path that is too long for the compiler, or a field of unknown type, takes any value that has an order. */
+/**
+ * The operand type for a field. It falls back to any sortable value if the field's type is unknown, or if the path is
+ * too long for the compiler.
+ */
 type OrAny<Type> = NonNullable<unknown extends Type ? Sortable : [Type] extends [never] ? Sortable : Type>
 
 /** What each kind of condition takes for a field of this type. */
@@ -23,7 +26,10 @@ type OperandsOf<Value, Fields extends string, Kind extends keyof Operands<unknow
   readonly [Field in Fields]?: Operands<OrAny<ValueAt<Value, Field>>>[Kind]
 }
 
-/** Long paths need an index signature. An interface has none, and so fits only the first member. */
+/**
+ * The conditions of one kind, by field. Long paths add an index signature to the second member of the union. The first
+ * member omits long paths, so that a value of an interface type, which has no index signature, is accepted too.
+ */
 type FieldConditions<Value, Kind extends keyof Operands<unknown>> =
   | OperandsOf<Value, Exclude<ConditionField<Value>, LongPath>, Kind>
   | OperandsOf<Value, ConditionField<Value>, Kind>
@@ -31,11 +37,14 @@ type FieldConditions<Value, Kind extends keyof Operands<unknown>> =
 /** The first argument of `find`: the value that each field or path must have. Null also matches a missing value. */
 export type Equalities<Value> = FieldConditions<Value, "equals">
 
-/** The options of `find`. All conditions must hold. A field whose value is undefined is no condition. */
+/** The options of `find`. All conditions must hold. A condition whose value is undefined is ignored. */
 export interface QueryOptions<Key, Value>
   extends Pick<FindOptions<Key, Value>, "cursor" | "offset" | "where">,
     SortOptions<Key, Value> {
-  /** Works like the first argument, for filters that a request can leave out: `{ status }`. */
+  /**
+   * Equality conditions like the first argument of `find`, but a condition whose value is undefined is ignored. Use it
+   * for filters that a request can leave out: `{ status }`.
+   */
   readonly optional?: FieldConditions<Value, "optional"> | undefined
   /** The field must have one of up to 100,000 values: `{ status: ["new", "paid"] }`. An empty list matches no row. */
   readonly anyOf?: FieldConditions<Value, "anyOf"> | undefined
@@ -50,13 +59,16 @@ export interface QueryOptions<Key, Value>
 
 /** How a `find` would read its rows. The texts are for people, and their wording can change. */
 export interface Explanation {
-  /** Such as `walk the index "startsAt" in reverse, testing "status"`. */
+  /** The plan for reading the rows, such as `walk the index "startsAt" in reverse, testing "status"`. */
   readonly page: string
-  /** Such as `count the index "status"`. */
+  /** The plan for counting the rows, such as `count the index "status"`. */
   readonly total: string
-  /** An index that would serve the query better than the declared ones. It replaces one that has the same fields. */
+  /**
+   * An index that would serve the query better than the declared indexes. If a declared index has the same fields,
+   * replace that index.
+   */
   readonly missingIndex: IndexFields | undefined
-  /** A sentence that names `missingIndex`. The event `slow-call` has it too. */
+  /** A sentence that recommends `missingIndex`. The event `slow-call` contains the same sentence. */
   readonly advice: string | undefined
 }
 
