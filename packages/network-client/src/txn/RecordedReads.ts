@@ -1,4 +1,4 @@
-/** Reads at one timestamp that add each result to a read set, before the caller gets it. */
+/** A snapshot reader that adds each result to a read set before returning it. */
 import { concatBytes, mapKey, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
@@ -31,19 +31,21 @@ export class RecordedReads extends SnapshotReads {
     this.readSet = readSet
   }
 
-  /** False while a read waits for its answer. */
+  /** True if no read is in flight. */
   get isSettled(): boolean {
     return this.openReads === 0
   }
 
-  /** Call it before the read set is checked. From then on, a scan that needs another page fails. */
+  /**
+   * Stops further scanning, so that a scan that needs another page fails. Call this before the read set is validated.
+   */
   close(): void {
     this.isClosed = true
   }
 
   /**
-   * Closes, and waits for the reads that were started and not awaited, because their results can still reach the program. Each
-   * read ends by its deadline.
+   * Calls `close`, and waits for the reads that the program started without awaiting them, because their results can
+   * still reach the program. The deadlines of the reads bound this wait.
    */
   settle(): Effect.Effect<void> {
     return Effect.callback((resume) => {
@@ -129,7 +131,8 @@ export class RecordedReads extends SnapshotReads {
 
   protected override onPage({ lastKey, range, writes, ...page }: ScannedPage): void {
     const { end, start } = range
-    // What lies behind the last entry of a scan with a limit cannot change its result.
+    // If the scan reached its limit, record the range only up to its last entry. Keys beyond that cannot change the
+    // result.
     const seen =
       lastKey === undefined ? range : page.reverse ? { start: lastKey, end } : { start, end: nextKey(lastKey) }
     this.readSet.addRange({ ...page, range: seen, buffered: writes?.mark })

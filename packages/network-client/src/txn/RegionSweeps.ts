@@ -9,12 +9,17 @@ import { resolveRegionCommand, unlockRegionCommand } from "./commands.ts"
 import { timeForWrites } from "./TimeLimit.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** The most requests at a time. Other regions are swept when a call meets their locks again. */
+/**
+ * The maximum number of concurrent sweep requests. A region that is skipped is swept when a call meets its locks again.
+ */
 const sweepsMax = BATCH_CONCURRENCY
 
 export class RegionSweeps {
   private readonly parts: TxnParts
-  /** Each ends with true if the region has no such locks any more on the keys that this client may write. */
+  /**
+   * The sweeps in progress. A sweep returns true if it removed the transaction's locks from all keys of the region that
+   * this client may write.
+   */
   private readonly running = new Map<string, Deferred.Deferred<boolean>>()
 
   constructor(parts: TxnParts) {
@@ -22,8 +27,9 @@ export class RegionSweeps {
   }
 
   /**
-   * Starts to sweep the regions of these locks, which are of one transaction and either all pessimistic or all prewritten. The result
-   * waits for the sweeps. It is false if one has failed, for example because this client may write no key of the region.
+   * Starts to sweep the regions of these locks. The locks must belong to one transaction, and be either all pessimistic
+   * or all prewritten. The returned Effect waits for the sweeps. It yields false if none was started or if one failed,
+   * for example because this client may write no key of the region.
    */
   start(locks: ReadonlyArray<kvrpcpb.LockInfo>, commitTs: bigint): Effect.Effect<boolean> {
     const { cache, codec } = this.parts.routing

@@ -1,12 +1,16 @@
 /**
- * A rerun lock covers the keys at which earlier attempts had conflicts, or all keys that they have in common (decision 43):
+ * A rerun is the retry of a transaction after a conflict. A rerun lock protects it from another conflict. It covers the
+ * keys on which earlier attempts conflicted, or all keys that those attempts have in common (decision 43):
  *
- *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit ─▶ released
- *                                                                                              └─▶ it takes too long ─▶ released
+ *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit
+ *   ─▶ released
+ *                                                                                              └─▶ it takes too long ─▶
+ *                                                                                              released
  *
- * A rerun with locks has two timestamps. `lockTs` names the transaction in the stores, and is its position in their queues. Its
- * snapshot gets a later one, after the locks. The locks only keep other writers away: the commit does not rely on them without
- * proof (`guardsOf`), so a rerun lock can be released or lost at any moment.
+ * A rerun that takes locks in the stores has two timestamps. `lockTs` identifies the transaction in the stores, and
+ * determines its position in their wait queues. The snapshot gets a later timestamp, after the locks are taken. The
+ * locks only keep other writers away. The commit relies on a lock only if the store confirms that it still exists
+ * (`guardsOf`), so a rerun lock can be released or lost at any moment.
  */
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -25,21 +29,28 @@ import type { RunningBody } from "./RunningBodies.ts"
 import type { TxnParts } from "./TxnParts.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
-/** A rerun lock with more keys is large: it takes its store locks in batches. */
+/** A rerun lock with more keys than this is called large, and takes its locks in the stores in batches. */
 export const smallRerunKeysMax = 16
-/** If one transaction holds a key for this long, its function may be waiting for a write that is queued behind this rerun. */
+/**
+ * A rerun releases its locks and its queue position after waiting this long for the same transaction. That
+ * transaction's function may be waiting for a write that is queued behind this rerun.
+ */
 const stalledMsMin = 1_000
 /**
- * All writers of a hot row wait for the store locks of a killed client until they expire. A rerun lock that expires too early costs only
- * another run, so its locks live shorter than others: this long, plus the time that the function may hold it.
+ * The TTL of a small rerun lock is this time plus the time for which the function may hold it. That is shorter than the
+ * TTL of other locks. If a client is killed, all writers of a hot row wait until its locks expire, whereas a rerun lock
+ * that expires too early only costs another run.
  */
 const spareMs = 700
 
-/** Each list is in key order. */
+/** The keys of a rerun lock. Each list is sorted. */
 export interface RerunKeys {
   /** The keys on which earlier attempts conflicted. There are at most `smallRerunKeysMax`. */
   readonly lost: ReadonlyArray<Uint8Array>
-  /** What the last two runs have both written. It is empty while a lock on the lost keys may be enough. */
+  /**
+   * The keys that both of the last two runs wrote. The list is empty as long as locking the keys in `lost` may be
+   * enough.
+   */
   readonly repeated: ReadonlyArray<Uint8Array>
   readonly all: ReadonlyArray<Uint8Array>
 }
@@ -63,11 +74,12 @@ export class RerunLock implements Holder, RunningBody {
     this.clearLocks = clearLocks
     this.call = call
     this.keys = keys
-    // The outer function may hold a lock for which the earlier positions wait.
+    // A nested transaction skips the client's queue, because the earlier reruns may be waiting for a lock of its outer
+    // transaction.
     this.position = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
   }
 
-  /** Undefined if the rerun has not asked a store for a lock. */
+  /** The start timestamp of the locks in the stores, or undefined if the rerun has not requested any. */
   get lockTs(): bigint | undefined {
     return this.locks?.lockTs
   }
@@ -84,13 +96,19 @@ export class RerunLock implements Holder, RunningBody {
     return this.locks?.held.has(mapKey(key)) === true
   }
 
-  /** A store refuses the prewrite of a transaction that has begun before the safe point. */
+  /**
+   * Protects `lockTs` from garbage collection, because a store refuses the prewrite of a transaction that began before
+   * the GC safe point.
+   */
   held(nowMs: number): Held | undefined {
     const [ts, key] = [this.lockTs, this.keys.all.at(-1)]
     return ts === undefined || key === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key }
   }
 
-  /** Waits for the earlier reruns of this client. The deadline, the call's signal and a close end the wait and release the rerun lock. */
+  /**
+   * Waits for this client's earlier reruns on the same keys. A timeout, an abort or the closing of the client ends the
+   * wait, and releases the rerun lock.
+   */
   awaitPosition(): Effect.Effect<void> {
     const { position } = this
     const { signal, time } = this.call
@@ -101,7 +119,7 @@ export class RerunLock implements Holder, RunningBody {
         this.onWaitEnded = undefined
         this.parts.bodies.delete(this)
         signal?.removeEventListener("abort", giveUp)
-        // The transaction that has released its rerun lock continues first.
+        // Yield, so that the transaction that just released its rerun lock continues first.
         resume(Effect.yieldNow)
       }
       this.onWaitEnded = end
@@ -111,12 +129,16 @@ export class RerunLock implements Holder, RunningBody {
     })
   }
 
-  /** All reruns lock their keys in the same order, so they do not deadlock with each other. */
+  /**
+   * Takes the locks in the stores. All reruns lock their keys in the same order, so they do not deadlock with each
+   * other.
+   */
   lock(holdMs: number): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, isLarge, keys, parts } = this
       const timestamp = Effect.suspend(() => parts.timestamp(call.time.deadlineMs))
-      // The function of a rerun with many keys can keep the event loop, and so the heartbeats, waiting for a whole run.
+      // A large rerun needs a longer TTL, because its function can block the event loop, and thus the heartbeats, for a
+      // whole run.
       const ttlMs = isLarge
         ? Math.min(lockTtlMsMax, Math.max(lockTtlMs, holdMs))
         : Math.min(lockTtlMs, spareMs + holdMs)
@@ -126,17 +148,19 @@ export class RerunLock implements Holder, RunningBody {
       else locks.release()
       const batched = isLarge ? yield* this.forBatches(locks, timestamp) : undefined
       const wanted = isLarge && batched === undefined ? keys.lost : keys.all
-      // The removal of a lock may still be on its way. It does not affect a lock with a newer `forUpdateTs`.
+      // Each round uses a newer `forUpdateTs`, so that an unlock request that is still in flight cannot remove the new
+      // locks.
       for (let forUpdateTs = locks.lockTs; ; forUpdateTs = yield* timestamp) {
-        // A range can begin with the empty key.
+        // Skip the empty key, which cannot be locked. It appears here as the start of a scanned range.
         const missing = wanted.filter((key) => key.length > 0 && !this.hasLockAt(key))
         if (batched !== undefined) yield* lockInBatches(batched, missing, keys.lost)
         else for (const key of missing) if (!this.isStopped) yield* this.lockKey(locks, key, forUpdateTs)
         if (this.givenUp === "none") return
         if (this.givenUp === "all") {
-          // The key that the rerun has waited for comes after those that it needs next.
+          // Release the key that was just locked too. The keys to be locked again sort before it, and must be locked
+          // first.
           locks.unlock()
-          // Otherwise a series of slow holders would send the rerun back to its first key forever.
+          // Wait longer next time. Otherwise a series of slow lock holders could make the rerun start over forever.
           this.stalledMs *= 2
         }
         this.givenUp = "none"
@@ -148,7 +172,7 @@ export class RerunLock implements Holder, RunningBody {
     return this.givenUp === "all" || this.isReleased || this.call.signal?.aborted === true
   }
 
-  /** Undefined if the locks cannot share a primary key. */
+  /** Prepares locking in batches. Returns undefined if the shared primary key of the locks could not be locked. */
   private forBatches(
     locks: RerunStoreLocks,
     timestamp: BatchedLocking["timestamp"]
@@ -175,10 +199,11 @@ export class RerunLock implements Holder, RunningBody {
         const error = yield* locks.ask(wait, key, forUpdateTs, locks.held.size === 0)
         if (error === undefined) return
         if (error.conflict !== undefined) forUpdateTs = yield* parts.timestamp(call.time.deadlineMs)
-        // Locks that the rerun has just released can still be part of a deadlock.
+        // A deadlock can also involve locks that the rerun has just released, so handle it even if no lock is held.
         else if (error.deadlock !== undefined && (locks.held.size > 0 || this.givenUp !== "none"))
           this.endDeadlock(locks, error.deadlock)
-        // The rerun goes on without this lock. For example, the client may only read the key.
+        // After any other error, the rerun continues without this lock. For example, the client may have only read
+        // access to the key.
         else if (error.locked === undefined) return
         const held: kvrpcpb.LockInfo | undefined = yield* wait.heldOf(error.locked === undefined ? [] : [error.locked])
         if (held === undefined) continue
@@ -191,8 +216,9 @@ export class RerunLock implements Holder, RunningBody {
   }
 
   /**
-   * Functions lock keys in any order. If a rerun with many keys began again for each of them, it might never get all its keys. So it
-   * gives a newer transaction only the key that is awaited, and takes that key again after its others.
+   * Breaks a deadlock by releasing locks. Transaction functions lock keys in any order, so a rerun with many keys might
+   * never get them all if it started over after each deadlock. If the other transaction is newer, such a rerun
+   * therefore releases only the key that is awaited, and locks that key again after its other keys.
    */
   private endDeadlock(locks: RerunStoreLocks, { lockTs: holderTs, waitChain }: kvrpcpb.Deadlock): void {
     const awaited = waitChain.find(({ key, waitForTxn }) => waitForTxn === locks.lockTs && key.length > 0)
@@ -204,7 +230,7 @@ export class RerunLock implements Holder, RunningBody {
     if (this.givenUp === "none") this.givenUp = "some"
   }
 
-  /** Releases the rerun lock at that time, unless `keep` comes first. */
+  /** Releases the rerun lock at `dueMs`, unless `keep` is called before then. */
   limitTo(dueMs: number): void {
     if (this.isReleased) return
     this.dueMs = dueMs
@@ -220,33 +246,37 @@ export class RerunLock implements Holder, RunningBody {
     this.release()
   }
 
-  /** See `Prewriting.guards`. Undefined if the transaction has only one timestamp. */
+  /**
+   * Returns the `forUpdateTs` of each rerun lock that protects a mutation (see `Prewriting.guards`). Returns undefined
+   * if the rerun has not requested locks from the stores.
+   */
   guardsOf(mutations: ReadonlyArray<Mutation>, writes: WriteBuffer): Map<string, bigint> | undefined {
     const { locks } = this
     if (locks === undefined) return undefined
     const guards = new Map<string, bigint>()
     for (const { key, op } of mutations) {
       const lock = locks.held.get(mapKey(key))
-      // The function's own lock has replaced the store lock of the rerun. And a store does not check the insert of a locked key.
+      // Skip a key that the function locked itself, because that lock replaced the rerun's lock. Also skip the insert
+      // of an existing key, because a store does not check for existence when the key is locked.
       if (lock === undefined || writes.isLocked(key) || (op === "insert" && lock.exists)) continue
       guards.set(mapKey(key), lock.forUpdateTs)
     }
     return guards
   }
 
-  /** The commit is about to lock these keys. They are released with the rerun lock. */
+  /** Registers keys that the commit is about to lock, so that they are released with the rerun lock. */
   adopt(items: ReadonlyArray<KeyItem>, forUpdateTs: bigint): void {
     for (const { key } of items) this.locks?.held.set(mapKey(key), { key, forUpdateTs, exists: true })
   }
 
-  /** The commit has replaced the locks of these keys. */
+  /** Forgets the locks of the committed keys, because the commit has already removed them. */
   onCommitted(writes: WriteBuffer): void {
     const held = this.locks?.held
     if (held === undefined) return
     for (const [id, { key }] of held) if (writes.find(key) !== undefined) held.delete(id)
   }
 
-  /** It can be called again. */
+  /** Releases the locks and leaves the client's queue. It is safe to call this more than once. */
   release(): void {
     this.isReleased = true
     this.parts.holds.delete(this)

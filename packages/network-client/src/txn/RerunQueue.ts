@@ -1,8 +1,10 @@
 /**
- * The transactions of one client that wait for a rerun lock (RerunLock.ts), by the keys at which they have lost.
+ * Queues the transactions of one client that are retried after a conflict (RerunLock.ts), by the keys on which they
+ * conflicted.
  *
- * This queue comes before the store's. It costs no request, so it is enough while all writers of a key are in this client. With
- * other writers, it lets only one transaction of this client wait in the store.
+ * A transaction waits in this queue before it waits in the store's lock queue. This queue costs no request, and is
+ * sufficient while all writers of a key are in this client. If other clients write the key too, it lets only one
+ * transaction of this client wait in the store at a time.
  */
 import { mapKey } from "@reefkv/wire"
 import { ChurnMap } from "@reefkv/wire/internal"
@@ -10,14 +12,20 @@ import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import { KeyQueue, type QueuePosition } from "./KeyQueue.ts"
 
-/** A conflict names the newest writer of its key, so only the last commits matter. */
+/**
+ * The number of this client's recent commits that are remembered. Older commits do not matter, because a conflict names
+ * the newest writer of its key.
+ */
 const ownCommitsMax = 64
 
 interface Claimed {
   positions: number
-  /** Another client writes the key too, as the previous rerun has found. */
+  /** True if the previous rerun found that another client writes the key too. */
   isShared: boolean
-  /** On a hot row each call gets it once, and a new error with its stack would be a large part of the call's cost. */
+  /**
+   * The cached conflict error for this key. Every call on a hot row needs it, and creating an error with a stack trace
+   * each time would be a large part of a call's cost.
+   */
   conflict?: KvError
 }
 
@@ -27,7 +35,7 @@ export class RerunQueue {
   private readonly own = new BigUint64Array(ownCommitsMax)
   private commits = 0
 
-  /** Call `leave` once for each position. */
+  /** Queues a rerun for the keys. The caller must call `leave` exactly once for the returned position. */
   enter(keys: ReadonlyArray<Uint8Array>): QueuePosition {
     for (const key of keys) {
       const id = mapKey(key)
@@ -47,12 +55,12 @@ export class RerunQueue {
     this.queue.leave(position)
   }
 
-  /** One of the keys, if a rerun holds or awaits a rerun lock on it. */
+  /** Returns the first of the keys for which a rerun holds or awaits a rerun lock. */
   claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
     return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
   }
 
-  /** The conflict of an attempt that gives way at a key which `claimedOf` has returned. */
+  /** Returns the conflict error for an attempt that aborts because `claimedOf` returned `key`. The error is cached. */
   conflictAt(key: Uint8Array, make: () => KvError): KvError {
     const claimed = this.claimed.get(mapKey(key))
     const conflict = claimed?.conflict ?? make()
@@ -63,7 +71,9 @@ export class RerunQueue {
   isShared(key: Uint8Array): boolean {
     return this.claimed.get(mapKey(key))?.isShared === true
   }
-  /** It is forgotten when the last position of the key has left. */
+  /**
+   * Records whether other clients write the key. The flag is dropped when the last rerun for the key leaves the queue.
+   */
   setShared(key: Uint8Array, isShared: boolean): void {
     const claimed = this.claimed.get(mapKey(key))
     if (claimed !== undefined) claimed.isShared = isShared
@@ -72,7 +82,9 @@ export class RerunQueue {
   onCommit(startTs: bigint): void {
     this.own[this.commits++ % ownCommitsMax] = startTs
   }
-  /** A wrong answer costs a lock or an attempt, and no more. */
+  /**
+   * Returns true if this client recently committed the transaction. A wrong answer only costs an extra lock or attempt.
+   */
   isOwn(startTs: bigint): boolean {
     return this.own.includes(startTs)
   }

@@ -1,10 +1,11 @@
 /**
- * The pessimistic locks that one rerun lock holds in the stores (RerunLock.ts): the requests that take them, their heartbeats, and
- * their removal.
+ * The pessimistic locks that one rerun lock holds in the stores (RerunLock.ts): the requests that take them, their
+ * heartbeats, and their removal.
  *
- * In a small rerun lock, each store lock is its own primary key, and gets its own heartbeats. The store locks of a large one share one
- * primary key. It is a key that no transaction writes. The function or the prewrite would give any other key a new primary key, and
- * other clients would then remove the remaining locks of the rerun as leftovers.
+ * In a small rerun lock, each store lock is its own primary key, and gets its own heartbeats. The store locks of a
+ * large rerun lock share an artificial primary key that no transaction writes. An ordinary key would not work: the
+ * function or the prewrite would lock it again under a different primary key, and other clients would then remove the
+ * rerun's remaining locks as leftovers.
  */
 import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, type Fiber } from "effect"
@@ -16,13 +17,22 @@ import type { GrantedLock, LockWait } from "./LockWait.ts"
 import { keepAlive, unlockLater } from "./lockLife.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** After this time in the store's queue, a rerun checks whether the lock has expired. A plain write does so as often. */
+/**
+ * After waiting this long in the store's queue, a rerun checks whether the blocking lock has expired. Plain writes use
+ * the same interval.
+ */
 const waitMsMax = 200
-/** Each lock stores its primary key, and that must not exceed the limit of a key. */
+/**
+ * The longest prefix of a written key from which the shared primary key is built. The primary key is stored in each
+ * lock, and must not exceed the key size limit.
+ */
 const primaryPrefixBytesMax = 256
 
 export interface RerunStoreLock extends KeyItem {
-  /** As in the store's lock. A lock that was lost and taken again after another write has a higher one. */
+  /**
+   * The `forUpdateTs` of the lock in the store. If the lock is lost and taken again after another write, the new lock
+   * has a higher value.
+   */
   readonly forUpdateTs: bigint
   readonly exists: boolean
   readonly isOwnPrimary?: boolean
@@ -31,7 +41,10 @@ export interface RerunStoreLock extends KeyItem {
 export class RerunStoreLocks {
   readonly lockTs: bigint
   readonly lockTsMs: number
-  /** By `mapKey`. The shared primary key is not among them, because no other transaction waits for it. */
+  /**
+   * The locks that are held, indexed by `mapKey`. The shared primary key is not included, because no other transaction
+   * waits for it.
+   */
   readonly held = new Map<string, RerunStoreLock>()
   private readonly parts: TxnParts
   private readonly call: Call
@@ -49,8 +62,9 @@ export class RerunStoreLocks {
   }
 
   /**
-   * Locks the primary key of all later locks. It begins with one of the `written` keys, so the client has the right to lock it, and it
-   * ends with `lockTs`, so it is free. Returns false if the store refuses it.
+   * Creates and locks the primary key that all later locks share. The key begins with one of the `written` keys, so
+   * that the client has the right to lock it. It ends with `lockTs`, so that no other transaction uses it. Returns
+   * false if the store refuses the lock.
    */
   sharePrimary(wait: LockWait, written: ReadonlyArray<Uint8Array>): Effect.Effect<boolean, KvError> {
     const shortest = written.reduce((least, key) => (key.length < least.length ? key : least))
@@ -65,7 +79,10 @@ export class RerunStoreLocks {
     return Effect.map(this.askFor(wait, key, this.lockTs, true, onLocked), (error) => error === undefined)
   }
 
-  /** Waits in the store's queue for a short time. Returns the error if the key was not locked. */
+  /**
+   * Requests the lock of one key, and waits up to `waitMsMax` in the store's queue. Returns the error if the key was
+   * not locked.
+   */
   ask(
     wait: LockWait,
     key: Uint8Array,
@@ -77,7 +94,8 @@ export class RerunStoreLocks {
       for (const { conflictTs, value } of locks) {
         const lockedAt = conflictTs === 0n ? forUpdateTs : conflictTs
         this.held.set(mapKey(key), { key, forUpdateTs: lockedAt, exists: value !== undefined, isOwnPrimary })
-        // No other rerun of this client has committed since `lockTs`.
+        // A version newer than `lockTs` means that another client writes the key, because no other rerun of this client
+        // has committed it since then.
         if (isOwnPrimary) this.parts.reruns.setShared(key, lockedAt !== this.lockTs)
       }
       this.afterLocks()
@@ -99,8 +117,9 @@ export class RerunStoreLocks {
   }
 
   /**
-   * Asks for those of the ascending keys that are in the region of the first, and does not wait. Returns their number, and the error
-   * if they were not locked. Call `sharePrimary` first.
+   * Requests locks on the leading keys that are in the same region as the first key, without waiting for other locks.
+   * `keys` must be sorted. Returns the number of requested keys, and the error if they were not locked. Call
+   * `sharePrimary` first.
    */
   askForBatch(
     keys: ReadonlyArray<Uint8Array>,
@@ -138,7 +157,7 @@ export class RerunStoreLocks {
     )
   }
 
-  /** A request without an answer may have locked its keys. */
+  /** Unlocks the keys of a request that got no response, because the store may have locked them. */
   private onUnanswered(items: ReadonlyArray<KeyItem>): void {
     unlockLater(this.parts, items, this.lockTs, TIMESTAMP_MAX)
   }
@@ -164,10 +183,11 @@ export class RerunStoreLocks {
     return { startTs: lockTs, primary, lockTtlMs: elapsedMs + this.ttlMs, forUpdateTs: lockTs }
   }
 
-  /** Removes the locks of these keys, or of all. No caller waits for it. */
+  /** Removes the locks of `keys` in the background. Without `keys`, it removes all held locks. */
   unlock(keys?: ReadonlyArray<Uint8Array>): void {
     const locks = keys?.flatMap((key) => this.held.get(mapKey(key)) ?? []) ?? [...this.held.values()]
-    // A lock that the function has taken for the same key has a higher `forUpdateTs`, and stays.
+    // Unlock with each lock's own `forUpdateTs`. If the function has locked the same key since, its lock has a higher
+    // value and stays.
     for (const [forUpdateTs, items] of Map.groupBy(locks, (lock) => lock.forUpdateTs)) {
       unlockLater(this.parts, items, this.lockTs, forUpdateTs)
     }
@@ -175,7 +195,7 @@ export class RerunStoreLocks {
     else for (const key of keys) this.held.delete(mapKey(key))
   }
 
-  /** Removes all locks, including those that are granted later. It can be called again. */
+  /** Removes all locks, including locks that are granted later. It is safe to call this more than once. */
   release(): void {
     this.isReleased = true
     this.heartBeats?.interruptUnsafe()

@@ -1,6 +1,7 @@
 /**
- * What one call of `transaction` does between a conflict and its next attempt: it acquires a rerun lock on the keys where it has
- * lost. If that is not enough, the rerun lock also covers all keys that the function writes on each run.
+ * Prepares the next attempt of a `transaction` call after a conflict, by acquiring a rerun lock (RerunLock.ts) on the
+ * keys that conflicted, which are called lost keys. If that is not enough, the rerun lock also covers all keys that the
+ * function writes on each run.
  */
 import { compareBytes, mapKey } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
@@ -14,16 +15,26 @@ import { type RerunKeys, RerunLock, smallRerunKeysMax } from "./RerunLock.ts"
 import { timeForWrites } from "./TimeLimit.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** Each lock at a lost key costs a request. Beyond this number, the oldest losses are forgotten. */
+/**
+ * The number of conflicting keys that are remembered. It is limited because locking each key costs a request. The
+ * oldest keys are dropped first.
+ */
 const lostKeysMax = smallRerunKeysMax
-/** If the runs have more keys in common, the rerun lock covers only the lost keys. Other writers would wait too long for so many locks. */
+/**
+ * If the runs have more written keys in common than this, the rerun lock covers only the keys that conflicted. Other
+ * writers would wait too long for so many locks.
+ */
 export const repeatedKeysMax = 65_536
 /**
- * A function holds its rerun lock for twice the time of its longest run, and at least for this long. It may be waiting for a write
- * that is behind it, and the client cannot tell that from slow work.
+ * A function may hold its rerun lock for twice the duration of its longest run, and at least for this long. The time is
+ * limited because the function may be waiting for a write that is queued behind the lock, and the client cannot
+ * distinguish that from slow work.
  */
 export const holdMsMin = 200
-/** Each lock that the last run has left would refuse a batch of a large rerun lock. The rerun waits this long for their removal. */
+/**
+ * How long a large rerun waits for the rollback of the previous run. Each lock that remains from that run would make a
+ * whole batch of lock requests fail.
+ */
 const rollbackWaitMsMax = 1_000
 
 export class Reruns {
@@ -31,12 +42,15 @@ export class Reruns {
   private readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
-  /** By `mapKey`, or by the range in which the key was found. The oldest loss is the first. */
+  /**
+   * The keys that conflicted, oldest first. They are indexed by `mapKey`, or by the scanned range in which the conflict
+   * was found.
+   */
   private readonly lost = new Map<string, Uint8Array>()
   private readonly backoff = new Backoff()
-  /** What the last run has written, by `mapKey`. */
+  /** The `mapKey` of each key that the last run wrote. */
   private written: ReadonlyArray<string> | undefined
-  /** See `RerunKeys`. */
+  /** The keys that both of the last two runs wrote. See `RerunKeys`. */
   private repeated: ReadonlyArray<Uint8Array> = []
   private needsLocks = false
   private longestRunMs = 0
@@ -47,7 +61,7 @@ export class Reruns {
     this.call = call
   }
 
-  /** Call it for each attempt that has a conflict. */
+  /** Records a conflict. Call this for each attempt that ends in a conflict. */
   onLost(open: OpenTransaction, { key }: KvError): void {
     const { contended, runMs, winnerTs } = open
     const { call, parts, rerunLock } = this
@@ -58,7 +72,8 @@ export class Reruns {
     call.contention.key = key
     this.countWait()
     this.rememberRepeated(open, key)
-    // No lock keeps new keys out of a range. Its readers queue at its start key, whichever key each of them has met.
+    // A lock cannot prevent inserts into a range. So after a conflict in a range, all readers of the range queue for
+    // its start key, whichever key each of them conflicted on.
     this.remember(contended ?? key)
     if (contended !== undefined && rerunLock !== undefined) this.remember(key, `range ${mapKey(contended)}`)
     const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
@@ -77,8 +92,9 @@ export class Reruns {
       const isHelpless = conflict.keyHex === undefined || this.rerunLock?.lockTs !== undefined
       const keys = this.rerunKeys()
       if (isHelpless || open.hasInner || !this.holdsExactly(keys.all)) this.end()
-      // A rerun lock has not prevented this conflict, so it may not prevent the next one.
-      // The pause also lets an inner transaction that the function has not awaited receive its answer.
+      // Back off if the conflict has no key, or happened despite locks in the stores, because a rerun lock may not
+      // prevent the next conflict. Also back off after an inner transaction, so that it can receive its response if the
+      // function did not await it.
       if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(open)
       if (repeated !== undefined) return yield* repeated
@@ -96,7 +112,7 @@ export class Reruns {
         yield* parts.until(call.time.deadlineMs, rerunLock.lock(holdMs), () => Effect.fail(givenUp()))
       }
       this.countWait()
-      // A rerun lock that is released too early wastes all its store locks, so one with many keys gets more time.
+      // A rerun lock with many keys gets more time, because releasing it too early wastes all of its lock requests.
       rerunLock.limitTo(runner.nowMs() + holdMs + timeForWrites(keys.repeated.length, 0))
     })
   }
@@ -106,7 +122,10 @@ export class Reruns {
     this.rerunLock = undefined
   }
 
-  /** A rerun that has lost to another client adds store locks to its rerun lock, instead of queueing again. */
+  /**
+   * Returns true if the current rerun lock covers exactly these keys. The next rerun then keeps its queue position, and
+   * only adds locks in the stores.
+   */
   private holdsExactly(keys: ReadonlyArray<Uint8Array>): boolean {
     const { rerunLock } = this
     if (rerunLock?.isHeld !== true || rerunLock.keys.all.length !== keys.length) return false
@@ -114,9 +133,10 @@ export class Reruns {
   }
 
   /**
-   * A conflict names only one key. If that differs from run to run, locking it is of no use: the transaction writes many busy keys,
-   * or the index entries of a hot row. The next run can lose at any of its keys, also at one that no other writer has changed so
-   * far. So the rerun lock covers all keys that the last two runs have both written.
+   * Decides whether the rerun lock should cover all keys that both of the last two runs wrote. A conflict names only
+   * one key. If that key differs from run to run, locking it does not help: the transaction writes many busy keys, or
+   * the index entries of a hot row. The next run can then conflict on any of its keys, even on a key that no other
+   * writer has changed so far.
    */
   private rememberRepeated({ conflict, writes }: OpenTransaction, lostKey: Uint8Array): void {
     const { attemptsMax, contention } = this.call
@@ -125,26 +145,29 @@ export class Reruns {
     const { written } = this
     this.written = writes.ids()
     if (written === undefined) return
-    // Locks on the writes do not prevent the conflict of a key that was only read.
+    // Ignore a conflict on a key that was only read, because locking the written keys would not prevent it.
     const isNewLoss = !this.lost.has(`key ${mapKey(lostKey)}`) && (hasEndedEarly || writes.find(lostKey) !== undefined)
     if (!isNewLoss && this.repeated.length === 0 && contention.attempts + 1 < attemptsMax) return
     const before = new Set(written)
     const again = writes.mutations().filter(({ key }) => before.has(mapKey(key)))
     const isTooMany = again.length > repeatedKeysMax
-    // A key of a mutation is a view, which would keep the values of the lost run in memory.
+    // Copy the keys. A mutation's key is a view into a block, and would keep the values of the failed run in memory.
     this.repeated = isTooMany ? [] : again.map(({ key }) => own(key))
     contention.advice = isTooMany
       ? `Each run writes the same ${again.length} keys, but a transaction can lock at most ${repeatedKeysMax} keys before it runs again. Split it into smaller transactions`
       : undefined
   }
 
-  /** Extends a default timeout by the time for the lost runs and the locks, and waits until the locks of the last run are removed. */
+  /**
+   * Extends a default timeout by the time needed for the failed runs and for locking. Then waits for the rollback of
+   * the last run.
+   */
   private prepareLargeLock({ lockTs }: OpenTransaction, keys: RerunKeys): Effect.Effect<unknown> {
     const { call, parts } = this
     call.time.allowFor(3 * (this.written?.length ?? 0) + keys.all.length, 0)
     const rollback = lockTs === undefined ? undefined : parts.finishing.get(lockTs)
     if (rollback === undefined) return Effect.void
-    // The rollback may wait for a region that the next run does not need.
+    // Limit the wait, because the rollback may be stuck on a region that the next run does not need.
     const untilMs = Math.min(call.time.deadlineMs, parts.routing.runner.nowMs() + rollbackWaitMsMax)
     return parts.until(untilMs, Deferred.await(rollback), () => Effect.succeed(false))
   }

@@ -4,7 +4,7 @@ import { firstNotBelow } from "@reefkv/wire/internal"
 const chunkMax = 512
 
 export class SortedIds {
-  /** None is empty. */
+  /** The sorted strings, divided into chunks. No chunk is empty. */
   private readonly chunks: Array<Array<string>> = []
 
   /** The ids must be distinct. */
@@ -34,7 +34,10 @@ export class SortedIds {
     if (chunk.length === 0) this.chunks.splice(index, 1)
   }
 
-  /** The first `limit` wanted ids of `[start, end)`; with `reverse` the last ones, in descending order. */
+  /**
+   * Returns the first `limit` ids in `[start, end)` that `isWanted` accepts. With `reverse`, it returns the last such
+   * ids, in descending order.
+   */
   between(
     start: string,
     end: string,
@@ -58,13 +61,16 @@ export class SortedIds {
     return found
   }
 
-  /** The first chunk whose last id is not less than this one, or else the last chunk. */
+  /**
+   * Returns the index of the first chunk whose last id is at least `id`. If there is none, it returns the index of the
+   * last chunk.
+   */
   private chunkOf(id: string): number {
     const { chunks } = this
     return firstNotBelow(Math.max(0, chunks.length - 1), (at) => (chunks[at]?.at(-1) as string) < id)
   }
 }
 
-/** The position of the first id that is not less than this one. */
+/** Returns the index of the first element that is at least `id`. */
 const insertionPointOf = (sorted: ReadonlyArray<string>, id: string): number =>
   firstNotBelow(sorted.length, (at) => (sorted[at] as string) < id)

@@ -1,15 +1,16 @@
 /**
- * The timestamps of one client. A watch or a snapshot stands for the *moment* of its call, but has to wait for its timestamp.
+ * Obtains the timestamps of one client. A watch or a snapshot must reflect the time at which it was called, but has to
+ * wait for its timestamp. Such a call is called a *moment* here.
  *
  * Invariant: no call that begins after a moment reads or commits below that moment's timestamp. Without it:
  *
  *   1. A program calls `watch`. Its request to the scheduler is slow, or fails and waits for a retry.
  *   2. The program calls `get`, which reads at timestamp 10.
- *   3. Another client commits at 11, and the watch gets 12. Neither the read nor the watch has that commit.
+ *   3. Another client commits at 11, and the watch gets 12. Neither the read nor the watch sees that commit.
  *
- * So while a moment waits, no call takes a timestamp from a store or reads without one (`hasWaitingMoment`). A timestamp
- * from the scheduler goes to the oldest moment that began before its request, and the caller that requested it asks again.
- * A healthy scheduler answers in order, so only a fault causes such a further request.
+ * So while a moment waits, no call takes a timestamp from a store or reads without a timestamp (`hasWaitingMoment`). A
+ * timestamp from the scheduler is given to the oldest waiting moment that began before it was requested, and the
+ * original requester asks again. A healthy scheduler answers in order, so only a fault causes such an extra request.
  */
 import { Effect, Scheduler } from "effect"
 import type { KvError } from "../contract/KvError.ts"
@@ -26,13 +27,19 @@ interface Moment {
 
 type Source = Pick<PdClient, "timestamp" | "timestampAtOnce">
 
-/** For the steps between a program's call and `takeForMoment`. A simulation could otherwise run the next call in between. */
+/**
+ * Runs an Effect without yielding to other fibers. It wraps the steps between a program's call and `takeForMoment`,
+ * because a simulation could otherwise start the program's next call in between.
+ */
 export const withoutYield = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.provideService(effect, Scheduler.PreventSchedulerYield, true)
 
 export class Timestamps {
   private readonly pd: Source
-  /** A linked list that starts at the oldest waiting moment. The deadline of that moment bounds it. */
+  /**
+   * The head of the linked list of moments, which is the oldest moment that still waits. That moment's deadline bounds
+   * the length of the list.
+   */
   private oldest: Moment | undefined
   private newest: Moment | undefined
   private moments = 0
@@ -47,12 +54,12 @@ export class Timestamps {
     return this.oldest !== undefined
   }
 
-  /** `PdClient.timestamp`, above the timestamps of all moments that began before this call. */
+  /** Obtains a timestamp from the scheduler that is above the timestamps of all moments that began before this call. */
   take(deadlineMs: number): Effect.Effect<bigint, KvError> {
     return this.takeAfter(this.moments, deadlineMs)
   }
 
-  /** `take` without a fiber. `onFail`: use `take`. */
+  /** A callback version of `take` that needs no fiber. After `onFail`, the caller should use `take`. */
   takeAtOnce(onTimestamp: (ts: bigint) => void, onFail: () => void): void {
     if (this.oldest === undefined) this.pd.timestampAtOnce(onTimestamp, onFail)
     else {
@@ -61,7 +68,10 @@ export class Timestamps {
     }
   }
 
-  /** The timestamp of the moment at which the Effect starts. `onTimestamp` is called before any later call gets one. */
+  /**
+   * Registers a moment when the Effect starts, and obtains its timestamp. `onTimestamp` is called before any later call
+   * gets a timestamp.
+   */
   takeForMoment(deadlineMs: number, onTimestamp?: (ts: bigint) => void): Effect.Effect<bigint, KvError> {
     return Effect.suspend(() => {
       const moment: Moment = { number: 0, isWaiting: true, ts: undefined, onTimestamp, next: undefined }
@@ -76,7 +86,10 @@ export class Timestamps {
     })
   }
 
-  /** Each repetition follows the end of one of the moments up to `lastMoment`, so their number bounds the requests. */
+  /**
+   * Requests timestamps until it gets one that no moment up to `lastMoment` needs. A request is only repeated after one
+   * of those moments has stopped waiting, so their number bounds the requests.
+   */
   private takeAfter(lastMoment: number, deadlineMs: number): Effect.Effect<bigint, KvError> {
     const request = this.pd.timestamp(deadlineMs)
     if (this.oldest === undefined || this.oldest.number > lastMoment) return request
@@ -97,11 +110,16 @@ export class Timestamps {
     })
   }
 
-  /** Call it before a request, and pass the answer to the result. The caller may use only a free timestamp. */
+  /**
+   * Returns a function that offers a timestamp to the oldest waiting moment. Call `offerTo` before the request to the
+   * scheduler, and call the function with the response. The caller may use the timestamp only if the function returns
+   * "free".
+   */
   private offerTo(lastMoment: number): (ts: bigint) => "free" | "assigned" | "overtaken" {
     const assignedBefore = this.assignedTs
     return (ts) => {
-      // Only an assignment during the request counts, because a scheduler from an older copy can stay below earlier ones.
+      // Reject a timestamp below one that a moment received during this request. Earlier assignments are ignored,
+      // because a scheduler that was restored from an older copy can keep issuing timestamps below them.
       if (this.assignedTs !== assignedBefore && ts < this.assignedTs) return "overtaken"
       const { oldest } = this
       if (oldest === undefined || oldest.number > lastMoment) return "free"

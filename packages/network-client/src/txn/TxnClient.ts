@@ -23,47 +23,57 @@ import type {
 } from "../contract/options.ts"
 
 /**
- * The data at one timestamp. If a key is locked by a transaction that may have committed before that, a read waits until it is
- * decided.
+ * A view of the data at one timestamp. If a key is locked by a transaction that may have committed before that
+ * timestamp, a read waits until the outcome of that transaction is known.
  */
 export interface Snapshot {
   readonly timestamp: Effect.Effect<bigint, KvError>
   /**
-   * The clock offset: how many milliseconds the database's time is ahead of a system clock that was set back. Ask after
-   * `timestamp`. Only the result of `snapshot` has it.
+   * The clock offset: how many milliseconds the database's time is ahead of a system clock that was set back. Read it
+   * after `timestamp` has completed. It exists only on the result of `snapshot`, not on transactions.
    */
   readonly leadMs?: Effect.Effect<number, KvError>
   readonly get: (key: Bytes) => Effect.Effect<Uint8Array | undefined, KvError>
-  /** `get` for the most frequent calls. It rejects with KvError. */
+  /** A promise version of `get`, for hot paths. It rejects with KvError. */
   readonly getAsync: (key: Bytes) => Promise<Uint8Array | undefined>
-  /** `get` without waiting, for a store in this process. Undefined: not possible now, so call `get`. Throws KvError. */
+  /**
+   * A synchronous `get`, for a store in this process. Returns undefined if the key cannot be read immediately, and the
+   * caller must then use `get`. Throws KvError.
+   */
   readonly getNow: (key: Bytes) => FoundNow | undefined
   /** One value or undefined for each key, in the order of the keys. */
   readonly batchGet: (keys: Iterable<Bytes>) => Effect.Effect<Array<Uint8Array | undefined>, KvError>
   /** Entries in key order, read page by page. */
   readonly scan: (options?: TxnScanOptions) => Stream.Stream<Entry, KvError>
   /**
-   * Keeps the versions of a snapshot until `release`, however long the pauses between its reads are. A scan does so by itself, and a
-   * transaction has no need for it. `key`: one that the client may read; default is the start of the last scan.
+   * Protects the snapshot from garbage collection until `release` is called, however long the pauses between its reads
+   * are. Scans and transactions are protected automatically. `key` must be a key that the client has the right to read.
+   * It defaults to the start of the last scan.
    */
   readonly hold?: (key?: Bytes) => { release(): void }
 }
 
-/** Something that the transaction relies on and that can change, with the last timestamp for which it holds. */
+/** A condition that the transaction depends on, with the last timestamp up to which it is known to hold. */
 export interface CommitLimit {
   readonly timestamp: bigint
-  /** Finds out whether it still holds, and returns the new last timestamp; the old one if it does not. */
+  /**
+   * Checks whether the condition still holds. Returns the new last timestamp if it does, and the old timestamp
+   * otherwise.
+   */
   readonly renew: Effect.Effect<bigint, KvError>
 }
 
-/** Reads see the writes of the transaction itself. All methods fail after its end. */
+/** An open transaction. Its reads see its own writes. All methods fail once the transaction has ended. */
 export interface Transaction extends Snapshot {
   readonly isolation?: Isolation
   /** Aborted on timeout, or if the client is closed while the body runs. Its reason is the error of the call. */
   readonly signal: AbortSignal
-  /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
+  /**
+   * Announces a large write, so that the default timeout grows. An explicit `timeoutMs` of the call or of the client is
+   * not changed.
+   */
   readonly allowTimeFor: (keys: number, bytes: number) => void
-  /** Writes stay in this process until the transaction commits. */
+  /** Sets the value of a key. Writes are buffered in this process until the transaction commits. */
   readonly put: (key: Bytes, value: Bytes) => void
   /** A put of a new key: if the key exists at the commit, the transaction fails with `exists`. */
   readonly insert: (key: Bytes, value: Bytes) => void
@@ -73,9 +83,14 @@ export interface Transaction extends Snapshot {
    * From then on all reads of this key return that value, which can be newer than the snapshot.
    */
   readonly getForUpdate: (key: Bytes) => Effect.Effect<Uint8Array | undefined, KvError>
-  /** The same for several keys; read them afterwards. */
+  /**
+   * Locks several keys, as `getForUpdate` does, without returning their values. Later reads return their newest values.
+   */
   readonly lock: (keys: Iterable<Bytes>) => Effect.Effect<void, KvError>
-  /** The transaction commits only up to the timestamp of the limit. If that has passed and cannot be renewed, it runs again. */
+  /**
+   * Requires the commit timestamp to be at most `limit.timestamp`. If that time has passed and the limit cannot be
+   * renewed, the transaction is retried.
+   */
   readonly limitCommit: (limit: CommitLimit) => void
 }
 
@@ -95,28 +110,32 @@ export interface TxnClientService {
   readonly transactionAsync: <A>(body: (txn: Transaction) => A | Promise<A>, options?: TransactionOptions) => Promise<A>
   readonly snapshot: (options?: SnapshotOptions) => Snapshot
   /**
-   * `getNow` of a new snapshot, for a single read: it needs no timestamp. The value must not be changed, because the store may keep
-   * it.
+   * Reads the newest value of one key synchronously, like `getNow` on a new snapshot, but without obtaining a
+   * timestamp. The value must not be changed, because the store may still use it.
    */
   readonly newestNow: (key: Uint8Array) => FoundNow | undefined
   /**
-   * Every change of the range that transactions commit, once and in the order of their commit timestamps. It has no end, and no
-   * deadline: after a loss of stores or of the scheduler it goes on where it was. Fails with `too-old` if the stores have deleted
-   * changes that the stream has not had, because it began at an old revision or its reader was too slow.
-   * Without `since`, it begins when the stream is run.
+   * Streams every change that transactions commit in the range, exactly once and in commit timestamp order. The stream
+   * never ends and has no deadline: after an outage of stores or of the scheduler, it resumes where it stopped. It
+   * fails with `too-old` if the stores have deleted changes that it has not delivered yet, because it began at an old
+   * revision or its reader was too slow. Without `since`, it starts at the time when the stream is run.
    */
   readonly watch: (options?: WatchOptions) => Stream.Stream<Change, KvError>
   /**
-   * Lets the stores delete versions that are older than `historyMs`, and ends transactions that began before that. Returns the
-   * timestamp from which on snapshots can be read. A cluster does that by itself until the first call; from then on the program is
-   * in charge, and must call it at intervals. TiKV never does it by itself; see `tikvHistoryMs`.
+   * Lets the stores delete versions that are older than `historyMs`, and ends transactions that began before that.
+   * Returns the oldest timestamp at which snapshots can still be read. A ReefKV cluster collects garbage automatically
+   * until the first call. From then on the program is responsible, and must call this periodically. TiKV never collects
+   * garbage by itself; see `tikvHistoryMs`.
    */
   readonly collectGarbage: (options: GarbageOptions) => Effect.Effect<bigint, KvError>
-  /** For backups: the first part of the range as of the timestamp. */
+  /** Reads the first block of the range as of the timestamp. Backups use this. */
   readonly readBlock: (range: Range, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
-  /** For backups: the commit timestamp of the value that the key has as of the timestamp. Undefined if it has no value. */
+  /**
+   * Returns the commit timestamp of the key's value as of `timestamp`, or undefined if the key has no value. Backups
+   * use this.
+   */
   readonly commitTsAt?: (key: Uint8Array, timestamp: bigint) => Effect.Effect<bigint | undefined, KvError>
 }
 
-/** The service; `layerClient` in networkClient.ts provides it for a cluster. */
+/** The Effect service for transactions. `layerClient` in networkClient.ts provides it for a cluster. */
 export class TxnClient extends Context.Service<TxnClient, TxnClientService>()("@reefkv/client/TxnClient") {}
