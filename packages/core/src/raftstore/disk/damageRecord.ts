@@ -1,10 +1,11 @@
 /**
- * The text of a damage record. A prefix says that the halt is not final. It is part of the text, and not a second key,
- * because 0.7 must see a halted peer after a rollback, and would not delete or update a second key. No release up
- * to 0.7 has written these prefixes, so their halts stay final.
+ * The text format of a damage record. A prefix marks a halt that is not permanent. The prefix is part of the text
+ * instead of a second key, because after a downgrade, release 0.7 must still see a halted peer, and would neither
+ * delete nor update a second key. Releases up to 0.7 never write a prefix, so the halts that they record stay
+ * permanent.
  */
 
-/** See peer/damagePolicy.ts. */
+/** Whether a halt is permanent, or under which condition the peer runs again. See peer/damagePolicy.ts. */
 export type HaltKind = "halt" | "halt until readable" | "halt unless needed"
 
 export interface DamageRecord {

@@ -5,12 +5,12 @@ import { commonFamilies, type DataFamily, dualFamilies } from "../contract/DataF
 import { readStoreIdent } from "./records.ts"
 
 /**
- * A store's ident never changes, so it is read only once. If the ident is damaged later, work on regions does not fail
- * because of it.
+ * Caches for each engine whether its store has API version dual. The version is in the store's ident, which never
+ * changes. With the cache, later damage to the ident does not make work on regions fail.
  */
 const dualEngines = new WeakMap<EngineService, boolean>()
 
-/** Throws RecordError and EngineError, but not after it has found the ident once. */
+/** True if the store has API version dual. Can throw RecordError and EngineError until the ident has been read once. */
 export const isDualStore = (engine: EngineService): boolean => {
   const known = dualEngines.get(engine)
   if (known !== undefined) return known

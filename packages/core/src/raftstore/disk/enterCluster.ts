@@ -18,7 +18,7 @@ interface EnterOptions {
   /** The store's id is not set yet. */
   readonly store: metapb.Store
   readonly apiVersion: ApiVersion
-  /** If undefined, the store waits for its scheduler forever. */
+  /** How long to wait for the scheduler before the store starts without it. If undefined, the store waits forever. */
   readonly aloneAfterMs: number | undefined
   readonly newProcess: () => Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs" | "abilities">
 }
@@ -30,7 +30,7 @@ export const enterCluster = Effect.fnUntraced(function* (
   { aloneAfterMs, apiVersion, newProcess, store }: EnterOptions
 ) {
   const identified = ({ clusterId, storeId }: StoreIdent) =>
-    // The first call reads the ident, and may fail.
+    // Fill the cache of `isDualStore` here, where a failed read of the ident can be handled.
     Effect.as(
       readEngine(() => isDualStore(engine)),
       { clusterId, self: metapb.Store.create({ ...store, id: storeId, apiVersion }) }
@@ -48,7 +48,8 @@ export const enterCluster = Effect.fnUntraced(function* (
 
   const untilAlone = Effect.gen(function* () {
     yield* untilSilent(scheduler, aloneAfterMs)
-    // The peers of an older copy must not run before the scheduler knows which of them are halted.
+    // If the directory is an older copy, keep waiting: its peers must not run before the scheduler knows which of them
+    // are halted.
     const mustWait = (yield* readOwnRegions(engine, apiVersion)) === undefined || isOlderCopy
     return mustWait ? yield* Effect.never : undefined
   })

@@ -1,10 +1,10 @@
 /**
- * A region's lineage: the log segments from which its data was made. It proves to a change feed that the entries
- * which the feed has read were kept, or lost. docs/feed-history.md has the argument.
+ * A region's lineage: the list of log segments that produced its data. The lineage proves to a change feed that the
+ * entries which the feed has read were either kept or lost. docs/feed-history.md explains the proof.
  *
- * A segment is a run of applied entries with one region version and one term, stored as the position of its last
- * entry. The newest segment ends at the applied index. So only an election or a new version writes the record, in the
- * batch of the apply state.
+ * A segment is a run of applied entries with one region version and one term. It is stored as the position of its last
+ * entry. The newest segment implicitly ends at the applied index, so the record is written only after an election or a
+ * new version, in the same batch as the apply state.
  */
 import type { ReadView, WriteBatch } from "@reefkv/engine"
 import { decode, encode, epochOf, type metapb, type RegionId, raft_serverpb, WireError } from "@reefkv/wire"
@@ -15,12 +15,15 @@ import { isFailedRead, isProvenDamage } from "./unreadable.ts"
 export type Lineage = raft_serverpb.Lineage
 type Applied = Pick<ApplyState, "appliedIndex" | "appliedTerm">
 
-/** A feed that is away for more elections and splits of one region gets "unknown". */
+/** The number of segments kept. A feed that misses more elections and splits of a region gets the verdict "unknown". */
 export const segmentsMax = 32
-/** The end of a segment whose own leader has changed the version: no copy of the log has more of that segment. */
+/**
+ * The end index that marks a segment as complete. Used if an entry of the segment itself raised the region's version,
+ * so that no copy of the log can have more entries of this segment.
+ */
 const wholeSegment = Number.MAX_SAFE_INTEGER
 
-/** A segment whose leader is not known. */
+/** Returns a segment that ends at the applied entry. Its `runId` is 0, which means that the leader is unknown. */
 const segmentAt = (region: metapb.Region, applied: Applied): metapb.LogPosition => ({
   regionId: region.id,
   version: epochOf(region).version,
@@ -29,7 +32,7 @@ const segmentAt = (region: metapb.Region, applied: Applied): metapb.LogPosition 
   index: applied.appliedIndex
 })
 
-/** The order in which one key passes through segments. */
+/** Orders segments in the sequence in which they held a given key: by version, then by term. */
 const compare = (a: metapb.LogPosition, b: metapb.LogPosition): number => a.version - b.version || a.term - b.term
 
 export const newestOf = ({ segments }: Lineage): metapb.LogPosition => segments.at(-1)!
@@ -44,7 +47,10 @@ const endAt = (lineage: Lineage, index: number): Lineage => ({
   segments: lineage.segments.with(-1, { ...newestOf(lineage), index })
 })
 
-/** An unreadable record only costs a proof, so it must not stop the region. The scrub reports lasting damage. */
+/**
+ * Reads the stored lineage. An unreadable record counts as missing: it only makes verdicts "unknown", so it must not
+ * stop the region. The periodic scrub reports lasting damage.
+ */
 const readRecord = (view: Pick<ReadView, "get">, regionId: RegionId): Lineage | undefined => {
   try {
     const bytes = view.get("raft", lineageKey(regionId))
@@ -56,8 +62,9 @@ const readRecord = (view: Pick<ReadView, "get">, regionId: RegionId): Lineage | 
 }
 
 /**
- * `region` and `applied` must be those of the view. Releases up to 0.10 leave the record as it is. If one has applied
- * a later segment, the lineage begins anew.
+ * Returns the region's current lineage. `region` and `applied` must match the state in `view`. Releases up to 0.10 do
+ * not update the record. If such a release has applied entries of a later segment, the record is outdated and the
+ * lineage starts anew.
  */
 export const readLineage = (view: Pick<ReadView, "get">, region: metapb.Region, applied: Applied): Lineage => {
   const now = segmentAt(region, applied)
@@ -66,17 +73,17 @@ export const readLineage = (view: Pick<ReadView, "get">, region: metapb.Region, 
   return isCurrent ? endAt(stored, now.index) : { segments: [now], mergedVersion: 0 }
 }
 
-/** Undefined deletes the record. */
+/** Writes the lineage record, or deletes it if `lineage` is undefined. */
 export const putLineage = (batch: WriteBatch, regionId: RegionId, lineage: Lineage | undefined): void => {
   if (lineage === undefined) batch.delete("raft", lineageKey(regionId))
   else batch.put("raft", lineageKey(regionId), encode(raft_serverpb.Lineage, lineage))
 }
 
-/** `index` is that of the term's first entry. */
+/** Starts a segment for a new term. `index` is the index of the term's first entry. */
 export const afterElection = (lineage: Lineage, term: number, index: number, runId: number): Lineage =>
   append(endAt(lineage, index - 1), { ...newestOf(lineage), term, index, runId })
 
-/** An entry has raised the version. `region` is the region after it, or a child of its split. */
+/** Starts a segment after an entry has raised the version. `region` is the changed region, or a child of its split. */
 export const afterNewVersion = (lineage: Lineage, region: metapb.Region): Lineage => {
   const newest = newestOf(lineage)
   const { version } = epochOf(region)
@@ -85,8 +92,9 @@ export const afterNewVersion = (lineage: Lineage, region: metapb.Region): Lineag
 }
 
 /**
- * Keeps only the segments in which each region had its last range. An earlier segment may have had keys of the other
- * region, which can have lost them since. The source's last version is that of its freeze.
+ * Combines the lineages of a merge's two regions. It keeps only the segments in which each region had its final range.
+ * An earlier segment may have covered keys that later moved to the other region, which may have lost their writes
+ * since. The source's newest version is that of its freeze, so the version before it is kept.
  */
 export const beforeMerge = (target: Lineage, source: Lineage, mergedVersion: number): Lineage => ({
   mergedVersion,
@@ -96,17 +104,26 @@ export const beforeMerge = (target: Lineage, source: Lineage, mergedVersion: num
   ]
 })
 
-/** Unsafe recovery ends a segment that can have had more entries on the lost replicas. */
+/**
+ * Starts a segment after an unsafe recovery. The previous segment is not marked as complete, because the lost replicas
+ * may have had more of its entries.
+ */
 export const afterRecovery = (lineage: Lineage, region: metapb.Region, applied: Applied): Lineage =>
   append(lineage, segmentAt(region, applied))
 
-/** An empty replacement of a lost region. Its first segment precedes all positions, so they are all lost. */
+/**
+ * The lineage of an empty region that replaces a lost region. Its first segment precedes every log position, so every
+ * earlier position is judged "lost".
+ */
 export const emptyLineage = (region: metapb.Region): Lineage => {
   const first = segmentAt(region, initialApplyState)
   return { segments: [{ ...first, version: 0 }, first], mergedVersion: 0 }
 }
 
-/** `seen` must be a position of keys that the region has now, and the lineage that of a confirmed leader. */
+/**
+ * Judges whether the region's data includes the log up to `seen`. `seen` must be a position for keys that the region
+ * has now, and the lineage must come from a peer whose leadership is confirmed.
+ */
 export const judgePosition = ({ mergedVersion, segments }: Lineage, seen: metapb.LogPosition): HistoryVerdict => {
   const same = segments.find((one) => one.regionId === seen.regionId && compare(one, seen) === 0)
   if (same?.runId === 0) return "unknown"

@@ -1,7 +1,7 @@
 /**
- * The mark of the data directory: counters that reveal an older copy of it (docs/decisions/0027-older-copies.md). The
- * mark is stored as the state of group 0 of the Raft log, which no region uses. An older copy lacks votes and entries,
- * so the mark is written to the same file as those, in the same sync.
+ * The mark of the data directory: counters that reveal whether the directory was replaced by an older copy
+ * (docs/decisions/0027-older-copies.md). The mark is stored as the state of group 0 of the Raft log, which no region
+ * uses. The danger of an older copy is its missing votes and log entries, so the mark shares their file and their sync.
  */
 import type { GroupAppend, RaftLogService } from "@reefkv/engine"
 import { decode, encode, metapb, type StoreMark } from "@reefkv/wire"
@@ -12,10 +12,13 @@ export const markGroupId = 0
 /** `forgottenBelow` normally comes from the scheduler. It is stored with the mark for starts without the scheduler. */
 type StoredRun = StoreMark & Pick<metapb.StoreRun, "forgottenBelow">
 
-/** Lower than all other marks. It stands for a new directory, or one that was written without marks. */
+/** The mark of a new directory, or of a directory that was written without marks. It is lower than every other mark. */
 const noMark: StoredRun = { starts: 0, steps: 0, forgottenBelow: 0 }
 
-/** A corrupt mark counts as none, so that the directory is taken for an older copy, which is safe. Throws EngineError. */
+/**
+ * Reads the mark. A corrupt mark counts as `noMark`, which is safe: the directory is then treated as an older copy.
+ * Throws EngineError.
+ */
 export const readStoredRun = (raftLog: Pick<RaftLogService, "group">): StoredRun => {
   try {
     const state = raftLog.group(markGroupId)?.state

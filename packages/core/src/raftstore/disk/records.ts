@@ -44,7 +44,7 @@ import { Data } from "effect"
 
 /** A record cannot be decoded. The store must not run the region; if the record is the store's own, it must not start. */
 export class RecordError extends Data.TaggedError("RecordError")<{
-  /** As printed in the table above. */
+  /** The record's key as text, in the form that the table above shows. */
   readonly key: string
   readonly message: string
   readonly cause?: unknown
@@ -66,7 +66,7 @@ export const stagedManifestKey = (regionId: RegionId): Uint8Array => regionKey("
 export const stagedChunkKey = (regionId: RegionId, seq: number): Uint8Array =>
   regionKey("snapshot", regionId, String(seq).padStart(chunkDigits, "0"))
 
-/** `0` is the byte after `/`: the prefix's exclusive end. */
+/** The range of all keys that start with `prefix/`. The end uses `0`, because that is the byte after `/`. */
 const prefixRange = (prefix: string): KeyRange => ({
   start: ascii.encode(`${prefix}/`),
   end: ascii.encode(`${prefix}0`)
@@ -89,7 +89,7 @@ export const allStagedRange: KeyRange = prefixRange("snapshot")
 export interface StoreIdent {
   readonly clusterId: ClusterId
   readonly storeId: number
-  /** The encoding of raw clients' values, which another API version would decode to other values. */
+  /** Determines how raw values are encoded. Under another API version, the stored values would be misread. */
   readonly apiVersion: ApiVersion
 }
 
@@ -97,7 +97,7 @@ const apiVersions: ReadonlyArray<readonly [ApiVersion, kvrpcpb.APIVersion]> = [
   ["V1", kvrpcpb.APIVersion.V1],
   ["V1TTL", kvrpcpb.APIVersion.V1TTL],
   ["V2", kvrpcpb.APIVersion.V2],
-  // Not in kvproto. Older releases refuse a number that they do not know.
+  // kvproto has no number for DUAL. Older releases refuse to start on this number, because they do not know it.
   ["DUAL", 2000 as kvrpcpb.APIVersion]
 ]
 
@@ -149,7 +149,7 @@ export interface RegionState {
   readonly mergedInto?: metapb.Region | undefined
 }
 
-/** What PrepareMerge leaves in its source. */
+/** The state that PrepareMerge records in the source region of a merge. */
 export interface Freeze {
   /** The target as it must be when it applies CommitMerge. */
   readonly target: metapb.Region
@@ -162,7 +162,7 @@ export const mergeStateOf = ({ index, target }: Freeze): raft_serverpb.MergeStat
   target,
   commit: index
 })
-/** Undefined if the target or its epoch is missing. The result does not share memory with `state`. */
+/** Decodes a `Freeze`, which shares no memory with `state`. Returns undefined if the target or its epoch is missing. */
 export const freezeOf = (state: raft_serverpb.MergeState | undefined): Freeze | undefined =>
   state?.target?.regionEpoch === undefined ? undefined : { target: cloneRegion(state.target), index: state.commit }
 
@@ -242,14 +242,18 @@ export const readAllRegionStates = (view: ReadView): Array<RegionState> => {
 const removalKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "removal")
 
 /**
- * Position in the region's log of the conf change that removed a peer, or of a later conf change. It is committed: the removed
- * peer applied it, or received the position from a peer that did. Decision 9 says what it is for.
+ * The position in the region's log of the conf change that removed a peer, or of a later conf change. The entry is
+ * known to be committed: either the removed peer applied it, or a peer that applied it reported the position. Decision
+ * 9 in docs/decisions explains its use.
  */
 export interface ConfChangePosition {
   readonly index: number
   readonly term: number
 }
-/** Undefined if no peer was removed, or no conf change is known for its removal. Throws RecordError, EngineError. */
+/**
+ * Reads the position of a peer's removal. Returns undefined if no peer was removed, or if no conf change is known for
+ * the removal. Throws RecordError, EngineError.
+ */
 export const readRemoval = (view: ReadView, regionId: RegionId): ConfChangePosition | undefined => {
   const record = read(view, removalKey(regionId), eraftpb.Entry)
   return record === undefined ? undefined : { index: record.index, term: record.term }
@@ -267,12 +271,13 @@ export const deleteRemoval = (batch: WriteBatch, regionId: RegionId): void => {
 const mergedKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "merged")
 
 /**
- * The id of the last region that merged into this one, for the region's snapshots. Earlier ones are not needed: each merge
- * waits until all replicas have applied the one before. Throws RecordError, EngineError.
+ * Reads the id of the last region that merged into this region. The region's snapshots carry that id. Earlier sources
+ * are not needed, because each merge waits until all replicas have applied the previous merge. Throws RecordError,
+ * EngineError.
  */
 export const readLastSource = (view: ReadView, regionId: RegionId): RegionId | undefined =>
   read(view, mergedKey(regionId), raft_serverpb.MergedRecord)?.sourceRegionId
-/** Undefined deletes the record. */
+/** Records the last region that merged into this region, or deletes the record if `sourceId` is undefined. */
 export const putLastSource = (batch: WriteBatch, regionId: RegionId, sourceId: RegionId | undefined): void => {
   if (sourceId === undefined) batch.delete("raft", mergedKey(regionId))
   else batch.put("raft", mergedKey(regionId), encode(raft_serverpb.MergedRecord, mergedRecordOf(regionId, sourceId)))
@@ -333,7 +338,10 @@ export const initialApplyState: ApplyState = {
 /** The apply state of an uninitialised peer, which waits for a snapshot or for its parent's split. */
 export const nothingApplied: ApplyState = { appliedIndex: 0, appliedTerm: 0, truncatedIndex: 0, truncatedTerm: 0 }
 
-/** kvproto has no field for the applied term: `commit_index` and `commit_term` hold the applied entry, which is committed. */
+/**
+ * Encodes the apply state. kvproto has no field for the applied term, so the applied entry's index and term are stored
+ * as `commit_index` and `commit_term`. That is valid because an applied entry is committed.
+ */
 export const encodeApplyState = (state: ApplyState): Uint8Array =>
   encode(raft_serverpb.RaftApplyState, {
     appliedIndex: state.appliedIndex,
@@ -362,7 +370,9 @@ export const readApplyState = (view: ReadView, regionId: RegionId): ApplyState |
   const bytes = view.get("raft", applyStateKey(regionId))
   return bytes === undefined ? undefined : decodeApplyState(regionId, bytes)
 }
-/** Each write puts an apply state, usually that of the same region as the write before. */
+/**
+ * Caches the key of the last apply state that was written, because consecutive writes usually go to the same region.
+ */
 let lastApplied: { readonly regionId: RegionId; readonly key: Uint8Array } | undefined
 
 export const putApplyState = (batch: WriteBatch, regionId: RegionId, state: ApplyState): void => {

@@ -1,12 +1,13 @@
 /**
- * Registers the store with the scheduler, and finds out whether its directory is the one that it last ran with
+ * Registers the store with the scheduler, and detects whether the data directory was replaced by an older copy
  * (docs/decisions/0027-older-copies.md).
  *
- *   1. Compare the directory's mark with the last one that the scheduler received. If it is lower, the directory is an older copy:
- *      all peers that exist by now may have forgotten votes and entries. The store allocates an id, `forgottenBelow`,
- *      to tell them from later peers, whose ids are higher.
- *   2. Register. The scheduler refuses if another process runs this store, or if the other stores cannot replace these peers.
- *   3. Raise the mark, and register it. From now on every copy that was made before this start is an older one.
+ * 1. Compare the directory's mark (mark.ts) with the last mark that the scheduler received. If the directory's mark is
+ *    lower, it is an older copy, and all its peers may have forgotten votes and entries. The store then allocates an
+ *    id, `forgottenBelow`: those peers have lower ids, and peers created later have higher ids.
+ * 2. Register. The scheduler refuses if another process runs this store, or if the other stores cannot replace the
+ *    peers of an older copy.
+ * 3. Raise the mark, and register it. From now on, every copy that was made before this start is detected as older.
  *
  * Nothing is written before step 3, so repeated refused starts cannot make an older copy look current.
  */
@@ -19,7 +20,10 @@ import { markAppend, readMark } from "./mark.ts"
 import { readEngine } from "./readEngine.ts"
 import { readAllRegionStates } from "./records.ts"
 
-/** The scheduler answers `stale` if another process has registered this store between two steps. */
+/**
+ * The maximum number of retries after `stale`, which means that another process registered this store between two
+ * steps.
+ */
 const racesMax = 3
 
 export interface Registration {
@@ -83,7 +87,10 @@ export const register = Effect.fnUntraced(
   Effect.retry({ times: racesMax, while: (error) => error._tag === "SchedulerError" && error.reason === "stale" })
 )
 
-/** True if the regions cover all keys, have no other peers, and are those that the scheduler knows: a backup of a single store. */
+/**
+ * True if the regions cover all keys, have no peers on other stores, and have the epochs that the scheduler knows. That
+ * is the case when a single-store cluster is restored from a copy of its directory.
+ */
 const isWholeCluster = Effect.fnUntraced(function* (
   scheduler: SchedulerClientService,
   regions: ReadonlyArray<metapb.Region>
@@ -99,8 +106,9 @@ const isWholeCluster = Effect.fnUntraced(function* (
 })
 
 /**
- * The scheduler has rejected a heartbeat with `run`, because it knows another run of this store or none. If the scheduler is
- * behind, the store registers again. If the store is behind, this fails with an EngineError, and the process must end.
+ * Called when the scheduler has rejected a heartbeat for `run`, because it knows a different run of this store, or
+ * none. If the scheduler's record is outdated, the store registers again. If the store itself is outdated, this fails
+ * with an EngineError, and the process must exit.
  */
 export const registerAgain = Effect.fnUntraced(function* (
   scheduler: SchedulerClientService,

@@ -14,7 +14,10 @@ export const isHaltedByLeaderHash = (record: string | undefined): boolean =>
   record !== undefined &&
   /^at index \d+ the data of this replica has hash [\da-f]+, that of the leader [\da-f]+$/i.test(record)
 
-/** Deletes these damage records of a stopped store, and returns their regions. Replicas with any other damage stay halted. */
+/**
+ * Deletes the damage records that match `isHaltedByLeaderHash` from a stopped store, and returns the ids of their
+ * regions. Replicas with any other damage stay halted.
+ */
 export const resumeHalted = Effect.fnUntraced(function* (
   engine: EngineService
 ): Effect.fn.Return<ReadonlyArray<RegionId>, EngineError> {

@@ -1,8 +1,8 @@
 /**
- * The start of a store whose scheduler does not answer. A store that has regions has all it needs to serve them, but cannot learn
- * whether it was removed, or whether its directory is an older copy (register.ts). So it first waits for the scheduler for some
- * time. Then it runs, leaves its mark as it is, and is checked when the scheduler answers. If the check fails, the store ends,
- * and its next start is an ordinary one.
+ * Starts a store whose scheduler does not answer. A store that has regions can serve them without the scheduler, but
+ * cannot learn whether it was removed, or whether its directory is an older copy (register.ts). So the store first
+ * waits some time for the scheduler. Then it runs without raising its mark, and makes these checks when the scheduler
+ * answers. If a check fails, the store exits, and its next start takes the ordinary path.
  */
 import { EngineError, type EngineService, type RaftLogService } from "@reefkv/engine"
 import { type ApiVersion, isMarkBehind, metapb } from "@reefkv/wire"
@@ -14,11 +14,11 @@ import { readEngine } from "./readEngine.ts"
 import { readAllRegionStates, readPrepareBootstrap, readStoreIdent, type StoreIdent } from "./records.ts"
 import { highestIdOf, knownRun, type Registration } from "./register.ts"
 
-/** An error of the scheduler is an answer too. */
+/** True if the scheduler answers within `ms`. An error reply counts as an answer. */
 export const answersWithin = (scheduler: SchedulerClientService, ms: number): Effect.Effect<boolean> =>
   Effect.map(Effect.timeoutOption(Effect.result(retryUnavailable(scheduler.isBootstrapped)), ms), Option.isSome)
 
-/** A start that takes less time than this sends no extra request to the scheduler. */
+/** The interval at which `untilSilent` pings the scheduler. A start that is faster than this sends no ping. */
 const askAgainMs = 1_000
 
 /** Returns when the scheduler has not answered for `ms`. The scheduler may fail at any step of a start. */
@@ -27,7 +27,10 @@ export const untilSilent = Effect.fnUntraced(function* (scheduler: SchedulerClie
   while (yield* answersWithin(scheduler, ms))
 })
 
-/** Undefined if the store cannot start alone: it has no regions, or will be refused. */
+/**
+ * Reads the store's ident and region states. Returns undefined if the store cannot start without its scheduler: it has
+ * no regions, an unfinished bootstrap, or another API version.
+ */
 export const readOwnRegions = (engine: EngineService, apiVersion: ApiVersion) =>
   readEngine(() => {
     const ident = readStoreIdent(engine.latest)
@@ -37,7 +40,8 @@ export const readOwnRegions = (engine: EngineService, apiVersion: ApiVersion) =>
   })
 
 /**
- * Undefined if the store must start with its scheduler, because the scheduler answers or the store cannot start alone.
+ * Prepares a start without the scheduler. Returns undefined if the scheduler answers within `afterMs`, or if the store
+ * cannot start without it.
  */
 export const startAlone = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -70,7 +74,8 @@ export const registerLate = (
     if (known !== undefined && isMarkBehind(run, known)) {
       return yield* mustEnd(self, "its data directory is an older copy: start it again, and its replicas are replaced")
     }
-    // The scheduler's bound applies even if it is lower, because a recovery with an empty scheduler removes the bound.
+    // The scheduler's `forgottenBelow` is authoritative even if it is lower than the stored value, because a recovery
+    // with an empty scheduler resets it.
     if ((known?.forgottenBelow ?? 0) !== run.forgottenBelow) {
       return yield* mustEnd(self, "it has halted other replicas than the scheduler demands: start it again")
     }

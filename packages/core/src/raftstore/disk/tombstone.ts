@@ -13,7 +13,10 @@ import {
 } from "./records.ts"
 
 export interface Tombstone extends Pick<RegionState, "region" | "removedPeerId" | "mergedInto"> {
-  /** Log position of the conf change that removed the peer, if this peer or the peer that reported it has applied it. */
+  /**
+   * The log position of the conf change that removed the peer. Known only if the removed peer, or the peer that
+   * reported the removal, has applied that conf change.
+   */
   readonly removal?: ConfChangePosition | undefined
 }
 

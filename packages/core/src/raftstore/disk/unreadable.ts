@@ -1,24 +1,32 @@
-/** Tells a failed read from proven damage, and says when to read again. */
+/** Distinguishes a failed read from proven corruption, and defines the backoff for retrying the read. */
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import { isCorruption, isShortage, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
 
-/** A page could not be read. A passing fault of a healthy disk looks the same, so this proves no damage. */
+/**
+ * True if a page could not be read. That proves no damage, because a transient fault of a healthy disk looks the same.
+ */
 export const isUnreadable = (error: unknown): error is EngineError & { readonly isUnreadable: true } =>
   isCorruption(error) && error.isUnreadable === true
 
 const failedReadReasons: ReadonlyArray<EngineError["reason"]> = ["io", "locked", "read-only"]
 
 /**
- * For the error of a read. SQLite reports most I/O errors as unreadable pages, but other engines do not. A read that
- * opens a file or a connection can also be refused.
+ * True if a read failed without proving corruption. SQLite reports most I/O errors as unreadable pages, but other
+ * engines report `io`. A read that must open a file or a connection can also fail as `locked` or `read-only`.
  */
 export const isFailedRead = (error: unknown): error is EngineError =>
   isUnreadable(error) || (error instanceof EngineError && failedReadReasons.includes(error.reason))
 
-/** A failed read that counts as damage if it lasts. A check that could not open its file has read nothing. */
+/**
+ * True for a failed read that counts as damage if it persists. A shortage of resources, such as file descriptors, does
+ * not count, because nothing was read.
+ */
 export const isSuspectRead = (error: unknown): error is EngineError => isFailedRead(error) && !isShortage(error)
 
-/** For work that has changed nothing yet, and is repeated. Returns the error of a failed read, and throws any other. */
+/**
+ * Calls `read`, and returns the error of a failed read instead of throwing it. Other errors are thrown. Use it for work
+ * that has changed nothing yet, and will be retried.
+ */
 export const orFailedRead = <A>(read: () => A): A | EngineError => {
   try {
     return read()
@@ -28,11 +36,14 @@ export const orFailedRead = <A>(read: () => A): A | EngineError => {
   }
 }
 
-/** Data was read, and is wrong. */
+/** True if data was read successfully, and is corrupt. */
 export const isProvenDamage = (error: unknown): error is EngineError & { readonly reason: "corrupt" } =>
   isCorruption(error) && error.isUnreadable !== true
 
-/** A failed read, with the advice to restart before anything is replaced. */
+/**
+ * Converts the error of a failed read to an unreadable-page error. Its message advises a restart before any replica is
+ * replaced.
+ */
 export const asUnreadable = (error: EngineError, cf = error.cf, isOfPageCheck = false): EngineError => {
   const { groupId, key, path, range } = error
   const advice = mayBeFailedRead(error.message) ? "" : `; ${restartAdvice}${rejoinAdvice}`

@@ -1,7 +1,7 @@
 /**
- * What a store measures of its disk, its thread and its links (docs/decisions/0037-measured-health.md). It makes no
- * decisions: the scheduler compares the stores. The timer and the router change it outside the store's loop, because
- * that loop may wait for the disk.
+ * A store's measurements of its disk, its thread and its links to other stores
+ * (docs/decisions/0037-measured-health.md). This class makes no decisions: the scheduler compares the stores. The tick
+ * timer and the router update it outside the store's loop, because the loop may be blocked on the disk.
  */
 import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
@@ -23,33 +23,44 @@ const answeredStoresMax = 256
  * Any healthy disk or network transfers 20 MB per second. The transfer time at that rate does not count as slowness.
  */
 const bytesPerMs = 20_000
-/** The writes of each such period make one sample. */
+/** The length of a sampling period. All writes of one period are combined into one sample. */
 const periodMs = 1_000
 const periodsKept = 3
-/** A healthy disk under full load stalls now and then, so a stall counts with this share of its length. */
+/**
+ * The fraction of a stall's length that counts as write latency. It is below 1 because even a healthy disk stalls
+ * occasionally under full load.
+ */
 const stallShare = 1 / 4
 /**
  * An idle disk is probed at this interval, and twice as often once it has been slower than `quickSyncMs`. Rarer probes
  * could all fall between the hangs of a disk that hangs for two seconds at a time.
  */
 const idleMsMax = 1_000
-/** If the disk hangs for two seconds, some probe waits for at least this long. */
+/**
+ * A disk wait of at least this length counts as a hang. If the disk hangs for two seconds, some probe waits this long.
+ */
 const hangMsMin = 800
-/** Shorter pauses are common for a thread on a loaded machine. */
+/** A pause of the thread of at least this length counts as a freeze. Shorter pauses are common on a loaded machine. */
 const freezeMsMin = 1_500
 const quickSyncMs = 25
 /**
- * The number of consecutive slow log appends that the store acts on without other evidence. A single slow append is a
- * stall.
+ * The number of consecutive slow log appends after which the store considers its disk slow, without other evidence. A
+ * single slow append is only a stall.
  */
 const recentAppends = 2
 const pausesKept = 24
 const pauseRank = 8
-/** After a timer that was this late, the messages that arrive have probably waited for this thread, and not for the network. */
+/**
+ * A timer that fires this late shows a long pause of the thread. Messages that arrive right after such a pause were
+ * probably delayed by the thread, not by the network.
+ */
 const longPauseMs = 50
 
 export class Health {
-  /** The number of consecutive ticks that the loop has not handled. The loop only ever waits for the disk. */
+  /**
+   * The number of consecutive ticks that the loop has not handled. This measures disk waits, because the loop waits for
+   * nothing else.
+   */
   private stuckTicks = 0
   private timerMs: number | undefined
   private readonly pauses = new Samples(pausesKept)
@@ -67,7 +78,10 @@ export class Health {
     this.config = config
   }
 
-  /** False for an embedded or lone store, which then measures nothing that costs time. */
+  /**
+   * True if the store has links to other stores. An embedded or single store has none, and skips all costly
+   * measurements.
+   */
   get hasLinks(): boolean {
     return this.links.size > 0
   }
@@ -126,8 +140,9 @@ export class Health {
     this.hangs.onWait(this.stuckMsOf(elapsedMs), this.timerMs ?? 0)
   }
   /**
-   * Only the time in which the timer kept running is attributed to the disk. The timer notices the wait at its second
-   * tick, and the write ends between two ticks.
+   * Returns the part of a write's duration that is attributed to the disk: the time in which the tick timer kept firing
+   * while the loop was blocked. Two ticks are added, because the timer notices the wait only at its second tick, and
+   * the write ends between two ticks.
    */
   private stuckMsOf(elapsedMs: number): number {
     return this.stuckTicks === 0 ? 0 : Math.min(elapsedMs, this.diskWaitMs + 2 * this.config.raftTickMs)
@@ -141,7 +156,7 @@ export class Health {
     return this.hasLinks && nowMs - this.appendedMs >= (this.syncs.last > quickSyncMs ? periodMs / 2 : idleMsMax)
   }
 
-  /** Begins a round, and returns its probes by receiver. */
+  /** Begins a round of probes, and returns the probe for each linked store. */
   nextProbes(neighbours: ReadonlySet<StoreId>, runId: number, nowMs: number) {
     for (const id of neighbours) if (!this.links.has(id)) this.links.set(id, new Link(runId))
     const probes: Array<readonly [StoreId, ReturnType<Link["nextProbe"]>]> = []
@@ -181,6 +196,9 @@ export class Health {
   }
 }
 
-/** PD's score of a store's disk: 1 is healthy, and at 100 PD evicts the store's leaders. TiKV's limit for one write is 500 ms too. */
+/**
+ * Returns PD's slow score for a store's disk: 1 is healthy, and at 100 PD evicts the store's leaders. A wait of 500 ms
+ * gives 100, which matches TiKV's limit for one write.
+ */
 export const slowScoreOf = ({ diskWaitMs, syncMs }: metapb.HealthReport): number =>
   Math.max(1, Math.min(100, Math.floor(Math.max(syncMs, diskWaitMs) / 5)))

@@ -1,6 +1,7 @@
 /**
- * Finds the voters that do not keep up with the leaders of this store. A voter lags once it has lacked the same committed entry for
- * `checksMax` checks, and until it has all that was committed at the previous check. So the rate of the writes does not matter.
+ * Finds the voters that do not keep up with the leaders on this store. A voter starts to lag when it has been missing
+ * the same committed entry for `checksMax` checks. It stops lagging when it has every entry that was committed at the
+ * previous check. This definition does not depend on the write rate.
  */
 import type { PeerId, StoreId } from "@reefkv/wire"
 

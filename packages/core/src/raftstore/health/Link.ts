@@ -1,24 +1,26 @@
 /**
- * What this store sees of one other store. Each keep-alive message carries a probe, which repeats the send time of the
- * last probe in the other direction, as NTP does. That needs no further message and no common clock, and it tells the
- * directions apart:
+ * Measures the link between this store and one remote store. Each keep-alive message carries a probe, which echoes the
+ * send time of the last probe received, as NTP does. That needs no extra message and no common clock, and it shows
+ * which direction has failed:
  *
- * - No probe arrives: the path from the other store is cut, or that store has stopped.
- * - Probes arrive, but repeat an old time: the path to the other store is cut.
+ * - No probe arrives: the path from the remote store is cut, or that store has stopped.
+ * - Probes arrive, but echo an old time: the path to the remote store is cut.
  *
- * Silence is counted in this store's own rounds, so a pause of this process does not count as silence of the other
- * store.
+ * Silence is counted in this store's own probe rounds, so a pause of this process is not blamed on the remote store.
  */
 import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Samples } from "./Samples.ts"
 
 const roundTripsKept = 16
-/** TCP retransmits a lost packet, so over TCP packet loss shows as some probes arriving late. */
+/**
+ * The report uses the n-th largest round trip instead of the median. TCP retransmits lost packets, so packet loss shows
+ * only as a few late probes.
+ */
 const roundTripRank = 4
 const recentRoundTrips = 8
 const recentRank = 3
 const lossesKept = 32
-/** This many consecutive probes are not lost by chance. The link was down, which `unheardMs` has already reported. */
+/** Losing this many consecutive probes counts as an outage instead of packet loss. `unheardMs` reports outages. */
 const outageProbes = 6
 /**
  * An outage within this many probes of the previous one counts as packet loss, because each outage alone may be too
@@ -27,7 +29,7 @@ const outageProbes = 6
 const repeatedOutageProbes = 60
 
 export class Link {
-  /** False if this store only answers the probes of the other one, because it has no region in common with it. */
+  /** True if the two stores have a region in common. Otherwise this store only answers the remote store's probes. */
   isNeighbour = false
   /** Rounds since the last probe that asked for an answer. */
   unaskedRounds = 0
@@ -48,7 +50,7 @@ export class Link {
     this.runId = runId
   }
 
-  /** Begins a round. */
+  /** Begins a probe round, and returns the probe to send. */
   nextProbe(nowMs: number): Omit<raft_serverpb.Probe, "delayMs" | "hashMethod"> {
     if (this.unheardRounds === 0 && this.last !== undefined) this.unconfirmedRounds++
     this.unheardRounds++
@@ -65,7 +67,9 @@ export class Link {
     }
   }
 
-  /** `bulkMs`: how long the store's own data may have delayed the probe on a good network. */
+  /**
+   * Records a received probe. `bulkMs` is how long this store's own traffic may have delayed it on a healthy network.
+   */
   onProbe(probe: raft_serverpb.Probe, arrivedMs: number, bulkMs: number): void {
     const before = this.last?.probe
     if (before?.runId === probe.runId) {
@@ -92,7 +96,7 @@ export class Link {
     this.roundTrips.add(arrivedMs - probe.echoSentMs - probe.echoHeldMs - bulkMs)
   }
 
-  /** Rises sooner than the round-trip time in `report`, but is less reliable. */
+  /** The round-trip time over the last few probes. It rises sooner than the value in `report`, but is less reliable. */
   get recentRoundTripMs(): number {
     return this.roundTrips.largest(recentRank, recentRoundTrips)
   }

@@ -1,28 +1,34 @@
 /**
- * Compares the delay of this store with that of its neighbours, which their probes carry. The delay is how long a
- * store's disk or network holds up a write that it leads. command/handOver.ts acts on the comparison, without the
- * scheduler.
+ * Compares the delay of this store with the delays that its neighbours report in their probes. A store's delay is the
+ * latency that its disk or network adds to a write that it leads. command/handOver.ts uses the comparison to move
+ * leaders away from a slow store, without the scheduler.
  *
- * The threshold is higher than the thresholds of the scheduler's verdict, so that the scheduler does not move leaders
- * back to such a store.
+ * The threshold here is higher than the scheduler's thresholds for a slow store. So the scheduler also considers the
+ * store slow, and does not move the leaders back.
  */
 import type { metapb, StoreId } from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { Health } from "./Health.ts"
 
-/** A shorter delay is never acted on. TCP retransmits a lost packet after 200 ms at the earliest. */
+/** The minimum delay at which a store can count as slow. TCP retransmits a lost packet after 200 ms at the earliest. */
 const floorMsMin = 150
-/** A cluster with a longer election timeout expects a slower network. */
+/** The minimum delay as a fraction of the election timeout, because a longer timeout suggests a slower network. */
 const floorOfElection = 0.15
-/** With appends this slow, followers miss heartbeats and start elections. So the store does not wait for the report's average. */
+/**
+ * Appends that take this fraction of the election timeout count at once, without waiting for the report's average. They
+ * make followers miss heartbeats and start elections.
+ */
 const urgentOfElection = 0.4
 /** A store is much faster than another one if its delay is shorter by this factor. */
 const factor = 4
-/** After a fault of the whole network, the measurements of all stores return to normal within this many probes. */
+/**
+ * A slow network must last for this many probes before the store counts as slow. After a fault of the whole network,
+ * the measurements of all stores return to normal within that time.
+ */
 const linkConfirmProbes = 2
 /**
- * How long a store does not ask for leaders after it has transferred its own. The work of leading may have caused its
- * delay, which would then end with the transfers and return with the leaders.
+ * After a store has transferred its leaders, it does not announce a low delay for this long, so that it attracts no
+ * leaders. The load of leading may have caused the delay, which would then return with the leaders.
  */
 const restMs = 30_000
 
@@ -34,7 +40,7 @@ export class Pace {
   private delayMs = 0
   private behindSinceMs: number | undefined
   private restsUntilMs = Number.NEGATIVE_INFINITY
-  /** Omits the stores that have not reported their delay. */
+  /** The last delay that each neighbour reported. Stores that have reported no delay are missing. */
   private readonly delays = new Map<StoreId, number>()
   /** The stores whose last reported delay does not count, because they are probably dead. */
   private lost: ReadonlyArray<StoreId> = []
@@ -46,7 +52,7 @@ export class Pace {
     this.floorMs = Math.max(floorMsMin, floorOfElection * this.electionMs)
   }
 
-  /** For `Probe.delay_ms`. */
+  /** The delay to report in `Probe.delay_ms`. 0 reports no delay at all: see `restMs`. */
   announcedMs(nowMs: number): number {
     return nowMs < this.restsUntilMs && this.delayMs < this.floorMs ? 0 : Math.max(1, this.delayMs)
   }
@@ -69,14 +75,15 @@ export class Pace {
         return [Math.max(measuredMs, silenceMs), measuredMs] as const
       })
       .sort(([a], [b]) => a - b)
-    // Use the better half of the links, because the other links may be slow due to the store at their other end.
+    // Use the median link, rounded toward the faster half, because a slow link may be the fault of the remote store.
     const [networkMs, measuredMs] = ofLinks[Math.floor((ofLinks.length - 1) / 2)] ?? [0, 0]
     const { recentAppendMs } = health
-    // A busy thread sees the end of a sync late.
+    // Subtract the thread's pauses, because a busy thread notices the end of a sync late.
     const diskMs = Math.max(syncMs - pauseMs, recentAppendMs >= urgentOfElection * this.electionMs ? recentAppendMs : 0)
     this.delayMs = Math.round(Math.max(networkMs, diskMs))
-    // Beside a dead store, the silence of a busy one looks like a fault of this store's network. Such a fault would
-    // have silenced both at about the same time.
+    // One dead neighbour and one busy, silent neighbour together look like a fault of this store's network. But a
+    // network fault would silence both at about the same time. So a neighbour counts as dead if it has been silent for
+    // much longer, or has announced a stop.
     const isOfSilence = networkMs >= this.floorMs && Math.max(measuredMs, diskMs) < this.floorMs
     this.lost = links.flatMap(({ storeId, unheardMs }) =>
       isOfSilence && (unheardMs > networkMs + this.electionMs || this.stopped.has(storeId)) ? storeId : []
@@ -87,7 +94,10 @@ export class Pace {
     this.isBehind = this.behindSinceMs !== undefined && nowMs - this.behindSinceMs >= confirmMs
   }
 
-  /** The voters that are much faster than the one on store `of`, if they are a majority. Otherwise a new leader would gain nothing. */
+  /**
+   * Returns the voters that are much faster than the voter on store `of`, if they form a majority. Otherwise returns
+   * none, because a new leader would still have to wait for a slow voter.
+   */
   fasterMajority(voters: ReadonlyArray<metapb.Peer>, of: StoreId, ownId: StoreId): ReadonlyArray<metapb.Peer> {
     const delayOf = (storeId: StoreId) => (storeId === ownId ? this.delayMs : this.delays.get(storeId))
     const faster = voters.filter(

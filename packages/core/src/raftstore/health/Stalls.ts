@@ -1,6 +1,6 @@
 /**
- * Long stalls of a disk or a thread. A median does not see them, because the many quick samples in between outnumber
- * them. A healthy machine stalls occasionally, but a machine that stalls repeatedly cannot be relied on for an
+ * Detects repeated long stalls of a disk or a thread. A median hides stalls, because the quick samples between them
+ * outnumber them. A healthy machine stalls occasionally, but a machine that stalls repeatedly cannot be relied on in an
  * election.
  */
 
