@@ -78,14 +78,19 @@ import { driveTicks } from "./tick.ts"
 export interface StoreOptions {
   /** Address, labels and version. The id is set by this layer. */
   readonly store: metapb.Store
-  /** The encoding of raw values, V1TTL by default. The first start in a directory fixes it. */
+  /**
+   * The encoding of raw values, V1TTL by default. It is stored at the first start, and cannot be changed afterwards.
+   */
   readonly apiVersion?: ApiVersion
   /**
    * A store with regions starts without its scheduler after this long: see disk/startAlone.ts. By default it waits
    * forever.
    */
   readonly aloneAfterMs?: number | undefined
-  /** True at the first start of a store with a prepared region: its peer has promised nothing, so it votes and campaigns at once. */
+  /**
+   * True at the first start of a store that was prepared with a region. Its peer has not promised any leader to
+   * withhold its vote, so it votes and campaigns at once.
+   */
   readonly isFounding?: boolean
 }
 
@@ -93,9 +98,9 @@ export interface StoreService {
   readonly storeId: StoreId
   readonly clusterId: ClusterId
   /**
-   * Transfers the leaders of this store and waits until accepted requests are answered; see gracefulStop.ts. Keep the store's
-   * port and its links to other stores open until then, and add a timeout: it depends on other stores. If the scope is closed
-   * without it, clients wait for elections.
+   * Transfers the leaders of this store and waits until accepted requests are answered; see gracefulStop.ts. Keep the
+   * store's port and its links to other stores open until it completes. Add a timeout, because it waits for other
+   * stores. If the scope is closed without this call, clients have to wait for elections.
    */
   readonly prepareStop: Effect.Effect<void>
   /** Waits until the store's loop has ended. Fails if the engine or the log failed. */
@@ -229,7 +234,10 @@ export const startStore = Effect.fnUntraced(function* (
   }
 })
 
-/** The loop and the creation of peers read the engine synchronously. So an EngineError is a defect there: make it a failure. */
+/**
+ * Turns a thrown EngineError into a typed failure. The loop and the creation of peers read the engine synchronously, so
+ * their EngineErrors arrive as defects.
+ */
 const diskFailures = <A, R>(effect: Effect.Effect<A, EngineError, R>): Effect.Effect<A, EngineError, R> =>
   Effect.catchDefect(effect, (defect) => (defect instanceof EngineError ? Effect.fail(defect) : Effect.die(defect)))
 
@@ -264,7 +272,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   const resets = []
   const finished: Array<metapb.Region> = []
   const foundByChecks: Array<readonly [EngineError, RegionId]> = []
-  // These peers get their real log, because they may have to vote (peer/voteWhileDamaged.ts).
+  // The peers that are halted because of damaged rows. Unlike other halted peers they get their real Raft log, because
+  // they may have to vote (peer/voteWhileDamaged.ts).
   const haltedForRows = new Map<RegionId, string>()
   const checkRecords = yield* Effect.cached(checkAtStart(store, undefined))
   for (const region of whole) {
@@ -307,7 +316,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
     const isAlone =
       isOnlyVoter(region, store.storeId) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
-    // No other peer has a lease that relies on this one, so it need not ignore vote requests. It wins its election alone.
+    // An only voter or a founding peer may vote at once, because no leader's lease relies on it ignoring vote requests.
     const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
     peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
     store.regions.add(peer, "restart")
@@ -327,8 +336,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
   for (const { groupId, message } of raftLog.mismatches?.() ?? []) {
     if (!store.peers.has(groupId ?? 0)) yield* Effect.logWarning(`${message}; no replica uses this log. Check the disk`)
   }
-  // A crash can interrupt the deletion of data: of a removed peer, or of the old range when a snapshot is applied. Source: tikv
-  // `clear_stale_data`.
+  // Clear data that no region owns. It remains if a crash interrupted the deletion of a removed peer's data, or of the
+  // old range during a snapshot. Source: tikv `clear_stale_data`.
   const unowned = yield* readEngine(() => unownedRanges(engine, store.regions.all()))
   for (const range of unowned) startClearing(store, range)
 })
@@ -350,7 +359,8 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
   const { engine, raftLog } = store.services
   try {
     const apply = readApplyState(engine.latest, regionId) ?? initialApplyState
-    // A peer writes its term to the log before it applies anything. An only peer has made no promises to other peers.
+    // A peer writes its term to the log before it applies anything, so a peer with applied entries must have a log. A
+    // region's only peer may run without it, because no other peer relies on its votes.
     if (apply.appliedIndex > initialLogIndex && region.peers.length > 1 && raftLog.group(regionId) === undefined) {
       return "its Raft log is missing, and with it its votes"
     }
@@ -358,7 +368,7 @@ const damageOrReset = (store: StoreState, region: metapb.Region): string | Group
     if (mismatch !== undefined) {
       const storage = new PeerStorage(raftLog, region, apply, store.outgoing)
       const isAlone = isOnlyVoter(region, store.storeId) && !mayChangeMembers(storage, apply.appliedIndex)
-      // A failed read must not lead to a final halt.
+      // Throw a failed read instead of halting the peer permanently, because the failure may be transient.
       if (storage.failedRead !== undefined) throw storage.failedRead
       const role = isAlone ? "only voter" : "spare"
       if (decide("lost write in the log", { role, isStoreNeeded: isAlone }) === "halt") return mismatch.message
@@ -393,14 +403,14 @@ const addHalted = (store: StoreState, { region, message, kind }: DamagedRegion):
 const scanPageBytes = 1 << 20
 
 /**
- * True if an entry that is not applied yet may change the members. The region state of the engine is not enough to know that
- * this peer is the only voter, because a power loss can make the engine older than the log:
+ * True if an unapplied entry may change the membership. The region state in the engine cannot prove that this peer is
+ * the only voter, because a power loss can leave the engine behind the log:
  *
  * 1. A is the only voter of its region. It adds B and C, and B becomes leader.
  * 2. B serves reads by a lease. The lease relies on A and C, which ignore vote requests for an election timeout.
  * 3. A loses power. Its engine contains the region with a single voter again. Its log contains the membership changes.
- * 4. If A took itself for the only voter, it would not ignore vote requests. C could become leader and commit a write, while B
- *    still returns the old value.
+ * 4. If A assumed that it is the only voter, it would not ignore vote requests. C could become leader and commit a
+ *    write, while B still returns the old value.
  */
 const mayChangeMembers = (storage: PeerStorage, appliedIndex: number): boolean => {
   const last = storage.lastIndex()
@@ -453,8 +463,9 @@ const finishInterrupted = Effect.fnUntraced(function* (
   const kept = new Set<number>()
   for (const { kind, mergedInto, region } of states) {
     if (kind === "Tombstone") {
-      // If the log has lost a write, that write may be the vote of a newer peer. Keep the log, so that the newer peer
-      // is halted. A merged region is exempt, because it never gets another peer.
+      // Keep a log that has lost a write. The lost write may be the vote of a peer that was created after the
+      // tombstone, and that peer must be halted when it finds the mismatch. A merged region is exempt, because it never
+      // gets another peer.
       if (mergedInto === undefined && logMismatchOf(raftLog, region.id) !== undefined) continue
       if (yield* readEngine(() => isLeftOver(raftLog, region.id))) removed.push(region.id)
     } else if (kind === "Normal") {
@@ -480,11 +491,11 @@ const finishInterrupted = Effect.fnUntraced(function* (
 })
 
 /**
- * True if the log of a region with a tombstone belongs to the removed peer. A log without entries belongs to an uninitialised
- * peer that was created after the removal: keep it, because the vote in it still counts.
+ * True if the log of a region with a tombstone belongs to the removed peer. A log without entries belongs to an
+ * uninitialised peer that was created after the removal. Such a log must be kept, because the vote in it still counts.
  *
- * If the log's state is corrupt, the truncated index tells the two apart: it is 0 only for an uninitialised peer. The corrupt
- * log is kept then, and the next peer of the region on this store is halted when it reads the log.
+ * If the log's state is corrupt, the truncated index distinguishes the two cases: it is 0 only for an uninitialised
+ * peer. That peer's corrupt log is kept, and the region's next peer on this store is halted when it reads the log.
  */
 const isLeftOver = (raftLog: LogReads, regionId: RegionId): boolean => {
   try {

@@ -1,8 +1,10 @@
 /**
- * Lets new entries wait for the end of a round, so that several leaders share one sync. state/Gathering.ts says when and why.
+ * Group commit for the Raft log: new entries wait until the end of a gathering round, so that the entries of several
+ * leaders share one sync. state/Gathering.ts explains when and why.
  *
- * The Ready of a waiting peer is not taken, so its entries are not durable, not acknowledged and not applied. For Raft that is the
- * same as a pass with more messages. Only a leader's appends are sent earlier, and those never wait for the sync.
+ * The loop does not take the Ready of a waiting peer, so its entries are not durable, acknowledged or applied. To Raft
+ * this looks like one longer pass with more messages. Only a leader's append messages are sent at once, which is safe
+ * because they never wait for the sync.
  */
 import { Effect } from "effect"
 import { sendAll } from "../peer/send.ts"
@@ -11,7 +13,7 @@ import type { StoreState } from "../state/StoreState.ts"
 
 const hasEntries = (peer: Peer): boolean => peer.raft.hasUnstableEntries
 
-/** False if a caller, a merge or the peer's removal depends on its Ready. */
+/** True if the peer's Ready may be delayed: no caller, merge or removal of the peer depends on it. */
 const mayWait = (peer: Peer): boolean =>
   peer.raft.isOnlyAppending &&
   peer.reads.size === 0 &&
@@ -22,12 +24,12 @@ const mayWait = (peer: Peer): boolean =>
   !peer.destroyed
 
 /**
- * Returns the peers to handle in this pass. While entries are gathered, these are the `touched` peers that do not wait.
- * Otherwise they are all `touched` peers and all peers that have waited.
+ * Returns the peers to handle in this pass. While a round is gathering entries, the `touched` peers with new entries
+ * are held back. Otherwise the result has all `touched` peers, and all peers that were held back.
  */
 export const gatherEntries = (store: StoreState, touched: ReadonlyArray<Peer>): ReadonlyArray<Peer> => {
   const { gathering, waitingPeers } = store
-  // If one peer needs the sync, all share it.
+  // If any peer's entries cannot wait, the pass syncs anyway, so no peer is held back.
   const waits = gathering.awaitsEntries && touched.every((peer) => !hasEntries(peer) || mayWait(peer))
   const peers = waits ? leaveWaiting(store, touched) : takeWaiting(store, touched)
   if (waitingPeers.size > 0) gathering.startWaiting(store.nowMs)

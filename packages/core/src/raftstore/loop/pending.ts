@@ -20,8 +20,8 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     peersToDestroy: store.logDestroys.length,
     damageToRecord: store.damageDue.length,
     commitNotices: store.commitsDue.size,
-    // Deferred truncations are not a leak, and counting them would hide one: with consistency checks, some truncation
-    // is nearly always waiting.
+    // Truncations that are deliberately deferred are not counted. With consistency checks running, some truncation is
+    // nearly always deferred, so the count would never reach 0 and a real leak would go unnoticed.
     truncations: store.logGcDue.size > 0 && isLogGcDeferred(store) ? 0 : store.logGcDue.size,
     hashes: store.hashesDue.length,
     views: store.viewsToClose.length,

@@ -46,7 +46,10 @@ import { pendingOf } from "./pending.ts"
 /** The state that the router and the store's loop share. Only the Store's layer, tests and the simulator need it. */
 export class StoreHandle extends Context.Service<StoreHandle, StoreState>()("@reefkv/core/StoreHandle") {}
 
-/** The part of the mailbox that client requests can fill. The rest is kept for Raft messages, or leaders would be deposed. */
+/**
+ * The fraction of the mailbox that client requests may fill. The rest is reserved for Raft messages, because dropping
+ * those would make leaders lose their leadership.
+ */
 const clientShare = 0.75
 
 const busy = (store: StoreState): RegionError => ({
@@ -146,7 +149,7 @@ export const makeRouter = (store: StoreState): RouterService => {
     },
     onSnapshot: (head, chunks, watchBytes) => receive(store, head, chunks, watchBytes),
     onUnreachable: (storeId, isClosed = false) => {
-      // At most one report of a kind per store waits in the mailbox, because a broken link causes many.
+      // A broken link causes many reports, so only one report of each kind per store is queued in the mailbox.
       const name = `${isClosed ? "closed" : "unreachable"} ${storeId}`
       if (store.phase === "running") store.mailbox.putOnce(name, { type: "unreachable", storeId, isClosed })
     },

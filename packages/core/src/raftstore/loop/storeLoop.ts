@@ -86,15 +86,19 @@ export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.f
     yield* runPass(store)
     if (counters.entriesApplied !== entriesApplied) idleness.onWrite()
     const isOnlyTouched = store.mailbox.isEmpty && store.hasTouched
-    // The pass may have committed what it appended, as always with an only voter. Then apply it at once, because fibers wait for
-    // the answers.
+    // If the pass applied nothing but left peers touched, it may have committed the entries that it appended, as an
+    // only voter always does. Run the next pass without yielding, because callers wait for those entries to be applied.
     isNext = isOnlyTouched && !isNext && counters.entriesApplied === entriesApplied
-    // Let the fibers that were answered run before the next pass. `awaitMessage` lets them run too.
+    // Yield, so that the fibers whose requests were answered run before the next pass. If the loop is idle,
+    // `awaitMessage` yields instead.
     if (!isNext && (isOnlyTouched || !store.mailbox.isEmpty)) yield* Effect.yieldNow
   }
 })
 
-/** Synchronous until the first write to log or engine. Most passes write nothing (a heartbeat, a tick) and never yield. */
+/**
+ * Runs one pass. It is synchronous until its first write to the log or the engine. Most passes handle only a heartbeat
+ * or a tick, write nothing, and never yield.
+ */
 const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.counters.passes++
   store.nowMs = store.readClockMs()
@@ -114,7 +118,7 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   const groups = groupsOf(readies)
   const { run } = store.services
   if (run.isMarkDue) groups.push(markAppend(run.next))
-  // The disk probe rewrites the current mark, so it changes nothing.
+  // A disk probe is a log write that only measures latency. It rewrites the current mark, so it changes no data.
   const isProbe = store.isDiskProbeDue && groups.length === 0
   store.isDiskProbeDue = false
   if (isProbe) groups.push(markAppend(readStoredRun(store.services.raftLog)))
@@ -178,11 +182,11 @@ const endPass = (
   publish(store, pass, writtenMs)
   store.applying = undefined
   for (const peer of touched) {
-    // `collect` never takes the Ready of a halted peer. If it were touched again, the loop would never wait.
+    // Skip peers whose Ready `collect` never takes. Touching such a peer again would make the loop spin.
     if (peer.destroyed || peer.isHalted || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
-    // Do not touch the peer for entries that it cannot read or apply, or the loop would never wait. The next tick
-    // touches the peer instead.
+    // Do not touch the peer again for entries that it cannot read or apply, or the loop would spin. The next tick
+    // retries.
     if (peer.storage.failedRead !== undefined) noticeLogDamage(store, peer)
     else if (peer.raft.hasReady()) store.touch(peer)
     if (mayApply(store, peer)) store.touch(peer)
@@ -197,8 +201,8 @@ const isApplyingSnapshot = (store: StoreState, peer: Peer): boolean =>
   store.incoming.stateOf(peer.regionId) === "applying"
 
 /**
- * The worker's answer touches the peer again, whether the worker applied the peer's own snapshot or that of its merge
- * source.
+ * True if the peer has committed entries that it may apply now. It must wait while a worker applies a snapshot to the
+ * peer or to its merge source. The worker's result touches the peer again.
  */
 const mayApply = (store: StoreState, peer: Peer): boolean =>
   peer.applyBacklog.length > 0 && !isApplyingSnapshot(store, peer) && !isSourceBeingReplaced(store, peer)
@@ -283,8 +287,8 @@ const prepare = (store: StoreState, peer: Peer): void => {
 }
 
 /**
- * A peer with a Ready. With `inPlace`, the Ready is from an earlier pass: it contained a snapshot, which a worker has applied
- * since.
+ * A peer with its Ready. If `inPlace` is set, the Ready is from an earlier pass, and a worker has since applied the
+ * snapshot that it contained.
  */
 interface PeerReady {
   readonly peer: Peer
@@ -379,7 +383,8 @@ const destroyNow = (store: StoreState, pass: ApplyPass, peer: Peer): void => {
   if (isApplyingSnapshot(store, peer)) return
   const { epoch, isByTarget, removal } = peer.destroyOrder!
   if (isByTarget) return
-  // A worker has applied a snapshot, or a part of it, that is not published yet. Delete the data of its range too.
+  // If a worker has applied all or part of a snapshot that is not published yet, delete the data in the snapshot's
+  // range too.
   const { incoming } = store
   const inPlace = incoming.replacesData(peer.regionId) ? incoming.get(peer.regionId)?.region : undefined
   writeTombstone(

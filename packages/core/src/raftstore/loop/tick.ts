@@ -43,7 +43,7 @@ export const driveTicks = (store: StoreState): Effect.Effect<never> =>
     )
   )
 
-/** In ticks: how often memory of idle peers is released and tombstone messages are sent again. */
+/** The interval, in ticks, at which idle peers release memory and tombstone messages are sent again. */
 const slowTicks = 16
 
 export const onTick = (store: StoreState): void => {
@@ -63,7 +63,8 @@ export const onTick = (store: StoreState): void => {
     if (peer.destroyOrder !== undefined) continue
     if (slow) resendTombstones(store, peer)
     if (peer.isHalted) {
-      // A halted peer does not campaign, so no answer to a vote request can report that it was replaced.
+      // Ask the scheduler whether the peer was replaced. A halted peer does not campaign, so it cannot learn that from
+      // the answers to its vote requests.
       askSchedulerIfStale(store, peer)
       if (slow) wakeOthers(store, peer)
       continue
@@ -129,7 +130,10 @@ export const onTick = (store: StoreState): void => {
 
 const isDue = (atMs: number, nowMs: number): boolean => nowMs >= atMs
 
-/** If the scheduler has sent no ids before the deadline, nothing was proposed. Ids that arrive later are discarded. */
+/**
+ * Fails a split with DeadlineExceeded if the scheduler has sent no ids by the deadline. Nothing has been proposed at
+ * that point, and ids that arrive later are discarded.
+ */
 const expireSplitCaller = (store: StoreState, peer: Peer): void => {
   const { caller } = peer.pendingSplit!
   if (caller === undefined || caller.deadlineMs > store.nowMs) return
@@ -139,10 +143,15 @@ const expireSplitCaller = (store: StoreState, peer: Peer): void => {
 
 // ---- log GC
 
-/** Even a small number of entries is truncated once it reaches this size. */
+/**
+ * The log of a region with ongoing writes is truncated once it reaches this size, even if it has only a few entries.
+ */
 const busyLogBytes = 1024 * 1024
 
-/** Reads the log, because `logBytes` is a poor estimate for a few entries of different sizes, and is 0 after a restart. */
+/**
+ * True if the applied entries of a quiet region are large enough to truncate. This reads the log, because `logBytes` is
+ * a poor estimate for a few entries of different sizes, and is 0 after a restart.
+ */
 const hasLargeEntries = (peer: Peer): boolean => {
   const { appliedIndex, truncatedIndex } = peer.storage.applyState
   if (peer.smallLogIndex === appliedIndex) return false
@@ -185,7 +194,10 @@ const logGcRoundsMax = 60
 export const isLogGcDeferred = (store: StoreState): boolean =>
   store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true
 
-/** One task for all regions that applied a compaction since the last round: the worker syncs the engine once per task. */
+/**
+ * Submits one truncation task for all regions that have applied a compaction since the last task. They are batched
+ * because the worker syncs the engine once per task.
+ */
 const submitLogGc = (store: StoreState): void => {
   if (isLogGcDeferred(store)) return
   store.logGcRounds = 0

@@ -14,7 +14,8 @@ export const watchCatchUps = (store: StoreState): void => {
     const progress = isLeader ? peer.raft.status().progress.get(one.peerId) : undefined
     if (outgoing.isSending(one.regionId, one.peerId)) {
       one.countSentBytes(nowMs)
-      // A fast transfer ends soon in any case, and the receiver decides whether it has a use for the snapshot.
+      // Abandon a transfer that Raft no longer needs only if it is slow. A fast transfer ends soon anyway, and the
+      // receiver can discard the snapshot.
       if (progress?.state === "snapshot" || !one.transfer.isSlow) continue
       one.transfer.abandon(isLeader ? "the peer was removed or has caught up" : "the region's leader has changed")
     } else if (peer === undefined || progress === undefined) outgoing.forget(one)
@@ -30,12 +31,16 @@ export const watchCatchUps = (store: StoreState): void => {
 const catchUpsOf = (store: StoreState, peer: Peer): ReadonlyArray<CatchUp> =>
   store.outgoing.catchUpsOf(peer.regionId).filter(({ term }) => term === peer.raft.term)
 
-/** For each peer that has received its snapshot and is still behind, the index after which it needs the log. */
+/**
+ * For each peer that has received its snapshot and is still behind, returns the index after which the peer needs the
+ * log.
+ */
 export const replayIndexes = (store: StoreState, peer: Peer): Array<number> =>
   catchUpsOf(store, peer).flatMap(({ neededIndex, phase }) => (phase === "replaying" ? (neededIndex ?? []) : []))
 
 /**
- * Log GC has reached its bound, and truncates up to `index`. Abandons the catch-up attempts that need these entries.
+ * Abandons the catch-ups that need entries up to `index`. Called when log GC is about to truncate these entries,
+ * because the log has reached its limit.
  */
 export const giveUpOutrun = (store: StoreState, peer: Peer, index: number): void => {
   const { nowMs } = store
@@ -51,7 +56,8 @@ export const giveUpOutrun = (store: StoreState, peer: Peer, index: number): void
     const reason = `${cause}: the Raft log that is kept for the peer has reached twice raftstore.log-gc-count-limit or raftstore.log-gc-bytes-limit`
     if (isStalled) one.onFailed(reason, nowMs)
     else one.onOutrun(reason, index, nowMs)
-    // The end of a running transfer emits its own event.
+    // Emit the failure only if the transfer has already ended. A running transfer emits the event itself when it is
+    // abandoned.
     if (phase === "sending") transfer.abandon(reason)
     else {
       const at = { storeId: store.storeId, regionId: peer.regionId, index: transfer.index, toPeerId: one.peerId }

@@ -1,14 +1,16 @@
 /**
- * Commit indexes for followers. A follower needs one to apply its entries, but no client waits for that. Sent alone, it
- * costs each follower a message, a pass of its loop and a write, at the time when the next request arrives.
+ * Decides when a leader sends a new commit index to its followers. A follower needs the index to apply entries, but no
+ * client waits for that. A message with only the index costs each follower a pass of its loop and a write, just when
+ * the next request arrives.
  *
- * So a leader sends it with the next entries. If there are none within `commitDelayMs`, the timer below sends it alone.
- * A follower that serves a read gets it together with the read index (`Raft.answerRead`), and a membership change is
- * never delayed.
+ * So a leader sends the index with the next entries. If there are no entries within `commitDelayMs`, the timer in this
+ * file sends the index alone. A follower that serves a read gets the index together with the read index
+ * (`Raft.answerRead`). The commit of a membership change is never delayed.
  *
- * With writes to many regions, most indexes would be sent alone, which nearly doubles the messages. So a busy store
- * leaves them to the next entries or heartbeat of their regions, until the load drops. The index of an admin command
- * does not wait for that: the new regions of a split, for example, have no leader until a follower has applied it.
+ * With writes to many regions, most indexes would be sent alone, which nearly doubles the number of messages. So a busy
+ * store sends an index only with the region's next entries or heartbeat, until the load drops. Admin commands are
+ * exempt from this longer wait: the new regions of a split, for example, have no leader until a follower has applied
+ * the split.
  *
  * Source: tikv sets `skip_bcast_commit` too, and sends the index with the next heartbeat.
  */
@@ -22,7 +24,7 @@ const busyWrites = 4
 const delaysCommits = (store: StoreState, peer: Peer): boolean =>
   store.config.commitDelayMs > 0 && peer.isLeader && peer.region.peers.length > 1
 
-/** The peer has committed entries. */
+/** Schedules sending the commit index. Called when the peer has committed entries. */
 export const noteCommit = (store: StoreState, peer: Peer): void => {
   if (!delaysCommits(store, peer)) return
   store.commitsDue.add(peer)
@@ -30,7 +32,10 @@ export const noteCommit = (store: StoreState, peer: Peer): void => {
   store.commitTimer.openUnsafe()
 }
 
-/** The peer applies an admin command, which its followers should apply soon too. */
+/**
+ * Schedules sending the commit index even on a busy store. Called when the peer applies an admin command, which its
+ * followers should apply soon too.
+ */
 export const noteAdminCommit = (store: StoreState, peer: Peer): void => {
   if (!delaysCommits(store, peer)) return
   store.adminCommitsDue.add(peer)

@@ -35,8 +35,8 @@ export const roleOf = (store: StoreState, peer: Peer | undefined): Situation["ro
 const { DemotingVoter, IncomingVoter, Voter } = metapb.PeerRole
 
 /**
- * True if the region could lose its quorum for good if this peer halted, so that the peer could never be replaced.
- * A peer that was needed stays so until it follows another leader. Otherwise:
+ * True if halting this peer could cost the region its quorum permanently, so that the peer could never be replaced. A
+ * peer that keeps running despite a mismatch stays needed until it follows another leader. Without that rule:
  *
  * 1. A is the leader of A and B, and has a mismatch. It applies the conf change that adds C.
  * 2. A halts before B has learned that the change is committed.
@@ -44,7 +44,8 @@ const { DemotingVoter, IncomingVoter, Voter } = metapb.PeerRole
  */
 const isNeededVoter = (peer: Peer): boolean => {
   if (peer.mismatch !== undefined && (peer.isLeader || peer.raft.leaderId === 0)) return true
-  // A joint configuration needs a majority of its old voters, and one of its new voters.
+  // A voter is needed if its configuration has at most two voters. A joint configuration needs a majority of both its
+  // old and its new voters, so check both sets.
   return [DemotingVoter, IncomingVoter].some((changing) => {
     const voters = peer.region.peers.filter(({ role }) => role === Voter || role === changing)
     return voters.length <= 2 && voters.some(({ id }) => id === peer.id)
@@ -53,7 +54,10 @@ const isNeededVoter = (peer: Peer): boolean => {
 
 // ---- classifying
 
-/** The fault and its peer. Undefined if the corrupt data is left over from a destroyed peer, and can be ignored. */
+/**
+ * Returns the kind of fault and the affected peer. Returns undefined if the corrupt data is left over from a destroyed
+ * peer, and can be ignored.
+ */
 const classify = (
   { peers, regions }: StoreState,
   { cf, groupId, key }: EngineError,
@@ -62,20 +66,24 @@ const classify = (
   const reader = peers.get(regionId ?? 0)
   if (groupId === undefined && cf !== undefined && cf !== "raft") {
     if (key === undefined) return [regionId === undefined ? "corrupt file" : "corrupt value", reader]
-    // The region may have split or merged since the read.
+    // Find the owner by key, because the region may have split or merged since the read.
     const region = regions.byKey(key)
     return region && ["corrupt value", peers.get(region.id)]
   }
   const record = cf === "raft" && key !== undefined ? parseRegionKey(key) : undefined
-  // The vote request that needed the removal record stays unanswered.
+  // Ignore a corrupt removal record. The only effect is that the vote request which needed it gets no answer.
   if (record?.tail === "removal") return undefined
   const owner = peers.get(groupId ?? record?.regionId ?? 0)
-  // The store would not start again with a corrupt region state. A halt rewrites that record.
+  // Halt the peer, because the halt rewrites the region state. With a corrupt region state the store could not start
+  // again.
   if (record?.tail === "state") return ["Raft cannot continue", owner]
   return owner === undefined ? ["corrupt file", reader] : ["corrupt entry or record", owner]
 }
 
-/** For an error that has interrupted the loop. Halts the peer that owns the data. False if the store must stop. */
+/**
+ * Handles a corruption error that has interrupted the loop, by halting the peer that owns the data. Returns false if
+ * the store must stop.
+ */
 export const containDamage = (store: StoreState, error: unknown): boolean => {
   if (!isCorruption(error)) return false
   if (error.isUnreadable === true) {
@@ -87,15 +95,20 @@ export const containDamage = (store: StoreState, error: unknown): boolean => {
 }
 
 /**
- * For an error in the handling of Raft messages. True if the messages can be dropped. The loop reads records before
- * it changes anything for a message, and an error from inside a Raft node names its group (PeerStorage.ts).
+ * Handles an unreadable page that was hit while processing Raft messages. Returns true if the messages can simply be
+ * dropped. That is safe if the error names no running peer: the loop reads records before it changes anything for a
+ * message, and an error from inside a Raft node always names its group (PeerStorage.ts).
  */
 export const containMessageFailure = (store: StoreState, error: unknown): boolean =>
   isUnreadable(error) && !store.peers.has(error.groupId ?? 0) && contain(store, undefined, "failed read", error)
 
-/** For a read by a client or a worker, which leaves no work half done. False if the store must stop. */
+/**
+ * Handles the error of a read by a client or a worker. Such a read leaves no work half done. Returns false if the store
+ * must stop.
+ */
 export const containReadDamage = (store: StoreState, error: unknown, regionId: RegionId | undefined): boolean => {
-  // SQLite needs space to open a connection. The store reports a full disk by itself.
+  // A read can fail on a full disk, because SQLite needs space to open a connection. That is not damage, and the store
+  // reports a full disk separately.
   if (error instanceof EngineError && error.reason === "disk-full") return true
   if (isFailedRead(error)) {
     if (isShortage(error)) return true
@@ -122,18 +135,21 @@ export const containReadDamage = (store: StoreState, error: unknown, regionId: R
 export const noticeLogDamage = (store: StoreState, peer: Peer): void => {
   const { damage, failedRead } = peer.storage
   if (damage !== undefined) markDamaged(store, peer, damage)
-  // The halt of a frozen peer must be final: see `halt`.
+  // Make the halt of a frozen peer permanent, even if it was still voting: see `halt`.
   else if (peer.voting !== undefined && peer.freeze !== undefined) markDamaged(store, peer, peer.damaged!)
   if (failedRead === undefined) return
   peer.storage.failedRead = undefined
   contain(store, peer, "failed read", failedRead)
 }
 
-/** For a peer that cannot take part in Raft any more. */
+/** Halts a peer that cannot take part in Raft any more. */
 export const markDamaged = (store: StoreState, peer: Peer, message: string): void =>
   void contain(store, peer, "Raft cannot continue", new EngineError({ reason: "corrupt", message }))
 
-/** A leader's heartbeat has a commit index only up to the entries that the receiver has acknowledged. */
+/**
+ * The damage message for a peer whose log ends before the commit index in a leader's heartbeat. That proves lost
+ * entries, because a leader only sends a commit index that the receiver has acknowledged.
+ */
 export const lostEntries = (acknowledged: number, lastIndex: number): string =>
   `it has acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}: the data directory is an older copy`
 
@@ -156,7 +172,7 @@ export const scheduleRecheck = ({ nowMs, rechecks }: StoreState, peer: Peer | un
   rechecks.set(peer, { failures: 0, dueMs: nowMs, region: peer?.region, handOvers: 0, nextHandOverTick: 0 })
 }
 
-/** Stopping the store is left to the caller. */
+/** Executes the action for the peer. The caller must handle "check again" and "stop the store" itself. */
 export const execute = (store: StoreState, peer: Peer, action: Action, error: EngineError): void => {
   if (peer.destroyed || action === "check again" || action === "stop the store") return
   if (action !== "serve" && action !== "keep running") halt(store, peer, action, error.message)
@@ -167,7 +183,8 @@ export const execute = (store: StoreState, peer: Peer, action: Action, error: En
 
 const halt = (store: StoreState, peer: Peer, kind: HaltKind, message: string): void => {
   if (peer.damaged === undefined) {
-    // After a rollback, 0.7 drops the freeze from the state of a halted peer. So a frozen peer must never resume.
+    // A frozen peer must never resume, because after a downgrade, release 0.7 drops the freeze from the state of a
+    // halted peer.
     const isFinal = peer.freeze !== undefined || (kind === "halt until readable" && hasProvenMismatch(peer))
     haltDamaged(store, peer, message, isFinal ? "halt" : kind)
   } else if (peer.haltKind !== "halt" && peer.haltKind !== kind) {
@@ -191,21 +208,26 @@ export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: 
   report(store, peer, { message, ...(kind === "halt until readable" && { isUnreadable: true }) })
   store.damagedRegionIds.add(peer.regionId)
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
-  // Notify the observers that the peer no longer leads. If it votes again, it may continue its term, and the change
-  // feed would otherwise read its damaged rows for each entry.
+  // Notify the observers that the peer no longer leads. If the peer later resumes as a needed voter, it may still be
+  // leader in the same term, and the change feed would then read its damaged rows for each entry.
   if (peer.seen.ledTerm !== 0) store.regions.onRole(peer.regionId, false, peer.seen.ledTerm)
 }
 
 /**
- * True for a corrupt value or entry, which may be overwritten or truncated. False for a corrupt page, because a scan
- * does not notice the rows that the page has lost.
+ * True if a later successful scrub proves that the damage is gone. That holds for a corrupt value or log entry, which
+ * may be overwritten or truncated. It does not hold for a corrupt page, because a scan cannot notice the rows that the
+ * page has lost.
  */
 export const isClearedByScrub = ({ groupId, key }: EngineError): boolean => (key ?? groupId) !== undefined
 
-/** Serving is safe because the engine verifies every read, and because applying a write reads no data. */
+/**
+ * Records and reports the damage of a peer that keeps serving. Serving is safe because the engine verifies every read,
+ * and because applying a write reads no data.
+ */
 const noteDamage = (store: StoreState, peer: Peer, error: EngineError): void => {
   const known = store.servedDamage.get(peer.regionId)
-  // Damage that no scrub can clear takes the place of damage that one can. Otherwise both would be cleared together.
+  // Only one error is kept per region. An error that a scrub cannot clear replaces one that a scrub can clear, so that
+  // a successful scrub does not hide the lasting damage.
   if (known !== undefined && (!isClearedByScrub(known) || isClearedByScrub(error))) return
   store.servedDamage.set(peer.regionId, error)
   reportServing(store, peer, error, withOnlyCopyAdvice(error.message, store.services.engineKind))
@@ -260,11 +282,12 @@ const withAdvice = (store: StoreState, peer: Peer, message: string): string => {
 export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
   let written = false
   for (const peer of store.damageDue.splice(0)) {
-    // The tombstone of a destroyed peer may be in this batch. An uninitialised peer is not created at the next start.
+    // Skip a peer that is being destroyed, because its tombstone may be in this batch. Also skip an uninitialised peer,
+    // which the next start does not recreate.
     if (peer.destroyed || peer.destroyOrder !== undefined || !peer.isInitialized) continue
     putDamage(batch, peer.regionId, formatDamage({ kind: peer.haltKind, message: peer.damaged ?? "" }))
-    // The corrupt record may be the region's state, so write it again from memory. While a snapshot is applied, the
-    // state on disk is newer than the peer's.
+    // The corrupt record may be the region state, so rewrite the state from memory. Skip this while a snapshot is
+    // applied, because the state on disk is then newer than the state in memory.
     const snapshot = store.incoming.stateOf(peer.regionId)
     if (snapshot !== "applying" && snapshot !== "inPlace") {
       putRegionState(batch, { kind: "Normal", region: peer.region, removedPeerId: 0, freeze: peer.freeze })
