@@ -23,7 +23,10 @@ export type SortTerm<Key, Value> =
   | FieldOrFunction<Key, Value, Sortable>
   | { readonly on: FieldOrFunction<Key, Value, Sortable>; readonly reverse?: boolean | undefined }
 
-/** The terms of a sort. It is declared contravariant, as `where` is, so that a table can stand for one of a wider row type. */
+/**
+ * The terms of a sort. The type is declared contravariant, like `where`, so that a table can be used in place of a
+ * table with a wider row type.
+ */
 export interface SortTerms<in Key, in Value> extends ReadonlyArray<SortTerm<Key, Value>> {}
 
 /** An option of `find`, `list`, `by`, `byAny` and `listBy`. */
@@ -37,12 +40,18 @@ export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   readonly sort?: SortTerms<Key, Value> | undefined
 }
 
-/** Field names, whose results get the same names, or an object with a field or a function for each name of a result. */
+/**
+ * The aggregates to compute. Either an array of field names, where each result is named after its field, or an object
+ * that maps the name of each result to a field or a function.
+ */
 export type Aggregates<Key, Value, Type> =
   | ReadonlyArray<FieldOrPath<Value, Type>>
   | { readonly [name: string]: FieldOrFunction<Key, Value, Type> }
 
-/** For an option that is left out, `Given` is all of `Aggregates`. */
+/**
+ * The names of the results of an aggregate option. If the option is omitted, `Given` is inferred as the whole
+ * `Aggregates` union, and there are no names.
+ */
 type NamesOf<Given> = [readonly [], Record<string, never>] extends [Given, Given]
   ? never
   : Given extends ReadonlyArray<infer Name>
@@ -72,8 +81,9 @@ export type Group<Value, By, Sum = readonly [], Min = readonly [], Max = readonl
 >
 
 /**
- * The compiler checks the names in `sort` before it infers an option that contains a function. It finds the names of such results
- * through `Naming`, and `Unresolved` lets `sort` use them until then.
+ * Lets `sort` refer to aggregates that are defined by functions. The compiler checks the names in `sort` before it has
+ * inferred an option that contains a function. `Naming` captures the names of such aggregates early, and `Unresolved`
+ * allows these names in `sort` until their types are inferred.
  */
 type Naming<Name extends PropertyKey> = Record<Name, never> & { readonly [unused]: never }
 type Unresolved<Name extends PropertyKey, Sum, Min, Max> = Record<
@@ -93,7 +103,7 @@ export interface GroupOptions<Value, By, Sum, Min, Max, Name extends PropertyKey
   readonly min?: Min | Naming<Name> | undefined
   /** The highest value in each group: `{ longest: "minutes" }`. */
   readonly max?: Max | Naming<Name> | undefined
-  /** Orders the groups by their fields and results. Groups that are equal in these terms are ordered by their fields. */
+  /** Orders the groups by their fields and results. Ties are ordered by the groups' fields. */
   readonly sort?:
     | ReadonlyArray<SortTerm<undefined, Fixed<Group<Value, By, Sum, Min, Max> & Unresolved<Name, Sum, Min, Max>>>>
     | undefined

@@ -57,8 +57,9 @@ type PathLike = `${string}.${string}` | `${string}[]`
 export type IndexPath<Value> = IndexableField<Value> | Extract<Paths<Value, []>, PathLike> | LongPath
 
 /**
- * The definition of one index: a field or path, or several, such as `["user", "createdAt"]`. At most one of them can
- * contain `[]`. Rows that lack a field other than the first sort first, and never collide in a unique index.
+ * The definition of one index: a field or path, or several, such as `["user", "createdAt"]`. At most one of the paths
+ * can contain `[]`. If a row lacks the second or a later field, it sorts before the rows that have that field, and
+ * never collides in a unique index.
  */
 export type IndexOn<Value> =
   | IndexPath<Value>
@@ -87,7 +88,10 @@ type WithValuesOf<Value, Path, Type> = Path extends `${string}[]${string}`
       : never
     : never
 
-/** The paths without `[]` whose values are of this type. As a `keyof`, it is contravariant in `Value`. */
+/**
+ * The paths without `[]` whose values have the type `Type`. It is written with `keyof`, which makes it contravariant in
+ * `Value`.
+ */
 export type PathOfType<Value, Type> = Value extends object
   ?
       | (keyof {
@@ -97,10 +101,15 @@ export type PathOfType<Value, Type> = Value extends object
       | LongPath
   : never
 
-/** The names by which searches know the indexes `Field`. */
+/**
+ * The ways in which a search can name the indexes `Field`: by the declaration, or by the `on` of an index with options.
+ */
 export type IndexName<Field> = Field | (Field extends { readonly on: infer On } ? On : never)
 
-/** `null` if the index `F` has `nulls`. `Field` is all indexes of the collection. */
+/**
+ * The type `null` if the index `F` has the option `nulls`, and otherwise `never`. `Field` is the union of all indexes
+ * of the collection.
+ */
 export type NullIn<Field, F> = Field extends { readonly on: infer On; readonly nulls?: infer Nulls }
   ? "nulls" extends keyof Field
     ? true extends Nulls

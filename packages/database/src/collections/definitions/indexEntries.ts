@@ -1,4 +1,7 @@
-/** The index entries of rows, with the errors of this package. `@reefkv/format` has their bytes. */
+/**
+ * Computes the index entries of rows, and reports failures as errors of this package. `@reefkv/format` defines the
+ * encoding of the entries.
+ */
 
 import {
   type Index,
@@ -18,7 +21,7 @@ export { fieldsOfIndex as fieldsOf, type Index, type IndexFields, indexNameOf as
 export const declaredFieldsOf = (indexes: ReadonlyArray<IndexFields>): ReadonlyArray<string> =>
   indexes.flatMap((index) => (isWithOptions(index) ? index.on : index))
 
-/** Returns what `make` does. A value that has no place in an index becomes a CollectionError. */
+/** Runs `make`, and converts its error about a value that cannot be indexed into a CollectionError. */
 export const indexing = <A>(details: CollectionErrorDetails, make: () => A): A => {
   try {
     return make()
@@ -33,10 +36,11 @@ const withDetails = (error: unknown, details: CollectionErrorDetails): unknown =
     : error
 
 /**
- * The keys of the row's entries in the index, in ascending order. `packed` is the row's key.
+ * Returns the keys of the row's entries in the index, in ascending order. `packed` is the row's encoded key.
  *
- * With `key`, the entries are to be written, and a row that does not fit the index is a CollectionError. Without `key`, the entries
- * of a stored row are looked for. That row can be older than the index; if it does not fit, it has none.
+ * Pass `key` when the entries will be written: a row that does not fit the index then causes a CollectionError. Omit
+ * `key` to find the entries of a stored row. A stored row can be older than the index, and has no entries if it does
+ * not fit.
  */
 export const entriesOf = (
   collection: string,
@@ -53,7 +57,7 @@ export const entriesOf = (
   }
 }
 
-/** The entries that `others` lacks. Both lists are in ascending order. */
+/** Returns the elements of `entries` that are not in `others`. Both lists must be in ascending order. */
 export const entriesNotIn = (
   entries: ReadonlyArray<Uint8Array>,
   others: ReadonlyArray<Uint8Array>

@@ -27,7 +27,7 @@ interface Indexed extends Definition {
 
 const refusal = (collection: string, problem: string) => errorIn(`collection ${shown(collection)}`, problem)
 
-/** Throws KvError for what is wrong whatever the store has. */
+/** Runs the checks of the declared indexes that do not depend on the stored collection. Throws KvError. */
 export const checkDeclaredIndexes = (
   { name, schema }: Definition,
   unique: ReadonlyArray<IndexFields>,
@@ -50,7 +50,8 @@ export const checkDeclaredIndexes = (
   if (new Set(indexes.map(nameOf).map(plainNameOf)).size < indexes.length)
     throw refusal(name, "a field can have at most one index")
   const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
-  // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
+  // Check paths now only if the schema lists its fields. Otherwise any string could be the literal name of a field, and
+  // the store may already have an index on that field.
   if (withPaths.length > 0 && outputPartOf(partOf(schema)).output === "object")
     checkAddedIndexes({ name, schema }, withPaths)
 }
@@ -75,7 +76,10 @@ const checkIndexOptions = (
   }
 }
 
-/** Throws KvError if one of the indexes, which the store does not have yet, names what a row cannot have. */
+/**
+ * Validates indexes that the store does not have yet. Throws KvError if an index names a field or path that no row can
+ * have.
+ */
 export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyArray<string>): void => {
   for (const fields of added.map(fieldsOf)) {
     for (const field of fields) {
@@ -89,14 +93,20 @@ export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyA
   }
 }
 
-/** The fields of the indexes that look like paths, and that the schema shows to be names of properties. */
+/** Returns the indexed fields that look like paths, but are literal property names according to the schema. */
 export const literalFieldsIn = (schema: Schema, indexes: ReadonlyArray<string>): ReadonlyArray<string> =>
   indexes.flatMap(pathsOfIndex).filter((field) => isProperty(schema, field))
 
-/** Names like `"No."`, which are no paths, and which a written value has shown to be properties. A schema need not show its fields. */
+/**
+ * For each schema, the indexed names such as `"No."` that are not valid paths, but were seen as properties of a written
+ * value. This record is needed because a schema does not always list its fields.
+ */
 const seenProperties = new WeakMap<Schema, Set<string>>()
 
-/** Call it before the first write of a definition, with a value of that write. */
+/**
+ * Records in `seenProperties` which indexed names are literal properties of `value`. Must be called before the first
+ * write of a definition, with a value of that write.
+ */
 export const noteProperties = ({ index, schema, unique }: Indexed, value: unknown): void => {
   if (typeof value !== "object" || value === null) return
   for (const field of declaredFieldsOf([...unique, ...index])) {
@@ -105,7 +115,10 @@ export const noteProperties = ({ index, schema, unique }: Indexed, value: unknow
   }
 }
 
-/** As `checkAddedIndexes`, for a read. It has no value that could show a name to be a property, so the first write decides. */
+/**
+ * Like `checkAddedIndexes`, but for a read. A read has no value that could show a name to be a literal property. So if
+ * the schema does not list its fields, names that are not valid paths are left for the first write to check.
+ */
 export const checkSearchedIndexes = (definition: Definition, added: ReadonlyArray<string>): void => {
   const showsFields = outputPartOf(partOf(definition.schema)).output === "object"
   const isPath = (field: string) => stepsOf(field) !== undefined
@@ -123,7 +136,8 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
   if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
   let part = outputPartOf(partOf(schema))
   for (const [at, step] of steps.entries()) {
-    // A row that is no object can have fields that its schema does not list, such as `length`.
+    // Skip the check if the type is unknown, or if the row is not an object. Such a row can have fields that its schema
+    // does not list, such as `length`.
     if (part.output === undefined || (at === 0 && part.output !== "object")) return undefined
     const parent = at === 0 ? "the schema" : pathOf(steps, at)
     if (part.output === "array") {

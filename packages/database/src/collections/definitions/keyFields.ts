@@ -1,4 +1,4 @@
-/** The options `keyFields` and `generate`: a key that is a part of the value. */
+/** Implements the options `keyFields` and `generate`, with which a row's key comes from fields of its value. */
 import { type KeyPart, problemOf, shown } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
@@ -38,14 +38,14 @@ type WithOptional<Input, Field> = Input extends object
     }
   : Input
 
-/** What `create` takes. It is `never` without `keyFields`. */
+/** The type of the value that `create` accepts. It is `never` without `keyFields`. */
 export type NewValue<Input, Fields, Generate> = [Fields] extends [never]
   ? never
   : [Generate] extends [never]
     ? Input
     : WithOptional<Input, Fields extends readonly [...ReadonlyArray<unknown>, infer Last] ? Last : never>
 
-/** What is wrong with the options of `collection`, or undefined. */
+/** Describes what is wrong with the options `keyFields` and `generate`. Returns undefined if they are valid. */
 export const keyOptionsProblem = (
   keyTypes: ReadonlyArray<string>,
   keyFields: unknown,
@@ -64,11 +64,11 @@ export const keyOptionsProblem = (
   return generate === undefined ? undefined : `generate must be "uuidv7" or "serial", got ${shown(generate)}`
 }
 
-/** An inherited property is not stored. */
+/** Returns an own property of the value. Inherited properties are ignored, because they are not stored. */
 export const fieldOf = (value: unknown, field: string): unknown =>
   typeof value === "object" && value !== null && Object.hasOwn(value, field) ? Reflect.get(value, field) : undefined
 
-/** The key in an output of the schema. Throws CollectionError. */
+/** Extracts the key from the key fields of the schema's output. Throws CollectionError if a part is invalid. */
 export const keyInOutput = ({ keyFields = [], keyTypes, name: collection }: Definition, output: unknown): Key =>
   keyFields.map((field, at) => {
     const part = fieldOf(output, field)
@@ -77,11 +77,16 @@ export const keyInOutput = ({ keyFields = [], keyTypes, name: collection }: Defi
     throw new CollectionError("invalid-key", `${field} is a part of the key: ${problem}`, { collection, field })
   })
 
-/** Undefined if the input has no valid key. The schema may still give it one, or change the key. */
+/**
+ * Extracts the key from the schema's input, or returns undefined if the input has no valid key. The schema may still
+ * add a key, or change the key.
+ */
 export const keyInInput = (definition: Definition, input: unknown): Key | undefined =>
   orElse(() => keyInOutput(definition, input), undefined)
 
-/** Throws CollectionError if a field of the schema's output differs from its part of the key. */
+/**
+ * Throws CollectionError if a key field of the schema's output differs from the corresponding part of the row's key.
+ */
 export const checkKeyFields = (
   keyFields: ReadonlyArray<string>,
   output: unknown,

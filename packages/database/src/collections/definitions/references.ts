@@ -20,7 +20,9 @@ type PathsFor<Value, Key> =
 
 type KeyOfParent<To, OwnKey> = To extends "self" ? OwnKey : To extends { readonly "~key"?: infer Key } ? Key : never
 
-/** `on` has a field or path for each part of the key of `to`. */
+/**
+ * The type of the option `references`. In each reference, `on` has a field or path for each part of the key of `to`.
+ */
 export type References<Value, OwnKey, Parents> = {
   readonly [At in keyof Parents]: {
     readonly to: Parents[At]
@@ -31,9 +33,9 @@ export type References<Value, OwnKey, Parents> = {
 export interface StoredReference {
   readonly fields: ReadonlyArray<string>
   readonly parent: string
-  /** The fields are the first parts of the child's key, so no index is needed. */
+  /** True if the fields are the first parts of the child's key, so that no index is needed. */
   readonly isInKey: boolean
-  /** The oldest version in which the fields have the values of the newest. */
+  /** The oldest schema version from which on no migration changes the fields. */
   readonly migrations: number
 }
 
@@ -42,7 +44,9 @@ export interface Reference<To> {
   readonly to: To
 }
 
-/** The members of `Collection` that the checks need. That type depends on this file. */
+/**
+ * The members of `Collection` that the checks need. `Collection` cannot be imported, because it depends on this file.
+ */
 interface Definition {
   readonly name: string
   readonly keyTypes: ReadonlyArray<string>
@@ -61,24 +65,27 @@ export const hasFields = ({ fields }: StoredReference, others: ReadonlyArray<str
 export const isSameReference = (a: StoredReference, b: StoredReference): boolean =>
   a.parent === b.parent && hasFields(a, b.fields)
 
-/** Whether the children of one parent are one range of the index. */
+/**
+ * Returns whether the index can serve a reference on `fields`: the children of one parent must form one range of the
+ * index.
+ */
 export const serves = (index: string, fields: ReadonlyArray<string>): boolean =>
   !optionsOfIndex(index).ignoreCase && beginsWith(fieldsOf(index), fields)
 
-/** The fields as a definition has them. */
+/** Formats the fields for a message, as they are written in a definition. */
 export const shownFields = (fields: ReadonlyArray<string>): string => {
   const list = fields.map((field) => JSON.stringify(field)).join(", ")
   return fields.length === 1 ? list : `[${list}]`
 }
 
-/** The `field` of a CollectionError. */
+/** Returns the `field` of a CollectionError about this reference. */
 export const errorFieldOf = ({ fields }: StoredReference): string =>
   fields.length === 1 ? fields.join() : JSON.stringify(fields)
 
 export const shownReference = ({ fields, parent }: Pick<StoredReference, "fields" | "parent">): string =>
   `the reference on ${shownFields(fields)} to ${parent}`
 
-/** The oldest version in which the fields have the values of the newest. */
+/** Returns the oldest schema version from which on no migration changes the fields. */
 export const unchangedSince = (migrations: Migrations, fields: ReadonlyArray<string>): number =>
   migrations.findLastIndex(
     (one) =>
@@ -108,7 +115,10 @@ const storedFormOf = (
   return { fields, parent, isInKey: false, migrations }
 }
 
-/** Checks the option, and throws what `wrong` returns. */
+/**
+ * Validates the option `references`, and returns its references. Throws the error that `wrong` creates if the option is
+ * invalid.
+ */
 export const referencesOf = <To extends Definition>(
   child: To,
   given: unknown,

@@ -1,6 +1,7 @@
 /**
- * Yields the rows of one page of a `find`, in their order. It keeps the position of the last row, so that a sort can
- * continue where a walk has stopped, and the other way round.
+ * Yields the rows of one result page of a `find`, in the query's order. The rows come from a walk, which reads a source
+ * that is already in that order, or from a sort. The position of the last row is kept, so that a sort can continue
+ * where a walk has stopped, and vice versa.
  */
 import { join, type Range, tuplesWith } from "@reefkv/format/internal"
 import { TimeSlices } from "../../common/TimeSlices.ts"
@@ -28,12 +29,12 @@ interface Walk {
   readonly ties: Ties
   /** The range of the source. */
   readonly all: Range
-  /** The part of `all` that the current round and later ones read. */
+  /** The part of `all` that is still to be read, including the current round. */
   remaining: Range
   lastRead: Listed | undefined
 }
 
-/** Gets the number of rows that a walk has read in vain, and says whether it should stop. */
+/** Decides whether a walk should be abandoned, from the number of rows that its filter has rejected. */
 export type GiveUp = (rejected: number) => Promise<boolean> | false
 
 const inOrder = (terms: ReadonlyArray<Term>, rows: ReadonlyArray<Listed>): ReadonlyArray<Listed> =>
@@ -43,14 +44,14 @@ const inOrder = (terms: ReadonlyArray<Term>, rows: ReadonlyArray<Listed>): Reado
     .map(({ row }) => row)
 
 export class OrderedRows {
-  /** The rows that are still needed. */
+  /** The number of rows that are still needed. */
   wanted: number
-  /** If set, it counts the rows that are tested, and can interrupt the reading. */
+  /** If set, the trial counts the rows that are tested, and can interrupt the read to switch to a better plan. */
   trial: Trial | undefined
   private offset: number
-  /** Where the current walk has begun. */
+  /** The position after which the current walk has begun. */
   private cursor: Position | undefined
-  /** The last row that was taken or skipped since then. */
+  /** The last row that was taken or skipped since `cursor`. */
   private last: Listed | undefined
   private rejected = 0
   private readonly reader: SourceReader
@@ -73,7 +74,10 @@ export class OrderedRows {
     this.wanted = wanted
   }
 
-  /** The finder of the remaining rows. It reads all of the source, or of `rows` in its place. */
+  /**
+   * Returns a finder that sorts the remaining rows. The finder reads the whole source, or all of `rows` if that is
+   * given.
+   */
   sorted(source: Source, rows = this.reader.finderOf(source), offset = this.offset): RowFinder {
     const { definition, shapes, view } = this.reader
     const limit = this.offset - offset + Math.min(this.selection.limit, this.wanted)
@@ -87,21 +91,23 @@ export class OrderedRows {
     return selectRows(this.watched(rows), selection)
   }
 
-  /** The rows of the source that have these values in these fields. */
+  /** Returns the source restricted to the rows that have these values in these fields. */
   narrowed(source: Source, fields: ReadonlyArray<IndexColumn>, values: ReadonlyArray<Part>): Source {
     const conditions = new Map(source.conditions)
     for (const [at, field] of fields.entries()) conditions.set(`${field}`, equalTo(`${field}`, values[at] as Part))
     return sourceOf(source.path, conditions, this.terms) as Source
   }
 
-  /** Reads the source in its own order, in rounds of growing size. Returns false if it has given up. */
+  /** Reads the source in its own order, in rounds of growing size. Returns false if `givesUp` has stopped the walk. */
   async *walk(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     const walk = this.begin(source)
     const { test, ties } = walk
     if (source.next?.values !== undefined) return yield* this.eachValue(source, walk.remaining, givesUp)
-    // Skipped rows leave no position, from which a sort could continue.
+    // Skip the offset without reading rows only if the walk cannot be abandoned. Unread rows leave no position from
+    // which a sort could continue.
     const maySkip = this.offset > 0 && test === undefined && this.cursor === undefined && givesUp === undefined
-    // The seek finds the cursor's row again, and one more row shows that a group of ties has ended.
+    // Read up to two extra rows: the seek returns the cursor's row again, and one more row is needed to see that a
+    // group of ties has ended.
     const extraRows = (this.cursor === undefined ? 0 : 1) + (walk.order.isExact ? 0 : 1)
     let finder = maySkip ? await this.skipOffset(walk) : this.finderOfRemaining(walk)
     let roundSize = this.offset + this.wanted + extraRows
@@ -153,7 +159,10 @@ export class OrderedRows {
     return rangeAfter(remaining, keyInSource, order.reverse)
   }
 
-  /** Returns the matching rows whose place is certain. Stops early once it has enough rows, or too many ties. */
+  /**
+   * Returns the matching rows whose position in the result is final, and holds back an unfinished group of ties. Stops
+   * early once there are enough rows, or too many ties.
+   */
   private async takeMatches(walk: Walk, page: ReadonlyArray<Listed>): Promise<ReadonlyArray<Listed>> {
     const { order, positions, test, ties } = walk
     const yielding = this.slices.before(2 * page.length)
@@ -189,7 +198,7 @@ export class OrderedRows {
     return this.narrowed(source, order.columns, values)
   }
 
-  /** Skips as much of the offset as it can without reading rows. Returns the finder of the rest. */
+  /** Skips as much of the offset as is possible without reading rows. Returns a finder for the remaining rows. */
   private async skipOffset(walk: Walk): Promise<RowFinder> {
     if (!walk.order.isExact) {
       walk.remaining = await this.skipGroups(walk)
@@ -223,7 +232,7 @@ export class OrderedRows {
     return { start: all.start, end: all.start }
   }
 
-  /** Walks those values of `anyOf` that are in the range. */
+  /** Reads the rows for each value of `anyOf` that lies in the range, in the order of the values. */
   private async *eachValue(
     source: Source,
     range: Range,
@@ -241,13 +250,16 @@ export class OrderedRows {
 
   private async *group(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     if (source.order !== undefined) return yield* this.walk(source, givesUp)
-    // The offset can reach beyond this group, so it is counted here and not by the sort.
+    // Apply the offset here and not in the sort, because the offset can reach beyond this group.
     const pages: Pages<Listed> = this.sorted(source, undefined, 0).rows(this.offset + this.wanted)
     for await (const page of pages) yield this.takeSorted(page, [])
     return true
   }
 
-  /** The rows come in order, so those after the first one that follows the cursor need no comparison. */
+  /**
+   * Adds the row to `taken`, unless the cursor or the offset excludes it. Rows arrive in order, so once a row is past
+   * the cursor, later rows need no comparison with the cursor.
+   */
   private take(row: Listed, taken: Array<Listed>): void {
     const { cursor, last, terms } = this
     if (this.wanted === 0) return

@@ -1,4 +1,8 @@
-/** Plans a `find` in one view, and runs the plan. A plan that turns out to be expensive is replaced on the way. */
+/**
+ * Plans a `find` in one snapshot or transaction, and runs the plan. A plan that turns out to be expensive is replaced
+ * while it runs. A plan either walks a source that is already in the query's order, or reads a whole source and sorts
+ * it. A total is an aggregate over all matching rows, such as a count or a sum.
+ */
 import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../common/errors.ts"
 import { keyReadsOf } from "../../common/read.ts"
@@ -27,7 +31,7 @@ import { fixedValueOf, type Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { BetterPlanFound, plannedIfLong, type Trial } from "./Trial.ts"
 
-/** A walk compares its cost with that of a sort each time that it has grown by this factor. */
+/** A walk compares its cost with the cost of a sort each time that its cost has grown by this factor. */
 const budgetGrowth = 4
 
 const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder => ({
@@ -45,7 +49,9 @@ export const emptyFinder: RowFinder = {
   skip: async () => undefined
 }
 
-/** It applies `where` and `offset` itself. */
+/**
+ * Finds the rows of a `find`. This finder applies `where` and `offset` itself, so the caller must not apply them again.
+ */
 export class PlannedFinder implements RowFinder {
   private readonly reader: SourceReader
   private readonly input: PlanInput
@@ -77,7 +83,10 @@ export class PlannedFinder implements RowFinder {
     return replanner === undefined ? this.rowsByPlan(plan, page) : this.rowsOnTrial(plan, page, replanner)
   }
 
-  /** Only for a query that is a plain `by` or `list`. A cursor of any other needs the values of its row. */
+  /**
+   * Lists keys without reading values, if the query is equivalent to a plain `by` or `list`. Returns undefined for
+   * other queries, because their cursors need the values of a row.
+   */
   async keys(limit: number): Promise<Pages<Keyed> | undefined> {
     const { after, input, selection, terms } = this
     if (terms.length > 0 || after !== undefined || selection.offset > 0 || input.hasWhere) return undefined
@@ -109,7 +118,10 @@ export class PlannedFinder implements RowFinder {
     return needsNoSort ? this.walkAll(source, this.selection) : this.sortedIfPossible()
   }
 
-  /** Sorts what an unsorted total would read. Beyond the limits of a sort, only a walk can give the order. */
+  /**
+   * Reads the same rows as an unsorted total, and sorts them in memory. If the rows exceed the limits of a sort,
+   * switches to a walk. If no source can be walked, yields the rows unsorted.
+   */
   private async *sortedIfPossible(): Pages<Listed> {
     let buffer: SortBuffer | undefined = new SortBuffer(this.reader, this.terms)
     for await (const page of this.eachRowOnce()) {
@@ -135,7 +147,8 @@ export class PlannedFinder implements RowFinder {
     // A transaction or a live query must read what its unsorted total reads, or it could conflict with more writes.
     if (!input.mayCount && (planScan(input).next().value !== source || secondInputOf(input, source) !== undefined))
       return false
-    // A walk sorts its ties, which can exceed the limits too, unless only their keys are left to order them.
+    // A walk sorts each group of ties, and such a group can exceed the sort limits too. That cannot happen if the tied
+    // rows are ordered only by their keys.
     const servesAll = this.termsServedBy(source).length === terms.length
     return order.isExact || (servesAll && prefix.length + order.columns.length === path.fields.length)
   }
@@ -147,7 +160,10 @@ export class PlannedFinder implements RowFinder {
     )
   }
 
-  /** Terms after an exact order decide nothing. A total does not read their values, which may have no order. */
+  /**
+   * Walks the whole source for a total. Sort terms that the source's order does not serve are dropped: they cannot
+   * change the order, and reading them could fail on values that cannot be sorted.
+   */
   private walkAll(source: Source, selection: Selection): Pages<Listed> {
     return new OrderedRows(this.reader, this.termsServedBy(source), selection, undefined, unlimited).walk(source)
   }
@@ -160,7 +176,7 @@ export class PlannedFinder implements RowFinder {
     return undefined
   }
 
-  /** `where` is not called again for the rows that it has accepted. */
+  /** Starts over with a walk of `source`. `where` is not called again for the rows that it has already accepted. */
   private walkAgain(source: Source, accepted: ReadonlyArray<Position>): Pages<Listed> {
     const { selection } = this
     const { where: given } = selection
@@ -169,11 +185,15 @@ export class PlannedFinder implements RowFinder {
     return this.walkAll(source, { ...selection, where })
   }
 
-  /** A better plan leaves out the rows that the first one has yielded, so the program's functions get no row twice. */
+  /**
+   * Yields each matching row once, in any order. After a switch to a better plan, the rows that the first plan has
+   * yielded are left out, so that the program's callbacks get no row twice.
+   */
   private async *eachRowOnce(): Pages<Listed> {
     const { input, reader } = this
     const choose = async (): Promise<Plan> => ({ source: await reader.run(planScan(input)), method: "sort" })
-    // Like a page, a total begins with the narrowest source at once, and keeps one that a page would walk.
+    // As for a page, begin with the narrowest source without waiting for estimates. Plan again if that source turns out
+    // to be long, unless a page would walk it.
     const narrowest = input.mayCount ? narrowestOf(input.sources) : undefined
     const beginsAtOnce = narrowest !== undefined && narrowest.used.length > 0
     const source = beginsAtOnce ? narrowest : (await choose()).source
@@ -193,7 +213,7 @@ export class PlannedFinder implements RowFinder {
     }
   }
 
-  /** Computes a count from one source. It starts again if a trial finds a better source. */
+  /** Computes a count from one source. Starts over if the trial finds a better source. */
   private async scan<Answer>(
     limit: number,
     compute: (rows: OrderedRows, source: Source) => Promise<Answer>
@@ -215,7 +235,10 @@ export class PlannedFinder implements RowFinder {
     })
   }
 
-  /** A better plan continues after the last row that the first one has taken. */
+  /**
+   * Runs the first plan under a trial. If the trial finds a better plan, that plan continues after the last row that
+   * the first plan has taken.
+   */
   private async *rowsOnTrial(first: Plan, page: OrderedRows, replanner: Replanner): Pages<Listed> {
     page.trial = replanner.trial((input) => planPage(input, this.selection.offset + page.wanted))
     try {
@@ -225,16 +248,17 @@ export class PlannedFinder implements RowFinder {
       this.completeSort = undefined
       yield* this.rowsByPlan(error.plan, page, replanner)
     } finally {
-      // `total` can use the sort again.
+      // End the trial, because `total` may reuse the sort, and must not be interrupted.
       page.trial.end()
     }
   }
 
-  /** Undefined if the plan needs no trial. */
+  /** Returns the replanner for the first plan, or undefined if that plan needs no trial. */
   private replannerOf(first: Plan): Replanner | undefined {
     const { input, reader } = this
     if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
-    // Another index could lack a locked row that the first source has.
+    // Do not switch if the transaction has locked rows that may be newer than their index entries. Another index could
+    // lack such a row.
     const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)
     return second && new Replanner(reader, this.terms, first, second)
   }
@@ -243,7 +267,10 @@ export class PlannedFinder implements RowFinder {
     return new OrderedRows(this.reader, this.terms, this.selection, this.after, limit)
   }
 
-  /** Most queries select few rows. So the sort of the narrowest source begins at once, and only a longer one counts. */
+  /**
+   * Runs a query whose plan depends on row counts. Most queries select few rows, so this begins to sort the narrowest
+   * source at once, and counts the sources only if the narrowest source turns out to be long.
+   */
   private async *rowsByCounts(limit: number): Pages<Listed> {
     const { input, reader } = this
     const choose = (): Promise<Plan> => reader.run(planPage(input, this.selection.offset + limit))
@@ -274,7 +301,8 @@ export class PlannedFinder implements RowFinder {
       yield* sort.rows(page.wanted)
     } catch (error) {
       if (!(error instanceof KvError && error.code === "too-large")) throw error
-      // A sort fails before its first row. A walk has no such limit, and the key serves every query without `sort`.
+      // The sort was too large, so fall back to a walk, which has no size limit. No row has been yielded yet, because a
+      // sort fails before its first row. A query without `sort` can always walk the primary key.
       page.trial?.end()
       for (const source of new Set([...input.sources, ...this.input.sources])) {
         if (source.order === undefined) continue
@@ -304,7 +332,8 @@ export class PlannedFinder implements RowFinder {
       rejected * rowCostOf(source) > budget && reconsider(rejected * rowCostOf(source))
     if (!(yield* page.walk(source, mayGiveUp ? givesUp : undefined)))
       return yield* this.rowsByPlan({ source: cheapest as Source, method: "sort" }, page, replanner)
-    // The rows that a sparse index lacks come last in reverse. For the other direction, the plan has counted none.
+    // In a reverse walk, the rows that a sparse index lacks come last, so read them now. An ascending walk is chosen
+    // only if the planner has counted no such rows.
     if (page.wanted === 0 || !source.isSparse || source.order?.reverse !== true) return
     if (input.mayCount && (await reader.count({ source, limit: "absent" })) === 0) return
     const absent = page.narrowed(await reader.run(planScan(input)), source.path.fields.slice(0, 1), [null])

@@ -1,4 +1,4 @@
-/** Where the rows of a walk are in the order of the query, and in that of their source. */
+/** Computes the positions of a walk's rows in the query's sort order, and maps positions to keys of the source. */
 import { decodeValue, fieldOf, join, type Range, sharedRowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
 import { within } from "../keys/cursors.ts"
 import type { Keyed, Listed } from "../queries/Query.ts"
@@ -9,7 +9,10 @@ import type { Term } from "../reports/terms.ts"
 import { fixedValueOf, type IndexColumn, type Order, type Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 
-/** A row comes without its sort values only if they are stored fields; see `withSortValues`. */
+/**
+ * Returns the row's position in the sort order. If the row carries no sort values, they are decoded from its stored
+ * fields. `withSortValues` omits the values only where that is correct.
+ */
 export const positionOf = (terms: ReadonlyArray<Term>, { 0: key, 1: row, 3: parts }: Keyed): Position => {
   if (parts !== undefined || row === undefined || terms.length === 0) return { parts: parts ?? [], key }
   const value = decodeValue(row.encoded)
@@ -22,7 +25,10 @@ export class Positions {
   private readonly source: Source
   private readonly order: Order
   private readonly terms: ReadonlyArray<Term>
-  /** Rows are tied if their index entries are equal up to their keys. */
+  /**
+   * True if ties can be detected from index entries alone: two rows are tied if their entries differ only in the row
+   * key at the end.
+   */
   private readonly tiesByEntries: boolean
   private readonly mayOmitValues: boolean
   private sortValues: ColumnReader | undefined
@@ -42,7 +48,10 @@ export class Positions {
     this.mayOmitValues = (this.order.isExact || this.tiesByEntries) && terms.every(isStored)
   }
 
-  /** Most rows never need their sort values. So those are read now only if a function or the schema may supply them. */
+  /**
+   * Attaches the sort values to the row if a function or the schema may supply them. Sort values that are plain stored
+   * fields are decoded later, because most rows never need them.
+   */
   withSortValues(row: Listed): Listed | Promise<Listed> {
     const { definition, shapes } = this.reader
     if (this.terms.length === 0 || (this.mayOmitValues && row[1].version === definition.migrations.length)) return row
@@ -50,7 +59,7 @@ export class Positions {
     return withValuesOf(this.sortValues, row)
   }
 
-  /** The values of the columns in which the source has the wanted order. */
+  /** Returns the row's values in the columns by which the source provides the query's order. */
   columnsOf(row: Listed): ReadonlyArray<Part> {
     const position = positionOf(this.terms, row)
     return this.order.columns.map((column) => this.valueOf(column, position))
@@ -65,12 +74,16 @@ export class Positions {
     return true
   }
 
-  /** Leaves out most of what precedes the position. The caller drops the rest. */
+  /**
+   * Narrows `all` to start at or shortly before the position. The caller must drop the remaining rows up to the
+   * position.
+   */
   seek(all: Range, position: Position): Range {
     const { conditions, path, prefix } = this.source
     const { columns, isExact, reverse } = this.order
     const valueOf = (column: unknown): Part => this.valueOf(column, position)
-    // A cursor is not bound to the conditions. If it contradicts one, it has no place in this source.
+    // A cursor may come from a query with other conditions. If the cursor contradicts a condition, it has no position
+    // in this source, so the whole range is read.
     for (const column of [...this.terms.map(({ on }) => on), ...path.keyColumns]) {
       const fixed = fixedValueOf(conditions, this.terms, column)
       if (fixed !== undefined && compareParts(fixed, valueOf(column)) !== 0) return all

@@ -1,4 +1,7 @@
-/** Decides whether a transaction or a live query leaves its first plan, by the estimates and the policy of its run. */
+/**
+ * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
+ * uses size estimates and the `PlanPolicy` of the current run.
+ */
 import type { PlanChoice, PlanPolicy } from "../../common/PlanRotation.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
@@ -8,7 +11,7 @@ import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Trial } from "./Trial.ts"
 
-/** The policy `first` keeps a source with fewer rows. */
+/** The policy `first` keeps a first source that has fewer rows than this. */
 const keptRowsMax = 10_000
 /** The policy `patient` keeps a source until it has rejected this many rows. */
 const patientRowsMax = 65_536
@@ -16,7 +19,7 @@ const patientRowsMax = 65_536
 export class Replanner {
   /** The input of the second plan. */
   readonly input: PlanInput
-  /** The number of rows that the first plan may reject before any estimate. */
+  /** The number of rows that the first plan may reject before other plans are estimated. */
   readonly rejectedMax: number
   private readonly reader: SourceReader
   private readonly terms: ReadonlyArray<Term>
@@ -33,15 +36,17 @@ export class Replanner {
     this.policy = plans?.policy
     this.choice = plans?.addChoice(definition.name)
     this.rejectedMax = this.policy === "patient" ? patientRowsMax : fewRows
-    // A narrowed first source could be busy, and yet reject too few rows to be left for a quiet one.
+    // If another source serves other fields, do not narrow the first source by the key prefix. A narrowed source could
+    // have many concurrent writes, and yet reject too few rows to trigger a switch to a source with fewer writes.
     const served = this.fieldsServedBy(first.source)
     const hasRival = input.sources.some(({ used }) => used.some((field) => !served.includes(field)))
     if (hasRival && this.policy === "cheapest") reader.unnarrowed ??= first.source.path
   }
 
   /**
-   * Indexes are compared by their entries for all key prefixes. Narrowed, a busy index such as a status could seem more
-   * selective than a quiet one such as a customer. So narrowed sizes may only replace the first source by a part of it.
+   * Creates the trial of the first plan. Indexes are compared by their sizes without narrowing by the key prefix. After
+   * narrowing, an often written index such as a status could seem more selective than a rarely written index such as a
+   * customer. So narrowed sizes are used only to replace the first source by a subset of itself.
    */
   trial(plan: (input: PlanInput) => Planning<Plan>): Trial {
     const { first, input, reader } = this

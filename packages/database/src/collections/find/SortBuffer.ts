@@ -1,4 +1,7 @@
-/** Sorts the rows of a total. Unlike `FirstRows` it drops no row, so a total that exceeds its limits can continue unsorted. */
+/**
+ * Sorts the rows of a total, that is, of an aggregate over all matching rows. Unlike `FirstRows`, this buffer drops no
+ * row, so a total that exceeds the sort limits can continue unsorted.
+ */
 import type { Row } from "@reefkv/format"
 import { CollectionError } from "../../common/errors.ts"
 import { pageBytesMax } from "../../common/PageSize.ts"
@@ -13,7 +16,9 @@ import { detached, keptBytesMax, keptMax } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
 import type { SourceReader } from "./SourceReader.ts"
 
-/** Values beyond this total size are not copied, but read again. */
+/**
+ * The most bytes of row values that are copied into the buffer. Further values are read again when they are yielded.
+ */
 const copiedBytesMax = 16 * 2 ** 20
 
 interface Buffered extends Position {
@@ -22,9 +27,12 @@ interface Buffered extends Position {
 }
 
 export class SortBuffer {
-  /** In the order of their arrival. */
+  /** The buffered rows, in the order in which they were added. */
   readonly rows: Array<Buffered> = []
-  /** A sort value has no order, as an object. The total must still answer, so it continues unsorted. */
+  /**
+   * True if a sort value cannot be ordered, for example because it is an object. The total must still return a result,
+   * so it continues unsorted.
+   */
   hasUnorderedValue = false
   private readonly reader: SourceReader
   private readonly sortValues: ColumnReader
@@ -38,12 +46,15 @@ export class SortBuffer {
     this.heap = new Heap((a, b) => comparePositions(terms, a, b))
   }
 
-  /** True also beyond the limits of a sort. The caller must then add no more. */
+  /**
+   * True if a sort value cannot be ordered, or if the buffer exceeds the limits of a sort. The caller must then add no
+   * more rows.
+   */
   get isUnsortable(): boolean {
     return this.hasUnorderedValue || this.rows.length > keptMax || this.positionBytes > keptBytesMax
   }
 
-  /** It keeps copies, because a view would keep the whole page in memory. */
+  /** Adds a page of rows. Their bytes are copied, because a view would keep the whole page in memory. */
   async add(page: ReadonlyArray<Listed>): Promise<void> {
     for (const listed of page) {
       const { 0: key, 1: row } = listed
@@ -53,7 +64,8 @@ export class SortBuffer {
         if (reading !== undefined) await reading
         parts = this.sortValues.parts(key).map(detached)
       } catch (error) {
-        // An exception of the program's sort function is the error's cause.
+        // Tolerate only a value that cannot be ordered. An error with a `cause` comes from the program's sort function,
+        // and is rethrown.
         if (!(error instanceof CollectionError) || error.reason !== "invalid-value" || error.cause !== undefined)
           throw error
         this.hasUnorderedValue = true
@@ -71,7 +83,7 @@ export class SortBuffer {
     }
   }
 
-  /** Yields all rows, sorted if that is possible. Call it once. */
+  /** Yields all rows, sorted if that is possible. May be called only once. */
   async *pages(): Pages<Listed> {
     const rows = this.isUnsortable ? this.rows : await this.heap.drain()
     const slices = new TimeSlices()
