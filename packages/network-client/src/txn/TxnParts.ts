@@ -1,4 +1,7 @@
-/** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
+/**
+ * The state and helpers that all parts of the transactional client share: requests to the stores, timestamps, and
+ * backoffs.
+ */
 import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
 import { type Deferred, Duration, Effect, type Random } from "effect"
@@ -26,11 +29,11 @@ export class TxnParts {
   readonly reruns = new RerunQueue()
   readonly firstLocks = new KeyQueue()
   /**
-   * This client's transactions whose locks it is committing or rolling back in the background, by their start timestamps. Each
-   * ends with true if its locks are gone.
+   * This client's transactions whose locks are being committed or rolled back in the background, indexed by start
+   * timestamp. Each Deferred yields true if all locks were removed.
    */
   readonly finishing = new Map<bigint, Deferred.Deferred<boolean>>()
-  /** Runs work that no call waits for. Closing the client waits for it, but not long. */
+  /** Runs work in the background. Closing the client waits a short time for that work. */
   readonly finish: (effect: Effect.Effect<void>) => void
   private readonly random: (typeof Random.Random)["Service"]
 
@@ -49,29 +52,35 @@ export class TxnParts {
     this.finish = finish
   }
 
-  /** The store and the scheduler are in this process, and usually answer within the call. */
+  /** True if the store and the scheduler are in this process, where they usually answer synchronously. */
   get isInProcess(): boolean {
     return this.routing.stores.readNow !== undefined
   }
 
-  /** Waits before another attempt. Fails with `error` if there is no time for one. */
+  /** Backs off before a retry. Fails with `error` if the backoff would reach the deadline. */
   pause(backoff: Backoff, deadlineMs: number, error: () => KvError): Effect.Effect<void, KvError> {
     return Effect.suspend(() => {
       const waitMs = backoff.next(backoffs.transaction, this.random.nextDoubleUnsafe())
       const { runner } = this.routing
-      // The deadline is by the client's clock, and a call with a promise runs in a fiber that has another one.
+      // Sleep on the client's clock, to which the deadline refers. The fiber of a promise-based call has a different
+      // clock.
       return runner.nowMs() + waitMs < deadlineMs ? runner.clock.sleep(Duration.millis(waitMs)) : Effect.fail(error())
     })
   }
 
-  /** The result of `work`, or that of `orElse` at the deadline. */
+  /**
+   * Returns the result of `work`. If the deadline comes first, it interrupts `work` and returns the result of `orElse`.
+   */
   until<A, E>(deadlineMs: number, work: Effect.Effect<A, E>, orElse: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
     const { runner } = this.routing
     const over = runner.clock.sleep(Duration.millis(Math.max(1, deadlineMs - runner.nowMs())))
     return Effect.raceFirst(work, Effect.flatMap(over, orElse))
   }
 
-  /** With `onMoment`, later calls stay behind this one: `Timestamps.takeForMoment`. */
+  /**
+   * Obtains a timestamp. If `onMoment` is given, all calls that begin later get higher timestamps
+   * (`Timestamps.takeForMoment`).
+   */
   timestamp(deadlineMs: number, onMoment?: (ts: bigint) => void): Effect.Effect<bigint, KvError> {
     const { timestamps } = this
     return onMoment === undefined ? timestamps.take(deadlineMs) : timestamps.takeForMoment(deadlineMs, onMoment)
@@ -86,7 +95,7 @@ export class TxnParts {
     { cutOf, shrink = false }: Partial<Pick<Batch<Reply, Item>, "cutOf" | "shrink">> = {}
   ): Effect.Effect<void, KvError> {
     const [only] = items
-    // A single key needs no division by region.
+    // A single key does not need to be grouped by region.
     if (only !== undefined && items.length === 1) {
       const { command } = make(items)
       return Effect.flatMap(this.routing.runner.runUntil(command, deadlineMs), ({ reply }) => {
@@ -106,11 +115,14 @@ export class TxnParts {
   }
 }
 
-/** True for an error about the request itself. Any other abort of a transaction that holds locks means that it has lost them. */
+/**
+ * Returns true if the store refused the request because of access rights or a size limit. If a transaction holds locks,
+ * any other abort error means that it has lost them.
+ */
 export const isAboutRequest = ({ abort }: kvrpcpb.KeyError): boolean =>
   reasonOfText(abort) === "denied" || isOverLimit(abort)
 
-/** An error of a store that a repetition would not change. */
+/** Converts a store's non-retryable KeyError to a KvError. */
 export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
@@ -140,5 +152,8 @@ export const conflictAt = (key: Uint8Array | undefined, why: string): KvError =>
   })
 }
 
-/** Ends a run that has presumed keys absent; see `presumeAbsenceIn`. */
+/**
+ * Creates the error that makes the function run again, after it inserted keys without first reading them
+ * (`presumeAbsenceIn`).
+ */
 export const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")

@@ -1,4 +1,4 @@
-/** What a transaction will write, by key, until it commits. */
+/** Buffers the writes of a transaction, and the values of its locked keys, until it commits. */
 
 import { EMPTY, type KeyCodec, mapKey } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
@@ -10,32 +10,44 @@ import { type BufferedMutation, MutationBlocks } from "./MutationBlocks.ts"
 import { endId, nextId, RangeSet } from "./RangeSet.ts"
 import { SortedIds } from "./SortedIds.ts"
 
-/** How many keys a buffer had at some moment. */
+/**
+ * The numbers of written and locked keys in a buffer at some moment. They identify those keys, because a buffer only
+ * grows.
+ */
 export interface BufferMark {
   readonly written: number
   readonly locked: number
 }
 
-/** The buffer as it was at some moment. A scan reads one view, so that no page shows what its loop has written. */
+/**
+ * A frozen view of the buffer. A scan reads from one view, so that its later pages do not show writes made while
+ * iterating.
+ */
 export interface BufferView {
   readonly mark: BufferMark
   find(key: Uint8Array): Known | undefined
-  /** False only if the view has no key of the range. */
+  /** Returns true if the view may contain a key in the range. False positives are possible. */
   mayHave(range: Range): boolean
-  /** False only if the view has no locked key of the range. */
+  /** Returns true if the view may contain a locked key in the range. False positives are possible. */
   mayHaveLocked(range: Range): boolean
-  /** The part of the range that a scan must read from the snapshot next; undefined if the view has all of it. */
+  /**
+   * Returns the part of the range that a scan must still read from the snapshot, or undefined if the view has replaced
+   * all of the snapshot's keys there.
+   */
   unread(range: Range, reverse: boolean): Range | undefined
   /**
-   * `entries` are all that the snapshot has in `range`, apart from what `unread` has left out. Returns the first `limit`
-   * entries that the view has there.
+   * Applies the view's writes to `entries`, and returns the first `limit` results. `entries` must be all entries of the
+   * snapshot in `range`, except those that `unread` has skipped.
    */
   merge(entries: ReadonlyArray<Entry>, range: Range, options: MergeOptions): ReadonlyArray<Entry>
-  /** Call it once, after the last use. Until then the buffer keeps the values that it replaces. */
+  /**
+   * Closes the view, and must be called once after its last use. Until then the buffer keeps the old values of keys
+   * that change.
+   */
   release(): void
 }
 
-/** `mayHaveKey` looks at each key, unless there are more. */
+/** The most keys that `mayHaveKey` examines. With more keys, it returns true without searching. */
 const searchedMax = 1_024
 
 const mayHaveKey = (byId: ReadonlyMap<string, unknown>, range: Range): boolean => {
@@ -51,35 +63,43 @@ const indexById = (ids: Iterable<string>): IndexById => new Map(Array.from(ids, 
 
 export class WriteBuffer {
   private readonly items = new Map<string, BufferedMutation>()
-  /** Keys that are locked, with their values at that time; undefined for a key that does not exist. */
+  /**
+   * The locked keys, with the value that each had when it was locked. The value is undefined if the key did not exist.
+   */
   private readonly locked = new Map<string, Known>()
-  /** The ids of both maps that have a value, from the first scan on. Ids have the order of their keys. */
+  /**
+   * The sorted ids (`mapKey`) of the keys in `items` and `locked` that have a value. The first scan builds this index.
+   */
   private present: SortedIds | undefined
   /**
-   * Ranges in which the buffer has every key of the snapshot, as scans have found. Later scans do not read them from the stores.
-   * Otherwise a loop that takes the first row and deletes it would read all deleted rows each time. A range stays valid, because
-   * the snapshot does not change and the buffer never forgets a key. Each range has a key of the buffer, which bounds their number.
+   * The ranges in which scans have found that the buffer replaces every key of the snapshot. Later scans do not read
+   * these ranges from the stores. Otherwise a loop that takes the first row and deletes it would reread all deleted
+   * rows each time. A range stays valid, because the snapshot does not change and the buffer never drops a key. Each
+   * range contains a buffered key, which bounds the number of ranges.
    */
   private replaced: RangeSet | undefined
-  /** `replaced` holds only for views of this version or a later one. */
+  /** The oldest buffer version for whose views `replaced` is valid. */
   private replacedSince = 0
-  /** Counts the changes. */
+  /** The buffer's version, which each write or lock increments. */
   private version = 0
   private history: BufferHistory | undefined
-  /** The index of each id in `items` and in `locked`, from the first call of `had` until the next change. */
+  /**
+   * The insertion order of each id in `items` and in `locked`. `had` builds these indexes, and the next change discards
+   * them.
+   */
   private indexes: { readonly written: IndexById; readonly locked: IndexById } | undefined
-  /** The result of `mutations`, until the next change. */
+  /** The cached result of `mutations`. The next change discards it. */
   private ordered: ReadonlyArray<Mutation> | undefined
   private readonly codec: KeyCodec | undefined
-  /** The bytes of `items`, from the first write on. */
+  /** The storage for the keys and values of `items`. The first write creates it. */
   private blocks: MutationBlocks | undefined
 
-  /** `codec` is the one with which the mutations will be sent. */
+  /** `codec` must be the codec with which the mutations will be sent. */
   constructor(codec?: KeyCodec) {
     this.codec = codec
   }
 
-  /** Copies the key and the value. */
+  /** Buffers a write. The key and the value are copied. */
   set(op: "put" | "insert" | "delete", key: Uint8Array, value: Uint8Array = EMPTY): void {
     const id = mapKey(key)
     this.history?.keep(id, this.known(id), this.version)
@@ -106,7 +126,10 @@ export class WriteBuffer {
     return [...this.locked.values()].map(({ key }) => ({ key }))
   }
 
-  /** True if the commit fails after another transaction has written the key. */
+  /**
+   * Returns true if another transaction's write of the key would make the commit fail: the key was written here without
+   * a lock.
+   */
   canConflict(key: Uint8Array): boolean {
     return this.canConflictAt(mapKey(key))
   }
@@ -117,19 +140,25 @@ export class WriteBuffer {
   mark(): BufferMark {
     return { written: this.items.size, locked: this.locked.size }
   }
-  /** True if the key was written or locked when the mark was taken. A map keeps its keys in the order of their arrival. */
+  /**
+   * Returns true if the key had been written or locked when the mark was taken. This relies on a Map keeping its
+   * insertion order.
+   */
   had(id: string, { locked, written }: BufferMark): boolean {
     if (locked === 0 && written === 0) return false
     this.indexes ??= { written: indexById(this.items.keys()), locked: indexById(this.locked.keys()) }
     return (this.indexes.written.get(id) ?? written) < written || (this.indexes.locked.get(id) ?? locked) < locked
   }
 
-  /** What the transaction knows about the key without a read of the snapshot. */
+  /** Returns the key's buffered write or locked value, or undefined if the key must be read from the snapshot. */
   find(key: Uint8Array): Known | undefined {
     return this.version === 0 ? undefined : this.known(mapKey(key))
   }
 
-  /** An insert of a locked key that exists. Stores do not look for it: they check inserts only of keys that were not locked. */
+  /**
+   * Finds an insert of a key that existed when it was locked. The client must check this, because stores only check the
+   * inserts of keys that were not locked.
+   */
   insertOfExisting(): KeyItem | undefined {
     if (this.locked.size === 0) return undefined
     for (const [id, item] of this.items) {
@@ -138,7 +167,7 @@ export class WriteBuffer {
     return undefined
   }
 
-  /** All mutations in key order, with those keys that are only locked. */
+  /** Returns all mutations in key order. A key that was locked but not written appears as a `lock` mutation. */
   mutations(): ReadonlyArray<Mutation> {
     // Strings compare much faster than arrays of bytes.
     this.ordered ??= this.ids()
@@ -197,7 +226,10 @@ export class WriteBuffer {
     return merged
   }
 
-  /** The first ids of the range that had a value at this version, at least `limit` if there are so many. */
+  /**
+   * Returns the first ids in the range that had a value at `version`. It returns at least `limit` ids if that many
+   * exist.
+   */
   private presentAt(range: Range, { limit, reverse }: MergeOptions, version: number): ReadonlyArray<string> {
     this.present ??= new SortedIds(this.ids().filter((id) => this.known(id)?.value !== undefined))
     const [start, end] = [mapKey(range.start), endId(range)]
@@ -212,7 +244,7 @@ export class WriteBuffer {
     return reverse ? ids.reverse() : ids
   }
 
-  /** The entries whose keys are not in the buffer. Remembers the ranges of the others. */
+  /** Returns the entries whose keys are not in the buffer. Records the ranges of the dropped entries in `replaced`. */
   private notReplaced(ascending: ReadonlyArray<Entry>, range: Range, version: number) {
     const kept: Array<{ readonly id: string; readonly entry: Entry }> = []
     let hasReplaced = false

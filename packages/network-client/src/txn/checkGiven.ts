@@ -1,4 +1,4 @@
-/** The checks of a snapshot's timestamp that a program has passed in. */
+/** Validates a snapshot timestamp that a program has passed in. */
 import { TIMESTAMP_MAX, terminalLine } from "@reefkv/wire"
 import { shown } from "@reefkv/wire/internal"
 import { Effect } from "effect"
@@ -7,13 +7,19 @@ import type { Routing } from "../routing/makeRouting.ts"
 import { learnAbility } from "../servers/abilities.ts"
 import type { HistoryStart } from "./HistoryStart.ts"
 
-/** JSON has no bigints, so programs also pass the digits of a timestamp. Any other value is left for the check. */
+/**
+ * Converts a string of digits to a bigint, because JSON has no bigints. Other values are returned unchanged, and
+ * validated later.
+ */
 export const givenTimestampOf = (given: bigint | undefined): bigint | undefined =>
   typeof given === "string" && /^\d+$/.test(given) ? BigInt(given) : given
 
 export const isTimestamp = (given: unknown): boolean => typeof given === "bigint" && given >= 0n
 
-/** Releases report a value that does not compare as zero or more, such as `-1n` or a promise, as `too-old`, so that reason stays. */
+/**
+ * Creates the error for an invalid timestamp. A value that does not compare as zero or more, such as `-1n` or a
+ * promise, gets the reason `too-old`, for compatibility with earlier releases.
+ */
 const notATimestamp = (given: unknown): KvError => {
   const message = terminalLine(`snapshot: timestamp must be a non-negative bigint, got ${shown(given)}`)
   return typeof given === "symbol" || Number(given) >= 0
@@ -22,8 +28,9 @@ const notATimestamp = (given: unknown): KvError => {
 }
 
 /**
- * A TiKV store can end its process after a read in the future, but takes the highest timestamp
- * for "the newest version". Source: tikv `concurrency_manager`, `update_max_ts`.
+ * Creates the validation function. On TiKV it also refuses future timestamps, because a read in the future can crash a
+ * TiKV store. `TIMESTAMP_MAX` is allowed, because TiKV takes it to mean the newest version. Source: tikv
+ * `concurrency_manager`, `update_max_ts`.
  */
 export const makeCheckGiven = (routing: Routing, history: HistoryStart) => {
   let pastTs = 0n

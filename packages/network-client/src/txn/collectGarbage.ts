@@ -1,9 +1,12 @@
 /**
- * Moves the safe point of garbage collection:
+ * Advances the safe point of garbage collection, in three steps:
  *
- *   no read may begin below it ─▶ end all transactions that began below it, with their locks ─▶ the stores may delete
+ * 1. Forbid new reads below the new safe point.
+ * 2. End all transactions that began below it, and resolve their locks.
+ * 3. Allow the stores to delete old versions.
  *
- * The locks go first. The primary key decides about all locks of a transaction, and its record may be garbage itself.
+ * The locks must be resolved before anything is deleted. Resolving a lock needs the record of its transaction's primary
+ * key, and that record may itself be garbage.
  */
 import { composeTimestamp, EMPTY, KEYSPACE_ID_MAX, keyspaceEnd, physicalMsOf, splitKeyspace } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -16,7 +19,7 @@ import { scanLockCommand } from "./commands.ts"
 import { ownGcState, type SafePoints } from "./safePoints.ts"
 import { conflictAt, refusalOf, type TxnParts } from "./TxnParts.ts"
 
-/** Locks in one answer of a store. Source: client-go `GCScanLockLimit`. */
+/** The number of locks that one ScanLock request asks for. Source: client-go `GCScanLockLimit`. */
 const locksAtOnce = 1_024
 
 /** Returns the safe point. It can be older than `historyMs`, if another service needs older data. */
@@ -35,12 +38,18 @@ export const collectGarbage = Effect.fnUntraced(function* (
   return safePoint
 })
 
-/** Removes all locks of transactions that began up to `ts`, also of running ones. After `pauseMs` it returns the next `from`. */
+/**
+ * Ends all transactions that began at or before `ts`, even if they are still running, and removes their locks. If the
+ * time `pauseMs` is reached first, it returns the key to pass as `from` to the next call.
+ */
 export const endTransactionsBefore = Effect.fnUntraced(function* (
   parts: TxnParts,
   ts: bigint,
   deadlineMs: number,
-  /** The transactions of a keyspace with its own safe points do not end with the cluster's. */
+  /**
+   * `sparesOwnGc` skips the keyspaces that have their own safe points, to which the cluster's safe point does not
+   * apply.
+   */
   { sparesOwnGc = false, from = EMPTY as Uint8Array, pauseMs = Number.POSITIVE_INFINITY } = {}
 ): Effect.fn.Return<Uint8Array | undefined, KvError> {
   const { codec, pd, runner } = parts.routing
@@ -52,7 +61,7 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
     const { region, reply } = yield* runner.runUntil(command, deadlineMs)
     const { error } = reply.value
     if (error !== undefined && error.locked === undefined) return yield* refusalOf(error)
-    // TiKV answers with only the lock of a commit that it has not applied yet.
+    // If a commit is not applied yet, TiKV returns only that commit's lock, as an error.
     const found = error?.locked === undefined ? reply.value.locks : [error.locked]
     const first = codec.api === "V2" && sparesOwnGc ? found[0] : undefined
     const keyspaceId = first && splitKeyspace(first.key)?.keyspaceId
@@ -68,7 +77,8 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
       yield* parts.pause(backoff, deadlineMs, isLocked)
       continue
     }
-    // The locks that were found are gone, so a full page is followed by the same range again.
+    // Move to the next region only if all its locks were found. Otherwise scan the range again, which now lacks the
+    // resolved locks.
     if (error === undefined && found.length < locksAtOnce && locks.length === found.length)
       rest = region.end.length === 0 ? undefined : nonEmpty(region.end, rest.end)
   }
