@@ -30,7 +30,10 @@ import { undetermined } from "../state/proposals.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { regionNotFound } from "./requestChecks.ts"
 
-/** The loop destroys the peer in this pass, or after the snapshot that a worker is applying. Until then it gets no messages. */
+/**
+ * Marks the peer for destruction. The loop destroys it in this pass, or after a worker has finished applying its
+ * snapshot. Until then the peer gets no messages.
+ */
 export const destroyLater = (
   store: StoreState,
   peer: Peer,
@@ -42,15 +45,16 @@ export const destroyLater = (
   store.touch(peer)
 }
 
-/** If a destroyed peer has more data, a worker deletes it. */
+/** Up to this size, a destroyed peer's data is deleted in the tombstone's batch. A worker deletes larger regions. */
 export const inlineDeleteBytesMax = 1024 * 1024
 
 /**
- * Adds the tombstone to the batch, and the deletion of the peer's records and data.
+ * Adds the tombstone to the batch, together with the deletion of the peer's records and data.
  *
- * - `owned`: the regions whose data is deleted. Two, if a snapshot was giving the peer another range.
- * - `known`: the region that the tombstone contains. If it lists no peers, the tombstone contains only its id and `epoch`.
- * - `removal`: log position of the conf change that removed the peer, if this peer or the peer that reported it has applied it.
+ * - `owned`: the regions whose data is deleted. There are two if a snapshot was giving the peer another range.
+ * - `known`: the region to store in the tombstone. If it lists no peers, only the region id and `epoch` are stored.
+ * - `removal`: the log position of the conf change that removed the peer. Known only if this peer, or the peer that
+ *   reported the removal, has applied that conf change.
  */
 export const writeTombstone = (
   store: StoreState,
@@ -92,7 +96,10 @@ export const startClearing = (store: StoreState, range: KeyRange): void => {
   })
 }
 
-/** The tombstone is durable: removes the peer from the store's maps and answers its requests. A second call does nothing. */
+/**
+ * Removes the peer from the store's maps and answers its requests. Called once its tombstone is durable. A second call
+ * does nothing.
+ */
 export const publishDestroyed = (store: StoreState, peer: Peer, cause: DestroyCause): void => {
   if (peer.destroyed) return
   store.regions.remove(peer, cause)

@@ -8,19 +8,25 @@ import { orFailedRead } from "../disk/unreadable.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
 /**
- * Writes may take this share of the free space before the next check. Each byte is in a log, a journal and the data
- * file.
+ * The free space is checked again once writes have reached this fraction of it. The fraction is small because each byte
+ * is stored several times: in the Raft log, a journal and the data file.
  */
 const unseenShare = 1 / 32
 /**
- * The maximum number of copies of a write on the disk: in two journals of the log and of the data, in their files, and
- * in their write-ahead logs.
+ * The maximum number of copies of one write on the disk. The Raft log and the data each keep up to four: two in
+ * journals, one in the main file, and one in its write-ahead log.
  */
 const copiesMax = 8
-/** While space is short, a region's log may have this share of the volume. A slow follower then gets a snapshot. */
+/**
+ * While disk space is short, a region's log is limited to this fraction of the volume. A follower that falls further
+ * behind gets a snapshot.
+ */
 const logShareMax = 1 / 16
 
-/** After a failed read, the previous statistics serve until the next call. Throws EngineError if there are none. */
+/**
+ * Reads the engine's statistics. If the read fails, returns the previous statistics, or throws EngineError if there are
+ * none.
+ */
 export const readStats = (store: StoreState): EngineStats => {
   const stats = orFailedRead(() => store.engine.stats())
   if (!(stats instanceof EngineError)) store.engineStats = stats

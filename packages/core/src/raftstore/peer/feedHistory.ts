@@ -10,7 +10,7 @@ export const historyOf = (store: StoreState, peer: Peer | undefined): RegionHist
   const segment = newestOf(lineage)
   return {
     judge: (seen) => judgePosition(lineage, seen),
-    // Readers can see a write before its applied index is published. `lastWriteIndex` rises before that.
+    // Use `lastWriteIndex`, not the applied index: readers can see a write before the applied index is published.
     position: () => (segment.runId === 0 ? undefined : { ...segment, index: peer.lastWriteIndex })
   }
 }

@@ -8,7 +8,7 @@ import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { reportCatchUps } from "./catchUp.ts"
 
-/** Reads are counted for the next heartbeats. Their bytes are estimated from the average size of the region's entries. */
+/** Counts read keys for the next heartbeats. The bytes read are estimated from the region's average size per key. */
 export const onKeysRead = (
   store: StoreState,
   regionId: RegionId,
@@ -34,7 +34,10 @@ export const heartbeatAll = (store: StoreState): void => {
   for (const peer of store.peers.values()) heartbeatNow(store, peer)
 }
 
-/** Unlike `heartbeatNow`, this also works for the child of a split, which is campaigning and has no leader yet. */
+/**
+ * Sends a region heartbeat. Unlike `heartbeatNow`, this also works for the child of a split, which is still
+ * campaigning.
+ */
 export const sendRegionHeartbeat = (store: StoreState, peer: Peer): void => {
   peer.report.nextMs = store.nowMs + store.config.regionHeartbeatIntervalMs
   const interval = intervalSince(store, peer.report.sentAtSeconds || store.startedAtSeconds)
@@ -46,7 +49,10 @@ export const sendRegionHeartbeat = (store: StoreState, peer: Peer): void => {
   peer.report.keysRead = 0
 }
 
-/** From `startSeconds` until now, in Unix seconds. Empty if the clock was set back, because PD subtracts unsigned numbers. */
+/**
+ * Returns the interval from `startSeconds` until now, in Unix seconds. If the clock was set back, the interval is empty
+ * instead of negative, because PD subtracts unsigned numbers.
+ */
 export const intervalSince = (store: StoreState, startSeconds: number): pdpb.TimeInterval => {
   const endTimestamp = Math.floor(store.clock.currentTimeMillisUnsafe() / 1000)
   return { startTimestamp: Math.min(startSeconds, endTimestamp), endTimestamp }
@@ -72,7 +78,7 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
     bytesRead: Math.round(peer.report.bytesRead),
     keysRead: peer.report.keysRead,
     interval,
-    // PD reads 0 as "unknown" and keeps the size from the previous heartbeat.
+    // Report at least 1 byte, because PD reads 0 as "unknown" and keeps the size from the previous heartbeat.
     approximateSize: Math.max(1, peer.size.bytes),
     approximateKeys: peer.size.keys,
     ...(loadSplitKey && { loadSplitKey })
@@ -85,7 +91,7 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
  */
 const pendingPeersOf = (peer: Peer): Array<metapb.Peer> => {
   if (!peer.isLeader) return peer.region.peers.filter(({ id }) => id !== peer.id)
-  // A group hibernates only if every peer has the whole log.
+  // A hibernating group has no pending peers, because it hibernates only if every peer has the whole log.
   if (peer.hibernating) return []
   const { progress } = peer.raft.status()
   const { truncatedIndex } = peer.storage.applyState
@@ -105,8 +111,8 @@ const downPeersOf = (store: StoreState, peer: Peer): Array<pdpb.PeerStats> => {
 }
 
 /**
- * A follower has acknowledged entries. If the last heartbeat reported it as pending and it no longer is, a heartbeat is sent at
- * once, because the next step of an operator may wait for that.
+ * Called when a follower has acknowledged entries. If that ends the follower's pending state, a region heartbeat is
+ * sent at once, because the next step of a scheduler operator may be waiting for this.
  */
 export const onAppendConfirmed = (store: StoreState, peer: Peer, from: PeerId): void => {
   if (!peer.report.pendingPeerIds.includes(from)) return

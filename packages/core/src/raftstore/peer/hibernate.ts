@@ -43,7 +43,7 @@ const slowCheckSpreadTicks = 1_024
 /** A store counts as silent after this many election timeouts without a message. */
 const silentElectionTimeouts = 1.5
 
-/** The peer ticks again, and its idle time starts from 0. */
+/** Ends the peer's hibernation, and resets its idle timer. */
 export const wake = (store: StoreState, peer: Peer): void => {
   peer.hibernation.idleTicks = 0
   peer.hibernation.ask = undefined
@@ -53,15 +53,16 @@ export const wake = (store: StoreState, peer: Peer): void => {
 const endSleep = (store: StoreState, peer: Peer): void => {
   if (!peer.hibernation.asleep) return
   peer.hibernation.asleep = false
-  // While the group hibernated, only messages of the stores could show that its peers were alive.
+  // Take the time at which each peer was last heard from its store, because only stores send messages during
+  // hibernation.
   if (peer.isLeader)
     peer.lastHeardMs = heardFrom(peer, (one) => store.neighbours.lastHeardMs(one.storeId) ?? store.nowMs)
   else countSilence(store, peer)
 }
 
 /**
- * The election timer counts from the last message of the leader's store. Otherwise idle regions would elect their
- * leaders seconds later than busy regions.
+ * Advances a waking follower's election timer by the time since the last message from the leader's store. Otherwise a
+ * hibernating region would replace a dead leader seconds later than a busy region.
  */
 const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft }: Peer): void => {
   const heardMs = (leader && neighbours.lastHeardMs(leader.storeId)) ?? nowMs
@@ -70,8 +71,8 @@ const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft 
 }
 
 /**
- * The peer received a Raft message. Heartbeats and their responses do not keep a group awake. But a heartbeat shows that the
- * leader is awake, so the follower must tick too: its election timer watches the leader again.
+ * Wakes the peer for a Raft message. Heartbeats and their responses do not reset the idle timer. A heartbeat still ends
+ * a follower's hibernation: the leader is awake, so the follower's election timer must run again.
  */
 export const wakeByMessage = (store: StoreState, peer: Peer, type: MessageType): void => {
   if (type === MessageType.heartbeatResponse) return
@@ -79,7 +80,7 @@ export const wakeByMessage = (store: StoreState, peer: Peer, type: MessageType):
   else wake(store, peer)
 }
 
-// ---- falling asleep
+// ---- entering hibernation
 
 /** Called at each tick for an awake peer. True if the peer must not tick: it hibernates now, or asks its followers to. */
 export const hibernateIfIdle = (store: StoreState, peer: Peer): boolean => {
@@ -191,9 +192,11 @@ export const runSlowCheck = (store: StoreState, peer: Peer): void => {
 }
 
 /**
- * Called repeatedly for a damaged peer. It may have led a hibernating group. Its store still sends keep-alive messages, so the
- * other peers would not replace the leader before the slow check. The message is repeated because it can be lost; that keeps no
- * group awake for longer, because a group does not hibernate while one of its peers is silent.
+ * Wakes the other peers of a damaged peer's group. The damaged peer may have led the hibernating group, and its store
+ * still sends keep-alive messages, so the followers would not replace it before the slow check.
+ *
+ * Called repeatedly, because the message can be lost. Repeating it costs no hibernation, because a group with a silent
+ * peer stays awake anyway.
  */
 export const wakeOthers = (store: StoreState, peer: Peer): void => {
   if (store.config.hibernateAfterTicks === 0) return
@@ -205,12 +208,15 @@ export const wakeOthers = (store: StoreState, peer: Peer): void => {
 // ---- keep-alive messages between stores
 
 /**
- * Keep-alive messages announce that a store reports hashes, and a consistency check waits for that announcement. So
- * during a check they are sent at least this often, however long the election timeout is.
+ * The maximum number of ticks between keep-alive messages during a consistency check, however long the election timeout
+ * is. The check waits for these messages, because they announce that a store reports hashes.
  */
 const checkingTicksMax = 10
 
-/** Called at each tick of the store. Also wakes the peers that depend on a store which has become silent. */
+/**
+ * Sends keep-alive messages when they are due, and wakes the regions that have a peer on a store which has become
+ * silent. Called at each tick.
+ */
 export const exchangeKeepAlives = (store: StoreState): void => {
   const { config, neighbours, nowMs } = store
   const ticks = ticksPerRound(config)
@@ -236,8 +242,8 @@ export const exchangeKeepAlives = (store: StoreState): void => {
 }
 
 /**
- * The store is silent or unreachable: wakes the hibernating peers of all regions that have a peer there, whether or not
- * that peer is the leader.
+ * Wakes the hibernating peers of all regions that have a peer on the given store, whether or not that peer is the
+ * leader. Called when that store is silent or unreachable.
  */
 export const wakePeersOf = (store: StoreState, storeId: StoreId): void => {
   for (const peer of store.peers.values()) {

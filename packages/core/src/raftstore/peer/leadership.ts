@@ -1,9 +1,14 @@
-/** A peer's leader has changed: handles the requests that wait at the peer, and notifies observers and the scheduler. */
+/**
+ * Reacts to a change of a peer's leader: handles the requests that wait at the peer, and notifies observers and the
+ * scheduler.
+ */
 import { heardFrom, type Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { heartbeatNow } from "./heartbeats.ts"
 
-/** The grace period of proposals after their leader has stepped down, in election timeouts; see proposals.ts. */
+/**
+ * After a leader has stepped down, its proposals wait this many election timeouts for their outcome; see proposals.ts.
+ */
 const graceElectionTimeouts = 2
 
 /** Called for each Ready. */
@@ -14,9 +19,10 @@ export const onLeadership = (store: StoreState, peer: Peer): void => {
   if (ledTerm !== peer.seen.ledTerm) {
     const lostTerm = peer.seen.ledTerm
     peer.seen.ledTerm = ledTerm
-    // This applies even if the peer leads again in a later term: the requests of the earlier term must stop waiting.
+    // Handle the lost term even if the peer already leads a later term: the requests of the lost term must stop
+    // waiting.
     if (lostTerm !== 0) onLost(store, peer, lostTerm)
-    // Observers must not read the rows of a damaged leader (voteWhileDamaged.ts).
+    // Report a damaged leader as not leading, so that observers do not read its rows (voteWhileDamaged.ts).
     store.regions.onRole(regionId, ledTerm !== 0 && peer.damaged === undefined, raft.term)
     if (ledTerm !== 0) {
       peer.lastHeardMs = heardFrom(peer, () => store.nowMs)
@@ -25,7 +31,7 @@ export const onLeadership = (store: StoreState, peer: Peer): void => {
       store.stopping?.onLeader(regionId, store.tick)
     }
   }
-  // Between two Readies the same peer can have become leader again, in a later term.
+  // Compare the term too: between two Readies, the same leader may have been elected again in a later term.
   if (raft.leaderId !== peer.seen.leaderId || (raft.leaderId !== 0 && raft.term !== peer.seen.leaderTerm)) {
     peer.seen.leaderId = raft.leaderId
     peer.seen.leaderTerm = raft.term
@@ -44,7 +50,7 @@ const onLost = (store: StoreState, peer: Peer, term: number): void => {
   peer.reads.onLeaderChange(error, answers)
   const split = peer.pendingSplit
   if (split !== undefined) {
-    // Ids that arrive later are discarded.
+    // Cancel the split. If the scheduler's ids for it arrive later, they are discarded.
     peer.pendingSplit = undefined
     if (split.caller !== undefined) answers.add(split.caller.answer, error)
   }

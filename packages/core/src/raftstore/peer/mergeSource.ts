@@ -1,11 +1,14 @@
 /**
- * The end of a merge's source on one store (command/merge/prepare.ts has the whole merge). It is destroyed in one of three ways:
+ * Destroys the source region of a merge on one store (command/merge/prepare.ts describes the whole merge). That happens
+ * in one of three ways:
  *
- * - The local target applies CommitMerge, and keeps the data.
- * - The local target receives a snapshot that names the source, and replaces the data.
- * - The store has no target that will do either. The source is left over, until the tombstone of another replica answers it.
+ * - The local replica of the target applies CommitMerge, and keeps the source's data.
+ * - The local replica of the target receives a snapshot that names the source, and replaces the source's data.
+ * - The store has no replica of the target that will do either. The source then remains until another store answers one
+ *   of its messages with a tombstone.
  *
- * In the first two the source's tombstone and the target's new state are one engine batch. `mergeOutcome` relies on that.
+ * In the first two cases, the source's tombstone and the target's new state are written in one engine batch.
+ * `mergeOutcome` relies on that.
  */
 import { EngineError } from "@reefkv/engine"
 import { epochOf, findPeerById, isEpochStale, type metapb, type RegionId, raft_serverpb, sameEpoch } from "@reefkv/wire"
@@ -17,12 +20,14 @@ import type { StoreState } from "../state/StoreState.ts"
 import { destroyLater, publishDestroyed } from "./destroy.ts"
 
 /**
- * - `open`: the local target is healthy and has the recorded epoch.
- * - `failed`: it has left that epoch, and the source is still here. So the entry that changed the epoch was not this merge's
- *   CommitMerge, and no later one can be.
- * - `targetGone`: it was destroyed without having left that epoch. A newer peer of the target proves nothing: its snapshot may be
- *   several merges ahead.
- * - `unknown`: it is behind, damaged, or being destroyed, or its record cannot be read.
+ * The state of a merge, judged by this store's replica of the target and the epoch that PrepareMerge recorded.
+ *
+ * - `open`: the target is healthy and has the recorded epoch.
+ * - `failed`: the target has a newer epoch, but the source still exists. So the entry that changed the epoch was not
+ *   this merge's CommitMerge, and a later CommitMerge would have no effect.
+ * - `targetGone`: the target was destroyed before it reached a newer epoch. A peer of the target that was created later
+ *   proves nothing, because its snapshot may be several merges ahead.
+ * - `unknown`: the target is behind, damaged, or being destroyed, or its record cannot be read.
  */
 export type MergeOutcome = "open" | "failed" | "targetGone" | "unknown"
 
@@ -41,7 +46,7 @@ export const mergeOutcome = (store: StoreState, target: metapb.Region): MergeOut
   return isRunning(local) && sameEpoch(epochOf(local.region), epochOf(target)) ? "open" : "unknown"
 }
 
-/** This store's peer of the target, if it is the one that `target` lists. */
+/** Returns this store's peer of the target region, but only if its peer id is listed in `target`. */
 const recordedPeer = (store: StoreState, target: metapb.Region): Peer | undefined => {
   const peer = store.peers.get(target.id)
   return peer !== undefined && findPeerById(target, peer.id) !== undefined ? peer : undefined
@@ -50,22 +55,31 @@ const recordedPeer = (store: StoreState, target: metapb.Region): Peer | undefine
 const isRunning = (peer: Peer): boolean =>
   peer.isInitialized && peer.damaged === undefined && peer.destroyOrder === undefined
 
-// ---- by the target
+// ---- destruction by the target
 
-/** From now on the source gets no messages and applies no entries. The caller writes the tombstone that is returned. */
+/**
+ * Marks the source as merged, so that it gets no more messages and applies no more entries. Returns its tombstone,
+ * which the caller must write.
+ */
 export const takeSource = (source: Peer, target: metapb.Region): Tombstone => {
   source.destroyOrder = { cause: "merged", epoch: epochOf(source.region), mergedInto: target, isByTarget: true }
   return { region: source.region, removedPeerId: source.id, mergedInto: target }
 }
 
-/** The reason why a snapshot that names this source must wait: another worker may write or delete the source's keys. */
+/**
+ * Returns why a target's snapshot that replaces this source must wait, or undefined if it may proceed. It must wait
+ * while another worker may be writing or deleting the source's keys.
+ */
 export const whyNotReplaceSource = (store: StoreState, sourceId: RegionId | undefined): string | undefined => {
   if (sourceId === undefined) return undefined
   const isBusy = store.incoming.get(sourceId) !== undefined || store.peers.get(sourceId)?.destroyOrder !== undefined
   return isBusy ? `region ${sourceId}, which has merged into it, is being replaced or removed` : undefined
 }
 
-/** The worker that applied the target's snapshot has ended. If it failed, the source is destroyed like any other peer. */
+/**
+ * Finishes the destruction of the source, after a worker has tried to apply the target's snapshot. If the worker
+ * failed, the source is destroyed like any other peer.
+ */
 export const endReplacedSource = (store: StoreState, source: Peer, isReplaced: boolean): void => {
   if (isReplaced) publishDestroyed(store, source, "merged")
   else if (source.destroyOrder !== undefined) {
@@ -75,8 +89,8 @@ export const endReplacedSource = (store: StoreState, source: Peer, isReplaced: b
 }
 
 /**
- * True while a snapshot replaces the data of a frozen source of this peer. The peer then applies no entries: CommitMerge would take
- * over half of the data.
+ * True while a snapshot is being applied to a frozen region that will merge into this peer. This peer must not apply
+ * entries meanwhile, because CommitMerge would take over half-replaced data.
  */
 export const isSourceBeingReplaced = (store: StoreState, peer: Peer): boolean =>
   store.incoming.size > 0 &&
@@ -88,7 +102,7 @@ export const isSourceBeingReplaced = (store: StoreState, peer: Peer): boolean =>
         store.peers.get(regionId)?.freeze?.target.id === peer.regionId
     )
 
-// ---- left over
+// ---- a source that no local target takes over
 
 /** If the region has merged into another one, notifies the sender of the message and returns true. */
 export const answerIfMerged = (
@@ -112,7 +126,10 @@ export const answerIfMerged = (
   return true
 }
 
-/** Another store reports that the peer's region has merged. The peer stays if the local target will need its data. */
+/**
+ * Handles another store's report that the peer's region has merged. The peer is destroyed, unless the local replica of
+ * the target will still need its data.
+ */
 export const onMergedElsewhere = (store: StoreState, peer: Peer, mergedInto: metapb.Region): void => {
   const { freeze } = peer
   const target = freeze && recordedPeer(store, freeze.target)

@@ -1,11 +1,11 @@
 /**
- * Classifies the damage that the engine reports by itself. A mismatch is a range whose rows differ from their digest,
- * because the disk has lost a write. A mismatch outside all regions is ignored: a range is deleted before a peer
- * gets it.
+ * Classifies the damage that the engine reports by itself. A mismatch is a key range whose rows differ from their
+ * digest, because the disk has lost a write. A mismatch outside all regions is ignored, because a range is always
+ * cleared before a peer gets it.
  *
- * The loop acts on the engine's current list of mismatches, never on the result of a check. A range delete removes a
- * mismatch from that list, so a slow check cannot halt a peer whose data was replaced meanwhile. And because the list
- * names keys and not regions, a mismatch follows its rows through splits, merges and recoveries.
+ * The loop acts on the engine's current list of mismatches, never on the result of a check. Deleting a range removes
+ * its mismatches from that list, so a slow check cannot halt a peer whose data was replaced meanwhile. The list names
+ * keys instead of regions, so a mismatch also follows its rows through splits, merges and recoveries.
  */
 import { EngineError, type EngineService, rejoinAdvice } from "@reefkv/engine"
 import { withOnlyCopyAdvice } from "@reefkv/engine/internal"
@@ -35,7 +35,10 @@ export const pollMismatches = (store: StoreState): void => {
 export const onMismatchFound = (store: StoreState): void =>
   void store.mailbox.putOnce("mismatches", { type: "result", run: () => containMismatches(store) })
 
-/** Throws if the store must stop. */
+/**
+ * Applies the damage policy to each peer that a mismatch affects, and ends the reports that no longer apply. Throws if
+ * the store must stop.
+ */
 export const containMismatches = (store: StoreState, mismatches = mismatchesOf(store.engine)): void => {
   store.mismatchCount = mismatches.length
   const affected = new Map<Peer, EngineError>()
@@ -70,7 +73,7 @@ const endReport = (store: StoreState, peer: Peer): void => {
   store.mismatchedPeers.delete(peer)
 }
 
-/** The peers that have rows in the range of the mismatch, and will keep them. */
+/** Returns the peers with rows in the mismatch's range, except peers whose data is about to be deleted or replaced. */
 export const ownersOf = (store: StoreState, { cf, range }: EngineError): ReadonlyArray<Peer> => {
   if (range === undefined || !dataFamiliesOf(store.engine).some((family) => family === cf)) return []
   return store.regions
@@ -79,10 +82,13 @@ export const ownersOf = (store: StoreState, { cf, range }: EngineError): Readonl
     .filter((peer) => peer.destroyOrder === undefined && !store.incoming.replacesData(peer.regionId))
 }
 
-/** A lost record can belong to any region, so the fault concerns every peer. Throws if the store must stop. */
+/**
+ * Applies the damage policy for a fault in the store's records to every peer, because a lost record can belong to any
+ * region. Throws if the store must stop.
+ */
 export const containRecords = (store: StoreState, fault: Fault, error: EngineError): void => {
-  // A needed voter that has already reported a mismatch counts too: it may have been the only voter, and its learners
-  // are now being promoted.
+  // Treat a needed voter that has already reported a mismatch like an only voter. It may have been the only voter until
+  // the scheduler began to promote its learners.
   const isOnly = (peer: Peer): boolean =>
     isOnlyCopy(store, peer) || (peer.mismatch !== undefined && roleOf(store, peer) === "needed voter")
   const peers = [...store.peers.values()]
@@ -98,13 +104,19 @@ export const containRecords = (store: StoreState, fault: Fault, error: EngineErr
   }
 }
 
-/** The engine does not know which region owns the page, so the store survives only if each of its peers would. */
+/**
+ * Chooses the action after the engine's background work has failed. The engine does not know which region owns the bad
+ * page, so the store keeps running only if it is the only voter of all its regions.
+ */
 const afterFailedWork = ({ storeId }: StoreState, regions: ReadonlyArray<metapb.Region>): Action => {
   const isAlone = regions.length > 0 && regions.every((region) => isOnlyVoter(region, storeId))
   return decide("failed background work", { role: isAlone ? "only voter" : "spare", isStoreNeeded: isAlone })
 }
 
-/** A store that survives such a read reports it, and serves reads. Its next write to the engine fails, and stops it. */
+/**
+ * Handles a failed read after which the engine cannot write any more. If the policy lets the store keep running, it
+ * reports the error and serves reads until its next engine write fails and stops it.
+ */
 export const watchFatalRead = (store: StoreState): void =>
   store.engine.onFatalRead?.((cause) => {
     const run = (): void => {
@@ -118,9 +130,9 @@ export const watchFatalRead = (store: StoreState): void =>
   })
 
 /**
- * Handles damage that the engine finds in its background work. If the engine cannot write its file any more, a store
- * that survives refuses further writes and serves reads. Until the peers are loaded, the regions are taken from
- * `stored`.
+ * Handles damage that the engine finds in its background work. If the policy lets the store keep running but the engine
+ * cannot write its file any more, the store refuses writes and serves only reads. `stored` provides the regions until
+ * the peers are loaded.
  */
 export const surviveEngineDamage = (store: StoreState, stored: ReadonlyArray<metapb.Region>): void =>
   store.engine.onDamage?.((error, { canFlush }) => {

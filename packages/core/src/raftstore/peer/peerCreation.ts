@@ -1,16 +1,17 @@
 /**
- * Finds or creates the peer that a Raft message is addressed to. In all other cases the message is dropped.
+ * Finds or creates the peer that a Raft message is addressed to. If neither is possible, the message is dropped.
  *
  *   the store has a peer of the region
- *     ├─ the addressed one ─▶ it gets the message. A sender that was removed gets a tombstone message if it asks for a vote
- *     ├─ with a lower id ───▶ that peer is destroyed; the next message can create the addressed one
- *     └─ with a higher id ──▶ dropped
- *   it has none
- *     ├─ the region has merged into another one ─▶ dropped; a vote request gets a tombstone message
- *     ├─ a tombstone has the same id or a higher one ─▶ dropped; a vote request is answered
- *     ├─ the directory is an older copy than the peer ─▶ dropped; if only its leader knows that, the peer is created halted
- *     ├─ another region covers the range ─────────────▶ dropped; a vote request is kept until that region has split
- *     └─ otherwise ───────────────────────────────────▶ a vote request or a leader's first heartbeat creates the peer
+ *     ├─ with the addressed id ─▶ it gets the message; a vote request from a removed peer gets a tombstone message
+ *     ├─ with a lower id ───────▶ that peer is destroyed; the next message can create the addressed peer
+ *     └─ with a higher id ──────▶ dropped
+ *   the store has no peer of the region
+ *     ├─ the region has merged into another region ─▶ dropped; a vote request gets a tombstone message
+ *     ├─ a tombstone has the same or a higher id ───▶ dropped; a vote request is answered
+ *     ├─ the directory is known to be an older copy that may have forgotten the peer ─▶ dropped
+ *     ├─ a heartbeat shows that the peer once acknowledged entries ─▶ the peer is created halted
+ *     ├─ another region covers the range ─▶ dropped; a vote request is kept until that region has split
+ *     └─ otherwise ─▶ a vote request or a leader's first heartbeat creates the peer
  *
  * Source: tikv `check_msg`, `check_msg_with_peer_id`, `maybe_create_peer`.
  */
@@ -51,7 +52,7 @@ export interface Addressed {
 const isVote = (message: eraftpb.Message): boolean =>
   message.msgType === eraftpb.MessageType.MsgRequestVote || message.msgType === eraftpb.MessageType.MsgRequestPreVote
 
-/** Undefined if the message must be dropped. */
+/** Returns the peer that handles the message, or undefined if the message must be dropped. */
 export const peerFor = (store: StoreState, { message, from, to, epoch }: Addressed): Peer | undefined => {
   const peer = store.peers.get(message.regionId)
   if (peer === undefined) return maybeCreate(store, { message, from, to, epoch })
@@ -81,7 +82,8 @@ const maybeCreate = (store: StoreState, { message, from, to, epoch }: Addressed)
   if (raft === undefined) return undefined
   const state = readRegionState(store.engine.latest, message.regionId)
   if (state !== undefined && answerFromTombstone(store, state, { message, from, to, epoch })) return undefined
-  // The peer may have voted and acknowledged entries after the copy was made. The scheduler replaces it.
+  // The directory is an older copy, and this peer may have voted and acknowledged entries after the copy was made. Do
+  // not create it again: the scheduler replaces it.
   if (store.services.run.hasForgotten(to.id)) return undefined
   if (raft.msgType === eraftpb.MessageType.MsgHeartbeat && raft.commit > 0) {
     const lost = createUninitialized(store, message.regionId, to, noLog)
@@ -92,7 +94,8 @@ const maybeCreate = (store: StoreState, { message, from, to, epoch }: Addressed)
   if (!mayCreatePeer(raft)) return undefined
   const covered = store.regions.overlapping(message.startKey, message.endKey)
   if (covered.length > 0) {
-    // The other region is usually the parent, which has not applied its split here yet. The request is handled when it has.
+    // The overlapping region is usually the parent, which has not applied its split here yet. Keep a vote request until
+    // it has.
     if (isVote(raft)) store.earlyVotes.add(message, store.nowMs)
     return undefined
   }
@@ -102,9 +105,9 @@ const maybeCreate = (store: StoreState, { message, from, to, epoch }: Addressed)
 }
 
 /**
- * Halts the new peer if the log of an earlier one is corrupt: the vote in it is lost, and the peer could vote twice in a term.
- * The peer is created all the same, so that the store reports it and the scheduler replaces it. After a restart, the next
- * message leads to the same result.
+ * Creates an uninitialised peer. If the region already has a corrupt log here, the peer is created halted: the vote in
+ * that log is lost, so the peer could vote twice in a term. The halted peer exists so that the store reports it and the
+ * scheduler replaces it. The halt needs no record, because after a restart the next message halts the peer again.
  */
 const createOrHalt = (store: StoreState, regionId: number, to: metapb.Peer): Peer => {
   try {
@@ -125,7 +128,8 @@ const answerFromTombstone = (
   state: RegionState,
   { message, from, to, epoch }: Addressed
 ): boolean => {
-  // Each region in another state has a peer in the map, so this cannot happen. If it does, never create a second peer.
+  // This cannot happen, because every region without a tombstone has a peer in the map. If it does, never create a
+  // second peer.
   if (state.kind !== "Tombstone") return true
   const removed = removedPeerId(store, state)
   if (to.id > removed && state.mergedInto === undefined) return false
@@ -139,8 +143,8 @@ const answerFromTombstone = (
 }
 
 /**
- * Rejects a vote request to a destroyed peer. The rejection contains the position of the conf change that removed the peer, as
- * commit index. Without it the remaining voter could wait for this vote for ever
+ * Rejects a vote request that is addressed to a destroyed peer. The rejection's commit index is the position of the
+ * conf change that removed the peer. Without that index, the remaining voter could wait forever for this vote
  * (docs/decisions/0009-tombstones-reject-vote-requests.md).
  */
 const answerForRemoved = (store: StoreState, region: metapb.Region, { message, from, to }: Addressed): void => {
@@ -153,7 +157,8 @@ const answerForRemoved = (store: StoreState, region: metapb.Region, { message, f
     type: isPreVote ? MessageType.requestPreVoteResponse : MessageType.requestVoteResponse,
     to: from.id,
     from: to.id,
-    // A pre-vote request contains the next term. The rejection has the current one, or it would raise the candidate's term.
+    // A pre-vote request carries the candidate's next term. Reject with its current term, so that the rejection does
+    // not raise the candidate's term.
     term: isPreVote ? asked.term - 1 : asked.term,
     reject: true,
     commit: removal.index,
@@ -163,7 +168,7 @@ const answerForRemoved = (store: StoreState, region: metapb.Region, { message, f
   store.send(from.storeId, toRaftMessage(envelope, refusal))
 }
 
-/** From the tombstone; if it does not contain the id, from the members of its region. */
+/** Returns the id of the removed peer. If the tombstone does not record it, it is looked up in the region's members. */
 const removedPeerId = (store: StoreState, state: RegionState): PeerId =>
   state.removedPeerId !== 0 ? state.removedPeerId : (findPeer(state.region, store.storeId)?.id ?? 0)
 
@@ -176,7 +181,8 @@ const createUninitialized = (
 ): Peer => {
   const region = metapb.Region.create({ id: regionId, regionEpoch: { confVer: 0, version: 0 } })
   const storage = new PeerStorage(raftLog, region, nothingApplied, store.outgoing)
-  // A log shows that the peer existed before a restart: it may have promised a leader to ignore vote requests.
+  // If a log exists, the peer ran before a restart, and may have promised a leader to ignore vote requests. It then
+  // keeps the default period without votes.
   const voteQuietTicks = raftLog.group(regionId) === undefined ? 0 : undefined
   const peer = store.makePeer({ region, meta: { ...meta }, storage, voteQuietTicks })
   store.regions.add(peer, "message")
@@ -185,8 +191,8 @@ const createUninitialized = (
 }
 
 /**
- * Another peer reports that this peer was removed. The message can be late, so it counts only if it names this very peer id and
- * a newer epoch: the store may have a newer peer of the region by now.
+ * Handles another peer's report that this peer was removed. The message can arrive late, when the store already has a
+ * newer peer of the region. So it counts only if it names exactly this peer's id and a newer epoch.
  */
 export const onTombstoneMessage = (store: StoreState, { message, to, epoch }: Addressed): void => {
   const peer = store.peers.get(message.regionId)

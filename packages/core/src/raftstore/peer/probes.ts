@@ -1,4 +1,7 @@
-/** Connects the store to its measurements (health/Health.ts): probes that arrive, the check of its followers, the probe of its disk. */
+/**
+ * Feeds the store's health measurements (health/Health.ts): records arriving probes, checks for lagging followers, and
+ * schedules disk probes.
+ */
 import { isVoter, type metapb, type raft_serverpb } from "@reefkv/wire"
 import type { LedRegion } from "../health/Lag.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -6,11 +9,15 @@ import { hashNotices } from "./undecided.ts"
 
 const lagCheckMs = 1_000
 
-/** Never 0, because a probe uses 0 to say that its sender has not received a probe yet. */
+/**
+ * The id of this run of the store in probes. It is never 0, because a probe uses 0 to say that its sender has not
+ * received a probe yet.
+ */
 export const runIdOf = (store: StoreState): number => store.services.incarnation + 1
 
 /**
- * Called before the messages enter the mailbox, because the time that they wait there says nothing about the network.
+ * Records the probes among the messages. Called before the messages enter the mailbox, so that the wait there does not
+ * count as network delay.
  */
 export const noteProbes = (store: StoreState, messages: ReadonlyArray<raft_serverpb.RaftMessage>): void => {
   for (const { fromPeer, probe, toPeer } of messages) {
@@ -28,7 +35,10 @@ export const measureHealth = (store: StoreState): void => {
   if (store.tick % Math.ceil(lagCheckMs / config.raftTickMs) === 0) health.onLagging(store.lag.check(ledRegions(store)))
 }
 
-/** A group hibernates only if every peer has the whole log. */
+/**
+ * Lists the regions that this store leads, for the lag check. Hibernating groups are skipped, because all their peers
+ * have the whole log.
+ */
 function* ledRegions(store: StoreState): Iterable<LedRegion> {
   for (const peer of store.peers.values()) {
     if (!peer.isLeader || peer.hibernating || peer.damaged !== undefined) continue

@@ -14,10 +14,13 @@ import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
 import { answerStalePeer } from "./stalePeer.ts"
 import { voteIfLeaderless } from "./voteWhileDamaged.ts"
 
-/** A stopping store repeats its notice at each tick. It must expire before the store is back, also with long election timeouts. */
+/**
+ * The maximum lifetime of another store's stop notice, in ticks. A stopping store repeats its notice at each tick. The
+ * notice must expire before that store is back, even with a long election timeout.
+ */
 const stopNoticeTicksMax = 10
 
-/** Returns the peer, if the message was passed to its Raft node. */
+/** Handles one message from another store. Returns the peer if the message was passed to its Raft node. */
 export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMessage): Peer | undefined => {
   const { counters } = store
   counters.raftMessagesReceived++
@@ -59,13 +62,14 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     return undefined
   }
   const raft = fromEraft(message.message)
-  // A snapshot is received as a stream with its data (snapshotFlow.ts). A message without data is invalid.
+  // Drop snapshot messages here: a valid snapshot arrives as a stream together with its data (snapshotFlow.ts).
   if (raft === undefined || raft.type === MessageType.snapshot) {
     counters.raftMessagesDropped++
     return undefined
   }
   if (raft.type === MessageType.readIndex && peer.isLeader) {
-    // The observers of a damaged leader do not track locks. The follower asks again after the transfer.
+    // A damaged leader gives no read index, because its observers do not track locks. The follower asks again after the
+    // leader transfer.
     if (peer.damaged !== undefined) return undefined
     const context = raft.entries[0]?.data
     const ts = readTsOf(context)

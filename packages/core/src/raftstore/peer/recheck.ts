@@ -1,7 +1,7 @@
 /**
  * Checks a replica, or the store's records, again after a failed read. A check reads all rows, log entries and records
- * of the replica, and compares the rows with their digests. A check that passes leaves no trace of the failed read.
- * Until then the replica sends no snapshot. After `failedChecksMax` failed checks in a row, the fault counts as damage.
+ * of the replica, and compares the rows with their digests. The replica sends no snapshot until a check passes, and
+ * then the failed read is forgotten. After `failedChecksMax` failed checks in a row, the fault counts as damage.
  */
 import { EngineError } from "@reefkv/engine"
 import type { metapb } from "@reefkv/wire"
@@ -20,7 +20,7 @@ import { type ScrubTask, scrub } from "../workers/scrub.ts"
 import { contain, containReadDamage, execute, isOnlyCopy, scheduleRecheck } from "./damage.ts"
 import { containMismatches, containRecords } from "./mismatch.ts"
 
-/** The pause after a check, as a multiple of its duration. Reads that keep failing must not occupy the store. */
+/** The pause after a check, as a multiple of its duration, so that repeated checks do not keep the store busy. */
 const pauseFactor = 4
 
 /** Without a region, the task checks the store's records. */
@@ -31,9 +31,9 @@ const taskOf = (region: metapb.Region | undefined): ScrubTask => ({
 })
 
 /**
- * Called at each tick. Starts the check that has been due longest. Only one runs at a time. The oldest fault has
- * priority until it is reported. Otherwise the time to the first report of a dead disk would grow with the number of
- * its replicas.
+ * Starts the check that has been due longest. Called at each tick. Only one check runs at a time. The oldest fault has
+ * priority until it has failed often enough to be reported. Without that priority, the time to the first report of a
+ * dead disk would grow with the number of replicas on it.
  */
 export const startRecheck = (store: StoreState): void => {
   const { nowMs, rechecks } = store
@@ -68,7 +68,10 @@ export const startRecheck = (store: StoreState): void => {
   })
 }
 
-/** The replicas that have received keys of this one since the failed read need a check of their own. */
+/**
+ * Ends a recheck. If a split or merge has moved some of its keys to other replicas since the failed read, those
+ * replicas get their own recheck.
+ */
 const endRecheck = (store: StoreState, peer: Peer | undefined, { region }: Recheck): void => {
   store.rechecks.delete(peer)
   if (region === undefined) return
@@ -83,7 +86,8 @@ const isInconclusive = (error: unknown): boolean =>
 
 const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, error: EngineError): void => {
   recheck.dueMs = store.nowMs + retryDelayMs(++recheck.failures)
-  // A frozen peer could not resume after a halt (`execute` in damage.ts). It serves no reads, so wait for its merge.
+  // Do not halt a frozen peer, because it could never resume (`execute` in damage.ts). It serves no reads, so the fault
+  // can wait until the merge has ended.
   if (recheck.failures < failedChecksMax || peer?.freeze !== undefined) return
   if (peer === undefined) containRecords(store, "unreadable records", asUnreadable(error, "raft"))
   else if (recheck.isForRecovery) execute(store, peer, "keep running", asUnreadable(error, "default"))
@@ -94,8 +98,9 @@ const onFailed = (store: StoreState, peer: Peer | undefined, recheck: Recheck, e
 }
 
 /**
- * A program may end before a page has failed enough checks, and would then never learn that its only copy is corrupt. So
- * a stopping store checks the only voter with the most failures once more, and reports it if that fails.
+ * Runs one last check while the store stops. A short-lived program may exit before a page has failed enough checks, and
+ * would never learn that its only copy is corrupt. Among the peers that are their region's only voter, the peer with
+ * the most failures is checked, and reported if the check fails.
  */
 export const checkAtStop = (store: StoreState): Effect.Effect<void> => {
   const { config, rechecks, services } = store
@@ -115,8 +120,8 @@ export const checkAtStop = (store: StoreState): Effect.Effect<void> => {
 }
 
 /**
- * The same check at the store's start, before the region has a peer. Returns the corrupt values and entries that it has
- * found, or undefined if it could not read everything. The engine lists the mismatches.
+ * Runs a recheck at the store's start, before the region has a peer. Returns the corrupt values and entries found, or
+ * undefined if not everything could be read. Mismatches are not returned, because the engine lists them.
  */
 export const checkAtStart = (
   { config, services }: StoreState,

@@ -1,10 +1,11 @@
 /**
- * Follows up on a failed check of the engine's pages, which runs before a backup and before a copy of the file. That
- * check also reads pages without rows, so a check of rows (recheck.ts) cannot clear its finding. And the engine cannot
- * always tell a failed read of such a page from wrong content. So the same check is repeated until it passes.
+ * Repeats a failed page check of the engine until it passes. The page check runs before a backup and before a copy of
+ * the file. It must be repeated because the engine cannot always distinguish a failed read of a page from wrong
+ * content. A check of the rows (recheck.ts) is no substitute, because the page check also reads pages without rows.
  *
- * After `failedChecksMax` failures in a row, all replicas of the store are reported, because the page belongs to no
- * region. They keep running. When the scheduler removes the first one, the engine rebuilds its file, and the check passes.
+ * After `failedChecksMax` failures in a row, all replicas of the store are reported as damaged, because the page
+ * belongs to no region. The replicas keep running. When the scheduler removes the first of them, the engine rebuilds
+ * its file, and the check passes.
  */
 import { EngineError } from "@reefkv/engine"
 import { Cause, Effect } from "effect"
@@ -18,18 +19,24 @@ import { containMismatches, ownersOf } from "./mismatch.ts"
 /** The pause after a reported failure, as a multiple of the check's duration. The check can read the whole file. */
 const pauseFactor = 16
 
-/** Any fiber may call this. */
+/** Schedules a repetition of the page check. Any fiber may call this. */
 export const schedulePageRecheck = (store: StoreState): void => {
   store.pageRecheck ??= { failures: 0, dueMs: 0 }
 }
 
-/** Called at the store's start. Takes over the finding of an earlier run, and those of the engine's background work. */
+/**
+ * Schedules a recheck if a page check failed in an earlier run, and whenever one fails in the engine's background work.
+ * Called at the store's start.
+ */
 export const watchPageChecks = (store: StoreState): void => {
   if (hasFailedPageCheck(store.engine)) store.pageRecheck = { failures: 0, dueMs: 0, isFromEarlierRun: true }
   store.engine.onFailedPageCheck?.(() => schedulePageRecheck(store))
 }
 
-/** For a check whose caller may end the program when it learns of the failure. Ends when the finding is saved. */
+/**
+ * Handles a failed page check whose caller may exit as soon as it learns of the failure. Completes when the failure is
+ * recorded on disk.
+ */
 export const onFailedPageCheck = (store: StoreState, error: EngineError): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (!isSuspectRead(error) && !isProvenDamage(error)) return Effect.void
@@ -39,8 +46,9 @@ export const onFailedPageCheck = (store: StoreState, error: EngineError): Effect
   })
 
 /**
- * A program may never run long enough for `failedChecksMax` checks. So for an only copy, a failure in an earlier run and
- * two in a row in this one suffice. One failure in each run does not, because a healthy disk can cause that.
+ * Repeats the page check at once, and reports the only copies as damaged if it fails again. A short-lived program may
+ * never reach `failedChecksMax` checks. So for an only copy, one failure in an earlier run and two consecutive failures
+ * in this run count as damage. One failure per run is not enough, because a healthy disk can cause that.
  */
 const reportIfFailsAgain = (store: StoreState): Effect.Effect<void> => {
   if (onlyCopiesOf(store).length === 0) return savePageCheck(store.engine, "failed")
@@ -72,21 +80,27 @@ export const startPageRecheck = (store: StoreState): void => {
     if (!isSuspectRead(error)) return
     if (isLasting) return report(store, [...store.peers.values()], error)
     if (recheck.isFromEarlierRun !== true) return
-    // The rule of `reportIfFailsAgain`.
+    // After a failure in an earlier run, two failures in this run are enough for only copies: see `reportIfFailsAgain`.
     if (recheck.failures > 1) return report(store, onlyCopiesOf(store), error)
     recheck.dueMs = store.nowMs
     startPageRecheck(store)
   })
 }
 
-/** The check waits for the repair of these rows, which are the likely cause and concern only their own replicas. */
+/**
+ * True if a replica has mismatched rows. The page check then waits for their repair, because they are the likely cause
+ * of its failure, and affect only their own replicas.
+ */
 const hasDamagedRows = (store: StoreState): boolean =>
   store.engine.digests?.mismatches().some((error) => ownersOf(store, error).length > 0) === true
 
 const onlyCopiesOf = (store: StoreState): ReadonlyArray<Peer> =>
   [...store.peers.values()].filter((peer) => isOnlyCopy(store, peer))
 
-/** This run checks no more, because later writes can make the page look intact. Throws if the store must stop. */
+/**
+ * Reports a page that is proven corrupt. The page check is not repeated in this run, because later writes can make the
+ * page look intact. Throws if the store must stop.
+ */
 const containCorruptPage = (store: StoreState, error: EngineError): void => {
   const isReported = [...store.servedDamage.values()].some(({ isOfPageCheck }) => isOfPageCheck === true)
   if (!isReported && !containReadDamage(store, error, onlyCopiesOf(store)[0]?.regionId)) throw error
@@ -97,13 +111,16 @@ const report = (store: StoreState, peers: ReadonlyArray<Peer>, error: EngineErro
   for (const peer of peers) if (peer.isInitialized) contain(store, peer, "unreadable structure", lasting)
 }
 
-/** Like `checkAtStop` in recheck.ts: a short program must learn that its only copy is damaged. */
+/**
+ * Runs one last page check while the store stops, so that a short-lived program learns that its only copy is damaged.
+ * See `checkAtStop` in recheck.ts.
+ */
 export const checkPagesAtStop = (store: StoreState): Effect.Effect<void> => {
   const peers = onlyCopiesOf(store)
   const isReported = store.mismatchedPeers.size + store.servedDamage.size > 0
   if (store.pageRecheck === undefined || peers.length === 0 || isReported) return Effect.void
   const check = pageCheck(store.engine)
-  // The finding of an earlier run may not have been checked in this one yet.
+  // If only an earlier run has seen the failure, the check must fail twice now before the damage is reported.
   const isFirst = store.pageRecheck.isFromEarlierRun === true && store.pageRecheck.failures === 0
   const confirmed = Effect.catch(check, (error) => (isFirst && isSuspectRead(error) ? check : Effect.fail(error)))
   return Effect.catch(confirmed, (error) =>

@@ -38,7 +38,7 @@ export interface Needs {
   readonly leader: boolean
   readonly version: boolean
   readonly confVer: boolean
-  /** The frozen source of a merge accepts it. */
+  /** True if the command is accepted even while the region is frozen as the source of a merge. */
   readonly whileFrozen?: boolean
 }
 export const needsOfWrite: Needs = { leader: true, version: true, confVer: false }
@@ -49,10 +49,10 @@ export const needsOfTransfer: Needs = { leader: true, version: true, confVer: tr
 export const needsOfCompact: Needs = { leader: true, version: false, confVer: false, whileFrozen: true }
 
 /**
- * A request may name the term T in which its caller read from this leader. The peer must then still lead T, or lead T + 1:
- * each term has one leader, so no other peer led since the read, and what was read still holds. At T + 2 another peer may
- * have led T + 1 and written. Compare-and-swap depends on this bound.
- * Source: tikv raftstore `check_term`.
+ * How far the leader's term may be ahead of the term in a request. A request may name the term T in which its caller
+ * read from this leader. If the peer now leads T or T + 1, no other peer has led since the read, because each term has
+ * one leader. So what the caller read still holds. At T + 2, another peer may have led T + 1 and written.
+ * Compare-and-swap depends on this bound. Source: tikv raftstore `check_term`.
  */
 const termLagMax = 1
 
@@ -100,9 +100,10 @@ export const checkRequest = (
 const siblingsMax = 64
 
 /**
- * The error contains the current region, and the regions that now cover the rest of the range which the caller knows. The
- * right-most part of a split keeps the region id, so these are left neighbours. Each of them has a higher version than the
- * caller's region, also if it has split again. The first neighbour without a higher version ends the list.
+ * Builds an EpochNotMatch error with the current region, and the regions that now cover the rest of the range that the
+ * caller knows. These are left neighbours, because the right-most part of a split keeps the region id. Every region
+ * that was split off has a higher version than the caller's, even if it has split again. So the list ends at the first
+ * neighbour without a higher version.
  */
 export const epochNotMatch = (store: CheckedStore, region: metapb.Region, callerVersion: number): RegionError => {
   const current = store.regions.get(region.id) ?? region
@@ -135,13 +136,15 @@ export const checkRead = (
 ): RegionError | undefined => {
   const refusal = checkRequest(store, peer, header, replicaRead ? needsOfReplicaRead : needsOfWrite)
   if (refusal !== undefined || peer === undefined) return refusal
-  // This replica's rows may be wrong, and the leader can answer instead. An outdated page can look like a failed read.
+  // Refuse a replica read if this replica's rows may be wrong, because the leader can answer instead. That includes a
+  // pending recheck, because an outdated page can look like a failed read.
   if (replicaRead && !peer.isLeader && (peer.mismatch !== undefined || store.rechecks?.has(peer)))
     return regionNotFound(header.regionId)
   const { region } = peer
   if (hasAllKeys(region)) return undefined
   for (const key of keys) {
-    // The ends of a scan are keys too. An empty one stands for the region's start or end, and the region's end is exclusive.
+    // Accept the bounds of a scan: an empty key stands for the region's start or end, and an exclusive end may equal
+    // the region's end.
     if (key.length === 0 || (region.endKey.length > 0 && equalBytes(key, region.endKey))) continue
     const outside = checkKey(key, region)
     if (outside !== undefined) return outside

@@ -40,7 +40,10 @@ export const scrubNext = (store: StoreState): void => {
   })
 }
 
-/** The scrub may not have read the corrupt value: it can be a record of the store, or in a region that was split off. */
+/**
+ * True if the key of a known error still cannot be read. A successful scrub does not prove that it can, because the key
+ * may be a record of the store, or belong to a region that was split off.
+ */
 const failsAgain = ({ engine }: StoreState, { cf, key }: EngineError): boolean => {
   if (cf === undefined || key === undefined) return false
   try {
