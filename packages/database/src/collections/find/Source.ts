@@ -1,4 +1,7 @@
-/** What the key or an index can do for a `find`: single values for its first fields, then one list of values or one range. */
+/**
+ * A source describes how the primary key or an index can serve a `find`. It has a single value for each of the first
+ * fields, followed by a list of values or a range for one more field.
+ */
 import { hasElements, type IndexOptions, optionsOfIndex } from "@reefkv/format/internal"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -17,42 +20,54 @@ export interface AccessPath extends IndexOptions {
   readonly name: string | undefined
   readonly fields: ReadonlyArray<string>
   readonly keyColumns: ReadonlyArray<IndexColumn>
-  /** All that orders its rows: the fields of an index, and then the key. */
+  /** The columns that order the rows of this access path: the fields of the index, followed by the primary key. */
   readonly columns: ReadonlyArray<IndexColumn>
   readonly isUnique: boolean
 }
 
-/** How far a source has the wanted order. */
+/** How much of the query's sort order a source provides. */
 export interface Order {
   readonly reverse: boolean
   /** The columns after the prefix that agree with the wanted order. */
   readonly columns: ReadonlyArray<IndexColumn>
-  /** If false, rows that are equal in these columns must still be sorted. */
+  /**
+   * True if the source's order equals the query's order. If false, rows that are equal in `columns` must still be
+   * sorted.
+   */
   readonly isExact: boolean
 }
 
 export interface Source {
   readonly path: AccessPath
   readonly conditions: Conditions
-  /** The values of the first fields. */
+  /** The values that equality conditions fix for the first fields of the path. */
   readonly prefix: ReadonlyArray<Part>
-  /** The condition on the field after them, if it narrows the source. */
+  /** The condition on the first field after `prefix`, if that condition narrows the source. */
   readonly next: Condition | undefined
   /** The fields of `prefix` and `next`. */
   readonly used: ReadonlyArray<string>
   /** The conditions that must be tested on each row. */
   readonly residual: ReadonlyArray<Condition>
-  /** The number of its ranges. */
+  /** The number of key ranges that the source reads. */
   readonly seeks: number
-  /** It lacks the matching rows that have no value in its first field, so it is good only for its order. */
+  /**
+   * True if the source lacks the matching rows that have no value in its first field. Such a source is useful only for
+   * its order.
+   */
   readonly isSparse: boolean
   readonly order: Order | undefined
 }
 
-/** An index on an array has a row in several ranges. Each search's rows are compared with up to this many earlier searches. */
+/**
+ * The most searches into which an `anyOf` on an array index is split. A row can appear in several ranges of such an
+ * index, so the rows of each search must be compared with all earlier searches.
+ */
 const overlappingSearchesMax = 16
 
-/** A walk searches for the values of `anyOf` one after the other. For more, a sort sends its requests together. */
+/**
+ * The most values of `anyOf` that a walk accepts, because it searches for them one at a time. With more values the rows
+ * are sorted instead, because a sort sends its requests concurrently.
+ */
 const walkedValuesMax = 64
 
 const keyColumnsOf = ({ keyFields, keyTypes }: AnyCollection): ReadonlyArray<IndexColumn> =>
@@ -74,11 +89,16 @@ export const accessPathsOf = memoized((definition: AnyCollection): ReadonlyArray
   ]
 })
 
-/** Conditions and indexes follow this path, but a sort takes it as a plain name, so their values can differ. */
+/**
+ * Returns true if a sort can see another value for `field` than conditions and indexes do. Conditions and indexes
+ * follow `field` as a path, whereas a sort can take it as a plain property name.
+ */
 export const differsInSort = (terms: ReadonlyArray<Term>, field: string): boolean =>
   isPath(field) && (hasElements(field) || terms.some(({ on, path }) => on === field && path === undefined))
 
-/** The value that all matching rows have in a column or a sort term. */
+/**
+ * Returns the value that the conditions fix for a column or sort term, or undefined if matching rows can differ in it.
+ */
 export const fixedValueOf = (conditions: Conditions, terms: ReadonlyArray<Term>, on: unknown): Part | undefined =>
   typeof on === "string" && !differsInSort(terms, on) ? onlyValueOf(conditions.get(on)) : undefined
 
@@ -105,12 +125,16 @@ const orderOf = (
     columns.push(column)
   }
   if (start + columns.length === all.length) return { reverse: reverse === true, columns, isExact: true }
-  // Ties are searched for by their fields, and the entries of a unique index end after those.
+  // A partial order can use only the index's fields and not the key columns. A group of ties is searched for by its
+  // field values, and the entries of a unique index contain nothing after the fields.
   if (reverse === undefined || start === fields.length) return undefined
   return { reverse, columns: columns.slice(0, fields.length - start), isExact: false }
 }
 
-/** Undefined if the index is of no use. The key always gives a source. */
+/**
+ * Returns the source that an access path provides for the query, or undefined if the index is of no use. The primary
+ * key always provides a source.
+ */
 export const sourceOf = (path: AccessPath, conditions: Conditions, terms: ReadonlyArray<Term>): Source | undefined => {
   const { fields, ignoreCase, name, nulls } = path
   if (!nulls && conditions.get(fields[0] as string)?.values?.has(null) === true) return undefined
@@ -145,7 +169,7 @@ export const sourceOf = (path: AccessPath, conditions: Conditions, terms: Readon
   return { path, conditions, prefix, next, used, residual, seeks, isSparse: usedCount === 0 && !nulls, order }
 }
 
-/** Each of its ranges has at most one row. */
+/** Returns true if the source consists of point lookups, that is, if each of its ranges has at most one row. */
 export const isLookup = ({ next, path, prefix, used }: Source): boolean =>
   path.isUnique &&
   used.length > 0 &&
@@ -153,7 +177,10 @@ export const isLookup = ({ next, path, prefix, used }: Source): boolean =>
   (next === undefined || next.values?.has(null) === false) &&
   !prefix.includes(null)
 
-/** The source of the key comes first. There is none if the conditions contradict each other. */
+/**
+ * Returns all sources for the query, beginning with the source of the primary key. Returns an empty list if the
+ * conditions contradict each other.
+ */
 export const sourcesOf = (
   definition: AnyCollection,
   conditions: Conditions,
@@ -165,7 +192,8 @@ export const sourcesOf = (
     const source = sourceOf(path, conditions, terms)
     if (source !== undefined) sources.push(source)
   }
-  // A long list of keys can cost more than all rows.
+  // Also offer a scan instead of the key lookups, because looking up a long list of keys can cost more than reading all
+  // rows.
   const [byKey] = sources
   if (byKey?.next?.values === undefined) return sources
   const { path, prefix } = byKey

@@ -1,4 +1,7 @@
-/** Reads and counts the sources of a `find` in one view, with the queries of `list`, `listBy` and `byAny`. */
+/**
+ * Reads and counts the sources of a `find` in one snapshot or transaction. It reuses the queries behind `list`,
+ * `listBy` and `byAny`.
+ */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { unrecordedView } from "@reefkv/client/internal"
 import {
@@ -40,11 +43,14 @@ import { isPath, onlyValueOf } from "./conditions.ts"
 import type { Count, Planning } from "./plan.ts"
 import { type AccessPath, isLookup, type Source } from "./Source.ts"
 
-/** The size of a source with more ranges is estimated from this many. */
+/** The most ranges that are sampled to estimate the size of a source. */
 const sampledRangesMax = 8
-/** A seek takes about as long as this many rows of a time slice. */
+/** The cost of a seek in a time slice: a seek takes about as long as processing this many rows. */
 const rowsPerSeek = 16
-/** Each search reads the rows that lack a stored default. An index is not used if that adds up to more rows. */
+/**
+ * Each search of an index also reads the gap rows, which lack a stored default value. An index is not used if all its
+ * searches together would read more gap rows than this.
+ */
 const gapReadsMax = 65_536
 
 const packedNull = Uint8Array.of(0)
@@ -62,9 +68,9 @@ export class SourceReader {
   readonly definition: AnyCollection
   readonly view: CountReader
   readonly plans: PlanRotation | undefined
-  /** The stored index of each usable path. Its name and its uniqueness can differ from the declared ones. */
+  /** The stored index of each usable access path. The stored name and uniqueness can differ from the declaration. */
   readonly stored = new Map<AccessPath, ReadyIndex>()
-  /** An index that `keyPrefixOf` leaves whole. */
+  /** An index that `keyPrefixOf` must not narrow. */
   unnarrowed: AccessPath | undefined
 
   constructor(shapes: Shapes, definition: AnyCollection, view: CountReader, plans?: PlanRotation) {
@@ -74,7 +80,10 @@ export class SourceReader {
     this.plans = plans
   }
 
-  /** Leaves out the indexes that are not filled. A search by one of them would omit the rows that do not fit it. */
+  /**
+   * Returns the sources that can be used. An index that is not completely filled is left out, because a search by such
+   * an index would omit the rows that do not fit it.
+   */
   async usable(sources: ReadonlyArray<Source>): Promise<ReadonlyArray<Source>> {
     const { definition, shapes, view } = this
     const usable: Array<Source> = []
@@ -99,7 +108,7 @@ export class SourceReader {
     return usable
   }
 
-  /** What the keys or entries with these first values begin with. */
+  /** Returns the byte prefix of the row keys or index entries whose first fields have these values. */
   startOf({ name }: AccessPath, values: ReadonlyArray<Part>): Uint8Array {
     const { name: collection } = this.definition
     if (name !== undefined) return entryStart(collection, name, values)
@@ -108,8 +117,9 @@ export class SourceReader {
   }
 
   /**
-   * The fixed first parts of the key, if they narrow the source. The entries of a non-unique index end with their rows'
-   * keys, so that needs values for all of its fields. The conditions on these parts are still tested on each row.
+   * Returns the leading parts of the primary key that the conditions fix, if they can narrow the source's range. An
+   * entry of a non-unique index ends with its row's key, so narrowing is possible only if all fields of the index have
+   * fixed values. The conditions on the key parts are still tested on each row.
    */
   keyPrefixOf({ conditions, next, path, prefix, residual }: Source): ReadonlyArray<KeyPart> {
     const fixedFields = prefix.length + (next?.values === undefined ? 0 : 1)
@@ -124,7 +134,7 @@ export class SourceReader {
     return parts
   }
 
-  /** For a list of values, it is the range of the prefix. */
+  /** Returns the key range of the source. If the source has a list of values, returns the whole range of its prefix. */
   rangeOf(source: Source, isNarrowed = true): Range {
     const { next, path, prefix } = source
     const head = this.startOf(path, prefix)
@@ -138,14 +148,14 @@ export class SourceReader {
     return within(startsWith === undefined ? all : textsWith(at(startsWith)), { start, end })
   }
 
-  /** For a source with one range, which is `all`. */
+  /** Returns a finder for a source that has a single range. `all` is that range, and `range` is the part to read. */
   finderIn(source: Source, all = this.rangeOf(source), range = all, reverse = false): Finder {
     const { definition, shapes, view } = this
     if (source.path.name === undefined) return finderOfKeys(view, definition.name, range, reverse)
     return finderOfSearch(shapes, view, this.searchOf(source, all, range, reverse), range !== all)
   }
 
-  /** It has each row of the source once, in any order. */
+  /** Returns a finder that yields each row of the source once, in any order. */
   finderOf(source: Source): RowFinder {
     const { next, path } = source
     if (next?.values === undefined) return this.finderIn(source)
@@ -172,7 +182,10 @@ export class SourceReader {
     }
   }
 
-  /** Answers the counts that the planning asks for. Unless `isNarrowed`, they ignore `keyPrefixOf`. */
+  /**
+   * Runs a planning generator, and supplies the counts that it asks for. If `isNarrowed` is false, the counts ignore
+   * `keyPrefixOf`.
+   */
   async run<Result>(planning: Planning<Result>, isNarrowed = true): Promise<Result> {
     let step = planning.next()
     while (step.done !== true) step = planning.next(await this.count(step.value, isNarrowed))
@@ -182,7 +195,8 @@ export class SourceReader {
   async count({ limit, source }: Count, isNarrowed = true): Promise<number> {
     const { definition, view } = this
     if (limit === "absent") {
-      // The answer depends on these counts, so they are recorded.
+      // The query's result depends on these counts, so unlike estimates they are recorded as reads of the transaction
+      // or live query.
       const entries = await this.finderOf(source).count(unlimited)
       if (entries === undefined) return unlimited
       const table = finderOfKeys(view, definition.name, tuplesWith(sharedRowsOf(definition.name)), false)
@@ -205,7 +219,10 @@ export class SourceReader {
     return rows
   }
 
-  /** A row that the transaction has locked can be newer than its index entries. */
+  /**
+   * True if the transaction may have locked rows of this collection. A locked row can be newer than its index entries
+   * in the transaction's snapshot.
+   */
   get mayHaveNewerRows(): boolean {
     const { definition, view } = this
     return (
@@ -214,7 +231,10 @@ export class SourceReader {
     )
   }
 
-  /** The row of this row key or index entry, if it still exists. Like an estimate, it may decide only the plan. */
+  /**
+   * Returns the row that belongs to this row key or index entry, if the row still exists. The read is not recorded, so
+   * it may influence only the choice of a plan, and never a result.
+   */
   async peekRow(stored: Uint8Array): Promise<Listed | undefined> {
     const { name } = this.definition
     const rows = sharedRowsOf(name)
@@ -229,7 +249,10 @@ export class SourceReader {
     return this.view.live?.peek(key) ?? this.unrecorded((view) => view.get(key))
   }
 
-  /** No transaction or live query records this count, so it may decide only the plan. */
+  /**
+   * Counts the keys in a range, up to `limit`. The count is not recorded as a read of the transaction or live query, so
+   * it may influence only the choice of a plan.
+   */
   private async estimate(range: Range, limit: number): Promise<number> {
     const { view } = this
     if (view.live !== undefined) return view.live.estimate(range, limit)
@@ -265,7 +288,8 @@ export class SourceReader {
     const { path, prefix } = source
     const slices = new TimeSlices()
     const keyPrefix = this.packedKeyPrefixOf(source)
-    // `byAny` sends its requests together, but needs a value for each field.
+    // Use `byAny` for many values at once, because it sends its requests concurrently. That is possible only if the
+    // values cover every field of the index.
     const step = path.name !== undefined && prefix.length + 1 === path.fields.length ? valuesMax : 1
     for (let at = 0; at < values.length; at += step) {
       await slices.before(step * rowsPerSeek)

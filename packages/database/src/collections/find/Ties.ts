@@ -1,8 +1,11 @@
-/** The consecutive rows of a walk that are equal in the source's order, and that wait to be sorted by the other terms. */
+/**
+ * Buffers consecutive rows of a walk that are equal in the source's order, until they can be sorted by the remaining
+ * sort terms.
+ */
 import { pageBytesMax } from "../../common/PageSize.ts"
 import type { Listed } from "../queries/Query.ts"
 
-/** A walk sorts this many rows with equal values in memory. More of them get a search of their own. */
+/** The most tied rows that a walk sorts in memory. A larger group of ties is read by a separate search. */
 const tiesMax = 64
 
 export class Ties {
@@ -16,7 +19,7 @@ export class Ties {
 
   add(listed: Listed): void {
     const { 1: stored } = listed
-    // The new row's size counts only from the next row on, so that one large row needs no search.
+    // The new row's size is added only after this check, so that a single large row does not cause a separate search.
     this.areTooMany = this.rows.push(listed) > tiesMax || this.bytes > pageBytesMax
     this.bytes += stored.encoded.length
   }

@@ -1,9 +1,10 @@
 /**
- * Watches the first plan of a transaction or a live query. That plan is chosen without estimates, because they would
- * cost more than most plans do. Once it has rejected more than `rejectedMax` rows, Replanner.ts plans the query again.
+ * Monitors the first plan of a `find` in a transaction or a live query. That plan is chosen without estimates, because
+ * estimates would cost more than most plans do. Once the plan has rejected more than `rejectedMax` rows, Replanner.ts
+ * plans the query again.
  *
- * The rows that were read until then stay recorded, and so do all that the next plan reads. Only the estimates are
- * not, and no answer depends on them.
+ * The reads of both plans stay in the read set of the transaction or live query. Only the estimates are not recorded
+ * there, which is safe because no result depends on them.
  */
 import { mapKey } from "@reefkv/wire"
 import type { Selection } from "../lists/selectRows.ts"
@@ -22,7 +23,10 @@ export class BetterPlanFound extends Error {
   }
 }
 
-/** For a query that may estimate at once: asks `choose` only if the source has more than `fewRows` rows. */
+/**
+ * Wraps a finder so that `choose` plans the query only once the source has yielded more than `fewRows` rows. Throws
+ * BetterPlanFound if that plan uses another source. Used for queries that may use estimates from the start.
+ */
 export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => Promise<Plan>): RowFinder => ({
   ...finder,
   rows: async function* (limit) {
@@ -54,10 +58,10 @@ export class Trial {
     this.planAgain = planAgain
   }
 
-  /** The same test, whose results are counted. */
+  /** Wraps a row filter so that the trial counts the tested and the rejected rows. */
   counting(test: NonNullable<Selection["where"]>): Selection["where"] {
     const count = (matches: boolean): boolean => {
-      // This bounds the keys that are remembered for the next plan.
+      // End the trial after `keptMax` rows, to bound the number of keys that are remembered for the next plan.
       if (++this.rowsRead === keptMax) this.end()
       if (!matches) this.rejected += 1
       return matches
@@ -68,7 +72,9 @@ export class Trial {
     }
   }
 
-  /** The same `where`, which the next plan does not call again for a row of the first one. */
+  /**
+   * Wraps `where` with a cache, so that the next plan does not call it again for a row that the first plan has tested.
+   */
   remembering(where: NonNullable<Selection["where"]>): Selection["where"] {
     return (listed) => {
       const key = mapKey(listed[0])
@@ -78,7 +84,7 @@ export class Trial {
     }
   }
 
-  /** The same finder, with a `review` between its pages when that is due. */
+  /** Wraps a finder so that `review` runs between two pages once it is due. */
   watching(finder: RowFinder): RowFinder {
     return { ...finder, rows: (limit) => this.reviewed(finder.rows(limit)) }
   }

@@ -12,7 +12,7 @@ import { compareParts, detached, idOf, type Part, partOf, typeNameOf, whyUnorder
 import { columnsMax } from "../reports/terms.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
-/** All that is asked of one field or path. */
+/** The combined conditions on one field or path. */
 export interface Condition {
   readonly field: string
   /** The allowed values by their `idOf`. They are all within the bounds. */
@@ -29,12 +29,18 @@ type Operator = (typeof operators)[number]
 
 /** The most values of one field in `anyOf`. */
 const anyOfMax = 100_000
-/** Field names can come from a request, so the cache of their types is emptied at this size. */
+/**
+ * The size at which the cache of field types is cleared. The cache needs a bound, because field names can come from a
+ * request.
+ */
 const typedFieldsMax = 256
 
 const typedFieldsOf = memoized((_: AnyCollection) => new Map<string, TypedField | undefined>())
 
-/** No value equals an array. In MongoDB, such a condition would test the elements. */
+/**
+ * If the field is an array or a Set, returns a type that accepts no value, so that a condition on the field is refused.
+ * Such a condition would never match, although in MongoDB it would test the elements.
+ */
 const asArray = ({ schema }: AnyCollection, field: string): TypedField | undefined => {
   const types = [...(basicTypesAt(schema, stepsOf(field) ?? [field]) ?? [])]
   const stated = types.filter((type) => type !== "undefined" && type !== "null").join()
@@ -51,7 +57,7 @@ const typesOf = (definition: AnyCollection, field: string): TypedField | undefin
 export const isPath = (field: string): boolean =>
   (field.includes(".") || field.includes("[]")) && stepsOf(field) !== undefined
 
-/** Undefined unless the condition allows exactly one value. */
+/** Returns the single value that the condition allows, or undefined unless there is exactly one. */
 export const onlyValueOf = (condition: Condition | undefined): Part | undefined =>
   condition?.values?.size === 1 ? condition.values.values().next().value : undefined
 
@@ -65,14 +71,20 @@ const allows = ({ from, startsWith, to, values }: Condition, part: Part | undefi
   return startsWith === undefined || (typeof part === "string" && part.startsWith(startsWith))
 }
 
-/** The fields of a Map, a promise or URLSearchParams are not its own properties, so it would match all rows. */
+/**
+ * Conditions must be a plain object. A Map, a promise or URLSearchParams has no own properties, so it would silently
+ * match all rows.
+ */
 const isPlainObject = (given: unknown): given is Readonly<Record<string, unknown>> => {
   if (typeof given !== "object" || given === null) return false
   const prototype: unknown = Object.getPrototypeOf(given)
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-/** `operator` is undefined for the first argument. A field's bounds must be added before its values. */
+/**
+ * Validates one operand and adds it to the condition. `operator` is undefined for the first argument of `find`. A
+ * field's bounds must be added before its values.
+ */
 const narrow = (definition: AnyCollection, condition: Condition, operator: Operator | undefined, given: unknown) => {
   const { field } = condition
   const wrong = (problem: string): Error =>
@@ -141,13 +153,16 @@ const allowsPath = (condition: Condition, steps: ReadonlyArray<string>, parent: 
     const values = valuesAt({ [steps[0] as string]: parent }, condition.field, steps)
     return values.length === 0 ? allows(condition, null) : values.some((value) => allows(condition, partOf(value)))
   } catch (error) {
-    // The row has another structure than the path.
+    // The row's structure does not fit the path, so the row does not match.
     if (error instanceof Unindexable) return false
     throw error
   }
 }
 
-/** The test decodes only the named fields. `where` gets only the rows that meet the conditions. */
+/**
+ * Returns a row filter for the conditions and `where`. The filter decodes only the fields that the conditions name, and
+ * calls `where` only for rows that meet the conditions.
+ */
 export const rowTestOf = (
   shapes: Shapes,
   definition: AnyCollection,
@@ -159,8 +174,9 @@ export const rowTestOf = (
   const tests = conditions.map((condition, at): ((values: ReadonlyArray<unknown>) => boolean) => {
     const steps = isPath(condition.field) ? stepsOf(condition.field) : undefined
     if (steps === undefined) return (values) => allows(condition, partOf(values[at]))
-    // As in an index, a property that is named like the whole path comes first. Without one, the reader applies
-    // the schema's defaults, and so also those inside the parent.
+    // As in an index, a property whose literal name is the whole path takes precedence. If the row has no such
+    // property, the path is followed from its top-level field. The reader then applies the schema's defaults, including
+    // the defaults inside that field.
     const parentAt = fields.push(steps[0] as string) - 1
     return (values) =>
       values[at] === undefined ? allowsPath(condition, steps, values[parentAt]) : allows(condition, partOf(values[at]))

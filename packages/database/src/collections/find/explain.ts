@@ -35,7 +35,10 @@ export function* explainPlan(input: PlanInput, wanted: number): Planning<Pick<Ex
   return { page, total: `${readsRows ? "read" : "count"} ${sourceText(counted)}${testsOf(counted)}` }
 }
 
-/** `declared` has the sources of all declared indexes, because one that is still being filled is not missing. */
+/**
+ * Recommends an index that would serve the query better. `declared` has the sources of all declared indexes, so that an
+ * index that is still being filled is not reported as missing.
+ */
 export const adviceFor = (
   definition: AnyCollection,
   declared: ReadonlyArray<Source>,
@@ -52,13 +55,14 @@ export const adviceFor = (
     ({ on, reverse }) => typeof on !== "string" || differsInSort(terms, on) || reverse !== open[0]?.reverse
   )
   const sorted = open.slice(0, end < 0 ? undefined : end).map(({ on }) => on as string)
-  // Each entry ends with the key anyway.
+  // Leave out a final sort term on the primary key, because each index entry ends with that key anyway.
   if (definition.keyFields?.length === 1 && sorted.at(-1) === definition.keyFields[0]) sorted.pop()
   const others = all.filter((condition) => onlyValueOf(condition) === undefined)
   const range = others.find(({ field }) => field === sorted[0]) ?? others[0]
   const keepsOrder = range === undefined || range.field === sorted[0]
   const equal = all.filter((condition) => !others.includes(condition)).map(({ field }) => field)
-  // If no index can serve both the range and the order, the plan chooses between one for each.
+  // If no single index can serve both the range and the order, recommend one index for the range and then one for the
+  // order. The planner chooses between them.
   for (const last of keepsOrder ? [sorted] : [[range.field], sorted]) {
     const fields = [...new Set([...equal, ...last])]
     const [first] = fields
@@ -73,7 +77,8 @@ export const adviceFor = (
       declared.some((source) => isAsGood(source, better))
     )
       continue
-    // The same fields can have only one index, and one that ignores the case is needed for something else.
+    // A list of fields can have only one index. Do not recommend replacing an index with `ignoreCase`, which other
+    // searches need.
     const existing = accessPathsOf(definition).find(
       (path) => path.name !== undefined && JSON.stringify(path.fields) === JSON.stringify(fields)
     )
@@ -87,7 +92,7 @@ export const adviceFor = (
 }
 
 const isAsGood = (source: Source, other: Source): boolean => {
-  // A source that has the order of all the other's fields leaves only ties to be sorted.
+  // It suffices that `source` provides the order of all fields of `other`, because then only ties remain to be sorted.
   const needed = Math.min(orderRankOf(other), Math.max(1, other.path.fields.length - other.prefix.length))
   return source.used.length >= other.used.length && orderRankOf(source) >= needed
 }

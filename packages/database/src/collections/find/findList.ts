@@ -1,6 +1,6 @@
 /**
- * The list of `find`. For one definition and one stored state it has the rows, the order and the cursors of
- * `list({ where, sort })` with the conditions in `where`, whatever the plan:
+ * Builds the list that `find` returns. Whichever plan is chosen, the list has the same rows, order and cursors as
+ * `list({ where, sort })` would have with the conditions in `where`. A query passes through these files:
  *
  *   conditions.ts ─▶ Source.ts, for the key and each index ─▶ plan.ts ─▶ PlannedFinder.ts ─▶ OrderedRows.ts
  */
@@ -34,7 +34,10 @@ const knownOptions = [...operators, "cursor", "limit", "offset", "sort", "where"
 
 type Options = FindOptions<never, never> & Readonly<Partial<Record<(typeof operators)[number] | "sort", unknown>>>
 
-/** A program without types can call the writes of other lists. */
+/**
+ * Creates a method that rejects with a clear error. Other lists have `update`, `patch` and `delete`, so an untyped
+ * program may call them on the list of a `find` too.
+ */
 const refusalOf = (call: string, other: string) => async (): Promise<never> => {
   throw errorIn("find", `its list cannot ${call} rows. In a transaction, pass its keys() to the table's ${other}`)
 }
@@ -64,7 +67,7 @@ class FindQuery implements RowQuery {
   private readonly access: ReadAccess
   private readonly definition: AnyCollection
   private readonly terms: ReadonlyArray<Term>
-  /** The sources of the key and of all declared indexes, filled or not. */
+  /** The sources of the primary key and of all declared indexes, whether or not the indexes are filled. */
   private readonly declared: ReadonlyArray<Source>
   private knownCursors: Cursors | undefined
 
@@ -105,7 +108,10 @@ class FindQuery implements RowQuery {
     return { ...plan, ...adviceFor(definition, declared, terms) }
   }
 
-  /** They are made on demand, because many lists neither get nor return a cursor. */
+  /**
+   * Returns the cursor functions of this query. They are created on demand, because many lists neither receive nor
+   * return a cursor.
+   */
   private cursors(cursor?: unknown): Cursors {
     this.knownCursors ??= cursorsOf(this.definition, this.hasSort ? this.terms : undefined, cursor)
     return this.knownCursors

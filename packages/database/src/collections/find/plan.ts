@@ -1,20 +1,26 @@
 /**
- * Chooses how a `find` reads its rows. The functions are pure: they yield the counts that they need, and the caller
- * answers. Each count stops where it could no longer change the choice, so planning costs little in a large table.
+ * Chooses how a `find` reads its rows. The planning functions are pure generators: they yield requests for row counts,
+ * and the caller supplies the counts. Each count stops at a limit beyond which it could not change the choice, so
+ * planning is cheap even in a large table.
  */
 import { isPath } from "./conditions.ts"
 import { isLookup, type Source } from "./Source.ts"
 
-/** Either the estimated rows of a source, up to `limit`, or the exact number of rows that a sparse source lacks. */
+/**
+ * A request for a count. With a numeric `limit`, it asks for the estimated rows of the source, up to that limit. With
+ * `"absent"`, it asks for the exact number of rows that a sparse source lacks.
+ */
 export type Count = { readonly source: Source; readonly limit: number | "absent" }
 export type Planning<Result> = Generator<Count, Result, number>
 
 export interface PlanInput {
-  /** The key, and indexes that are completely filled. */
+  /** The sources of the primary key and of the completely filled indexes. */
   readonly sources: ReadonlyArray<Source>
   readonly hasWhere: boolean
   readonly hasTotal: boolean
-  /** False for the first plan of a transaction or a live query; see Trial.ts. */
+  /**
+   * Whether the planner may request counts. False for the first plan of a transaction or a live query; see Trial.ts.
+   */
   readonly mayCount: boolean
 }
 
@@ -30,29 +36,40 @@ export interface Estimate {
   readonly cost: number
 }
 
-/** Roughly in microseconds: a row of a scan, a row by an index, a row that a sort reads again, and a value of `anyOf`. */
+/**
+ * Approximate costs in microseconds: of scanning a row, of reading a row through an index, of reading a row again after
+ * a sort, and of seeking to one value of `anyOf`.
+ */
 const costs = { scan: 8, row: 22, reread: 14, seek: 40 }
 /** Sorting this many rows costs less than looking for a better plan. */
 export const fewRows = 128
-/** With more ranges, a scan can be cheaper than the seeks. */
+/** If a source has more ranges than this, a scan can be cheaper than seeking to each range. */
 const fewSeeks = 16
-/** With this many candidates for each wanted row, a walk starts without an estimate of its length. */
+/**
+ * If even the cheapest source has this many rows per wanted row, a walk is chosen without estimating the walk's length.
+ */
 const candidatesPerRow = 64
 const countGrowth = 8
 
 export const rowCostOf = ({ path }: Source): number => (path.name === undefined ? costs.scan : costs.row)
 
-/** A sparse index lacks the rows that come first in ascending order. In reverse, those can follow the walk. */
+/**
+ * Returns whether the source can be walked without first counting the rows that it lacks. A sparse index lacks the rows
+ * without a value, which sort first. In reverse order these rows come last, so they can be read after the walk.
+ */
 export const walksWithoutCount = ({ isSparse, order }: Source): boolean =>
   order !== undefined && (!isSparse || order.reverse)
 
-/** How much of the wanted order a source has. Higher is better. */
+/** Ranks how much of the query's sort order a source provides. Higher is better. */
 export const orderRankOf = (source: Source): number => {
   if (source.order === undefined || !walksWithoutCount(source)) return 0
   return source.order.isExact ? Number.MAX_VALUE : source.order.columns.length
 }
 
-/** Higher is better. It is a guess from the number of fields. */
+/**
+ * Ranks a source without counts, mainly by the number of fields that it uses. Ranks are compared element by element,
+ * and higher is better.
+ */
 const rankOf = (source: Source): ReadonlyArray<number> => [
   isLookup(source) ? 1 / source.seeks : 0,
   source.used.length,
@@ -61,7 +78,7 @@ const rankOf = (source: Source): ReadonlyArray<number> => [
   orderRankOf(source)
 ]
 
-/** Of equal sources it takes the first, which is that of the key. */
+/** Returns the source with the highest rank. A tie goes to the earlier source, so the primary key is preferred. */
 const bestOf = (sources: ReadonlyArray<Source>): Source =>
   sources.reduce((best, source) => {
     const [own, other] = [rankOf(source), rankOf(best)]
@@ -69,7 +86,7 @@ const bestOf = (sources: ReadonlyArray<Source>): Source =>
     return at >= 0 && own[at]! > other[at]! ? source : best
   })
 
-/** The best source, if no other can have fewer rows. */
+/** Returns the best-ranked source if no other source can have fewer rows, and otherwise undefined. */
 export const narrowestOf = (sources: ReadonlyArray<Source>): Source | undefined => {
   const best = bestOf(sources)
   const isNarrowest = isLookup(best) || sources.every(({ used }) => used.every((field) => best.used.includes(field)))
@@ -78,10 +95,10 @@ export const narrowestOf = (sources: ReadonlyArray<Source>): Source | undefined 
 
 /** The source that is cheapest to read completely. Undefined if each costs `costMax` or more. */
 export function* cheapestOf(sources: ReadonlyArray<Source>, costMax: number): Planning<Estimate | undefined> {
-  // The indexes come first, because a small one shortens the count of the table.
+  // Count the indexes first, because a small index lowers the limit for counting the table.
   const candidates = sources.filter(({ path, used }) => used.length > 0 || path.name === undefined).reverse()
   for (let bound = countGrowth * fewRows * costs.row; ; bound *= countGrowth) {
-    // Counting once is cheaper than in rounds if the end is near.
+    // If the next round would exceed `costMax`, count up to `costMax` now, which is cheaper than two rounds.
     if (bound * countGrowth > costMax) bound = costMax
     let best: Estimate | undefined
     for (const source of candidates) {
@@ -103,11 +120,17 @@ export function* planScan({ mayCount, sources }: PlanInput): Planning<Source> {
   return ((yield* cheapestOf(complete, Number.POSITIVE_INFINITY)) as Estimate).source
 }
 
-/** A list of whole keys and an index on paths are counted by reading their rows. */
+/**
+ * Returns whether the source can be counted from its keys alone. A list of full primary keys, and an index on paths,
+ * are counted by reading their rows.
+ */
 const countsWithoutRows = (source: Source): boolean =>
   source.path.name === undefined ? !isLookup(source) : !source.path.fields.some(isPath)
 
-/** A source that has exactly the matching rows, unless counting it costs more than reading another. */
+/**
+ * Returns a source that contains exactly the matching rows. Returns undefined if there is no such source, or if
+ * counting it would cost more than reading another source.
+ */
 function* coveringOf({ hasWhere, mayCount, sources }: PlanInput): Planning<Source | undefined> {
   if (hasWhere) return undefined
   const covering = sources.filter(({ isSparse, residual }) => residual.length === 0 && !isSparse)
@@ -116,7 +139,8 @@ function* coveringOf({ hasWhere, mayCount, sources }: PlanInput): Planning<Sourc
   const counted = covering.find(countsWithoutRows)
   if (counted === undefined) return undefined
   if (!mayCount) return covering.includes(bestOf(sources)) ? counted : undefined
-  // Only the seeks have a price: for each entry that is counted, any other source reads at least one row.
+  // Only the cost of the seeks is compared. Counting the entries is no extra cost, because any other source would read
+  // at least one row per entry.
   const others = sources.filter((source) => source !== counted)
   return (yield* cheapestOf(others, counted.seeks * costs.seek)) === undefined ? counted : undefined
 }
@@ -126,8 +150,9 @@ export function* planTotal(input: PlanInput): Planning<Source> {
 }
 
 /**
- * The input with which a transaction or a live query can replace its first source. It lacks the whole table and whole
- * indexes, which would conflict with every write. Undefined if no source serves a condition that `first` has to test.
+ * Returns the planner's input for replacing the first source of a transaction or a live query. Scans of the whole table
+ * or of a whole index are left out, because they would conflict with every write. Returns undefined if no other source
+ * serves a condition that `first` has to test on each row.
  */
 export const secondInputOf = (input: PlanInput, first: Source): PlanInput | undefined => {
   const mayBeNarrower = (source: Source): boolean =>
@@ -137,7 +162,10 @@ export const secondInputOf = (input: PlanInput, first: Source): PlanInput | unde
   return { ...input, mayCount: true, sources: input.sources.filter(({ used }) => used.length > 0) }
 }
 
-/** Plans with only the unread rows of `begun`, so that a source is not left just before its end. */
+/**
+ * Runs `planning` with the size of `begun` reduced by the rows already read, so that a source is not abandoned just
+ * before its end.
+ */
 export function* afterReading<Result>(begun: Source, rowsRead: number, planning: Planning<Result>): Planning<Result> {
   let step = planning.next()
   while (step.done !== true) {
@@ -150,10 +178,10 @@ export function* afterReading<Result>(begun: Source, rowsRead: number, planning:
 
 const inOwnOrder = (source: Source): Plan => ({ source, method: walksWithoutCount(source) ? "walk" : "sort" })
 
-/** `wanted` includes the rows that `offset` skips, and can be infinite. */
+/** Chooses the plan for one page. `wanted` includes the rows that `offset` skips, and can be infinite. */
 export function* planPage(input: PlanInput, wanted: number): Planning<Plan> {
   const { hasTotal, mayCount, sources } = input
-  // The total has to read all rows, and the same pass finds the page.
+  // If the total has to read all matching rows anyway, find the page in the same pass.
   if (hasTotal && (yield* coveringOf(input)) === undefined) return { source: yield* planScan(input), method: "sort" }
   if (!mayCount) return inOwnOrder(bestOf(sources))
   const narrowest = narrowestOf(sources)

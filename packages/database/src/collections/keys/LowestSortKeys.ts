@@ -1,11 +1,12 @@
 /**
- * In an index on an array a row has a sort key for each element. A search finds the row once, at the lowest of its sort keys in the range
- * of the search. That depends on the row and the range alone, so all pages of a list agree on it, in both directions.
+ * Removes duplicate rows from a search of an index on an array, where a row has one sort key per element. The search
+ * returns each row once, at the row's lowest sort key within the searched range. That position depends only on the row
+ * and the range, so all pages of a list agree on it, in both directions.
  */
 import { decodeValue, type Index, type Range, type Row, sortKeysOf } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 
-/** A search remembers the lowest sort key of so many rows, to read each of them once. */
+/** The most rows whose lowest sort key a search remembers, so that it need not read them again. */
 const rememberedMax = 8_192
 
 const nowhere = new Uint8Array()
@@ -31,7 +32,10 @@ export class LowestSortKeys {
     this.range = range
   }
 
-  /** The sort key at which the search finds a row with this value and key, if it does. */
+  /**
+   * Returns the sort key at which the search finds the row with this value and key, or undefined if the row is not in
+   * the range.
+   */
   of(value: unknown, packed: Uint8Array): Uint8Array | undefined {
     return sortKeysOf(this.collection, this.index, value, packed).find((sortKey) => isIn(this.range, sortKey))
   }
@@ -42,7 +46,10 @@ export class LowestSortKeys {
     return known !== undefined && Buffer.compare(known, sortKey) !== 0
   }
 
-  /** False also for an entry that a deleted row with the same key has left; see pathsInShape.ts. */
+  /**
+   * Returns whether the hit is the row's lowest sort key in the range. Also returns false for a stale entry that a
+   * deleted row with the same key has left behind; see pathsInShape.ts.
+   */
   isLowest(hit: SortedHit, { encoded }: Row): boolean {
     if (this.known.size >= rememberedMax) this.known.clear()
     const id = mapKey(hit.packed)

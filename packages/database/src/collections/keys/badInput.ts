@@ -1,11 +1,14 @@
-/** Tells which input of a call with many rows has caused an error. */
+/** Adds the position of the offending input to the error of a call that takes many rows. */
 
 import type { KeyPart } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { packedKey } from "./rowKeys.ts"
 
-/** A schema or `onWrite` can throw anything. The program gets such errors unchanged. */
+/**
+ * Returns whether the error is this collection's own CollectionError. Any other value that a schema or `onWrite` throws
+ * must reach the program unchanged.
+ */
 export const isErrorOf = (collection: string, error: unknown): error is CollectionError =>
   error instanceof CollectionError && error.constructor === CollectionError && error.collection === collection
 
@@ -29,11 +32,17 @@ const withIndex = (
   return new CollectionError(reason, `${message.slice(start).trimStart()} ${inputAt(index)}`, details)
 }
 
-/** For `createMany`, whose generated keys tell the caller nothing. */
+/**
+ * Adds the input's `position` to an error of `createMany`. The error's key cannot identify the input, because the key
+ * may be generated.
+ */
 export const withPosition = (collection: string, error: unknown, position: number): unknown =>
   isErrorOf(collection, error) ? withIndex(error, position, { position }) : error
 
-/** Works like `packedKey`. A bad key may be undefined or too long to show, so the message gets its index. */
+/**
+ * Works like `packedKey`, but an error names the key's index in the input, because a bad key may be undefined or too
+ * long to show.
+ */
 export const packedKeyAt = (
   rows: Uint8Array,
   definition: AnyCollection,

@@ -1,25 +1,29 @@
 /**
- * A cursor is a mark, and then a sort key in base64url: a key, or the values of an index and a key. The mark is a checksum of the sort key
- * and of the list's scope. It finds mistakes, and is no signature.
+ * Encodes and validates cursors. A cursor is a mark followed by a sort key in base64url. The sort key is a row key, or
+ * the values of an index followed by a row key. The mark is a checksum of the sort key and of the list's scope. It
+ * detects mistakes, but is not a signature.
  *
- * The cursors of release 0.4 have no mark. The bits of the mark are written as `.` and `~`, which a base64 decoder skips and a URL
- * leaves alone, so that release can continue at our cursors too.
+ * The cursors of release 0.4 have no mark. The bits of the mark are written as `.` and `~`, which a base64 decoder
+ * skips and which need no escaping in a URL. Release 0.4 can therefore read the current cursors too.
  */
 import { keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { errorIn } from "../../common/errors.ts"
 
 export interface Scope {
   readonly kind: "keys" | "index" | "any" | "sorted"
-  /** What the stored keys or entries begin with, whatever `from` and `to` are. */
+  /** The byte prefixes of the list's stored keys or index entries. They do not depend on `from` and `to`. */
   readonly starts: ReadonlyArray<Uint8Array>
   readonly reverse: boolean
 }
 
 const markBits = 24
-/** A sort key has at most the bytes of an entry and of a key, and base64 makes four characters of three bytes. */
+/**
+ * The length of the longest valid cursor. A sort key is at most as long as an index entry plus a row key, and base64
+ * needs four characters for three bytes.
+ */
 const cursorLengthMax = markBits + 3 * keyBytesMax
 
-/** FNV-1a. The first bit is the direction itself. */
+/** Computes the mark of a cursor. Its first bit is the list's direction, and the other bits are an FNV-1a hash. */
 const markOf = ({ kind, reverse, starts }: Scope, sortKey: Uint8Array): string => {
   let hash = 0x811c9dc5
   const add = (number: number): void => {
@@ -40,7 +44,10 @@ const textOf = (sortKey: Uint8Array): string => Buffer.from(sortKey).toString("b
 
 export const cursorOf = (scope: Scope, sortKey: Uint8Array): string => markOf(scope, sortKey) + textOf(sortKey)
 
-/** Undefined if the list starts at its first row. `fits` checks the parts of the sort key, and its prefix. */
+/**
+ * Validates a cursor and returns its sort key. Returns undefined if no cursor is given, so that the list starts at its
+ * first row. `fits` checks the parts and the prefix of the sort key.
+ */
 export const sortKeyOfCursor = (
   collection: string,
   scope: Scope,
@@ -51,7 +58,8 @@ export const sortKeyOfCursor = (
   if (typeof cursor !== "string") {
     throw errorIn(collection, `the cursor must be a string that an earlier list returned, got ${typeof cursor}`)
   }
-  // Sort values have no size limit, and no release has made their cursors without a mark.
+  // The cursor of a sorted list has no length limit, because sort values have none. It must have a mark, because no
+  // release has created such cursors without a mark.
   const isSorted = scope.kind === "sorted"
   if (isSorted || cursor.length <= cursorLengthMax) {
     const sortKey = Buffer.from(/^[.~]/.test(cursor) ? cursor.slice(markBits) : cursor, "base64url")
@@ -71,6 +79,9 @@ export const within = (a: Range, b: Range): Range => {
   return { start, end: Buffer.compare(start, end) > 0 ? start : end }
 }
 
-/** What is left of the range after `last`, which can be outside of it: the bounds may have moved since the cursor was made. */
+/**
+ * Returns the part of the range after `last`. `last` can be outside the range, because the bounds may have changed
+ * since the cursor was made.
+ */
 export const rangeAfter = (range: Range, last: Uint8Array, reverse: boolean): Range =>
   within(range, restOf(range, last, reverse))

@@ -1,4 +1,4 @@
-/** The keys and ranges of keys that a program names, checked and as they are stored. */
+/** Validates the keys and key ranges that a program passes, and converts them to their stored form. */
 
 import {
   join,
@@ -26,7 +26,7 @@ export const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => 
     checkedKey(definition, unpackKey(packed, definition.keyTypes))
     return true
   } catch {
-    // The bytes are no tuple, or one of other types.
+    // The bytes are not a valid tuple, or its parts have the wrong types.
     return false
   }
 }
@@ -34,7 +34,7 @@ export const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => 
 export const rowKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array =>
   join(rows, packedKey(rows, definition, key))
 
-/** The bytes of a key, which belong behind those of `rows`. */
+/** Validates and encodes a key. The result does not include the collection's prefix `rows`, but the size limit does. */
 export const packedKey = (rows: Uint8Array, definition: Definition, key: Key | KeyPart): Uint8Array => {
   const packed = packKey(checkedKey(definition, partsOf(key)))
   const bytes = rows.length + packed.length
@@ -50,7 +50,8 @@ export const checkedKey = (
 ): Key => {
   const shape = () => `[${keyTypes.join(", ")}]`
   if (!Array.isArray(key)) {
-    // A text is not taken for a whole part, because in other stores a prefix is the beginning of a text.
+    // A string is refused instead of being taken as a whole key part, because users of other stores expect a prefix to
+    // match the beginning of a string.
     const advice = typeof key === "string" ? ". For the beginning of a text, a list has startsWith" : ""
     throw new CollectionError("invalid-key", `a ${form} must be an array of ${shape()}, got ${typeof key}${advice}`, {
       collection
@@ -68,7 +69,7 @@ export const checkedKey = (
   return key
 }
 
-/** The key of `get(...key)` and of `get(key)`. */
+/** Extracts the key from the arguments of either `get(...key)` or `get(key)`. */
 export const keyIn = (args: ReadonlyArray<unknown>): Key =>
   (args.length === 1 && Array.isArray(args[0]) ? args[0] : args) as Key
 
@@ -77,7 +78,10 @@ export interface KeyBounds extends Partial<Record<"from" | "to", Key | KeyPart>>
   readonly startsWith?: string | undefined
 }
 
-/** A variable that was never set must not widen a write to all rows. */
+/**
+ * Throws if a bound or `where` is present but undefined. Otherwise a variable that was never set would widen a write to
+ * all rows.
+ */
 export const checkBoundsSet = (collection: string, call: string, options: object): void => {
   for (const bound of ["from", "prefix", "startsWith", "to", "where"]) {
     if (bound in options && Reflect.get(options, bound) === undefined)
@@ -92,8 +96,9 @@ export const checkedText = (collection: string, startsWith: unknown): string => 
 }
 
 /**
- * The tuples with the same parts as `packed`, except that its last part, a string, can go on. A packed string ends with a zero, and
- * no character begins with the byte 255, which `tuplesWith` appends.
+ * Returns the range of the tuples that equal `packed`, except that their last part may be any string that begins with
+ * the last part of `packed`. This works by removing the zero byte that ends a packed string. `tuplesWith` then appends
+ * the byte 255 as the upper bound, and no character begins with that byte.
  */
 export const textsWith = (packed: Uint8Array): Range => tuplesWith(packed.subarray(0, -1))
 
@@ -116,7 +121,7 @@ export const checkInPrefix = (collection: string, bound: string, stored: Uint8Ar
   throw errorIn(collection, `${bound} must begin with the prefix, as in { prefix: ["ada"], ${bound}: ["ada", 7] }`)
 }
 
-/** A range of stored keys, as the order of writes names it. */
+/** Converts a range of stored keys to a claim for the write queue, by removing the collection's prefix `rows`. */
 export const claimOf = (rows: Uint8Array, { end, start }: Range): Range => ({
   start: start.subarray(rows.length),
   end: end.subarray(rows.length)

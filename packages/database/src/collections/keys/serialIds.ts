@@ -12,19 +12,25 @@ import {
 } from "@reefkv/format/internal"
 import { CollectionError } from "../../common/errors.ts"
 
-/** Other transactions that create rows wait until this one ends. Without the lock they would run again and again. */
+/**
+ * Locks and returns the highest stored id. Other transactions that create rows wait until this transaction ends.
+ * Without the lock they would conflict and retry repeatedly.
+ */
 export const lockLastId = async (txn: KvTransaction, collection: string): Promise<number> => {
   const stored = await txn.getForUpdate(serialKey(collection))
   return stored === undefined ? 0 : Number(decodeValue(stored))
 }
 
-/** Call it only after the row is written, because a program can catch an error and commit. */
+/**
+ * Stores the highest id. Call this only after the row is written, because a program can catch the error of a failed
+ * write and still commit.
+ */
 export const storeLastId = (txn: KvTransaction, collection: string, id: number): void =>
   txn.put(serialKey(collection), encodeValue(Math.floor(id)))
 
 /**
- * The highest of `lastId` and all keys. The scan leaves out the rows up to `lastId`: the creators that held the
- * lock before have written them after this transaction began, and a serializable transaction would conflict with each of them.
+ * Returns the maximum of `lastId` and all keys. The scan skips the rows up to `lastId`. Earlier holders of the lock may
+ * have written those rows after this transaction began, so reading them would make a serializable transaction conflict.
  */
 export const highestId = async (txn: KvTransaction, collection: string, lastId: number): Promise<number> => {
   const rows = rowsOf(collection)
@@ -33,7 +39,10 @@ export const highestId = async (txn: KvTransaction, collection: string, lastId: 
   return highest === undefined ? lastId : Number(unpackKey(highest[0], ["number"], rows.length)[0])
 }
 
-/** The ids of all present rows stay taken after their deletion. `lastId` is that of `lockLastId`, or lower to give ids back. */
+/**
+ * Stores the highest existing id, so that the ids of the present rows are not reused after the rows are deleted.
+ * `lastId` is the result of `lockLastId`, or a lower number to release reserved ids.
+ */
 export const keepIds = async (txn: KvTransaction, collection: string, lastId: number): Promise<void> =>
   storeLastId(txn, collection, await highestId(txn, collection, lastId))
 

@@ -1,6 +1,8 @@
 /**
- * Keeps the order between the write of a list and the later writes of its database. The list does not know its rows at the call, so
- * it claims none. Instead each later write, when it gets its permit, tests its own rows, and waits only if the list has one of them.
+ * Orders an `update`, `patch` or `delete` of a list before the later writes of the same database. When the list write
+ * is called, it does not know its rows yet, so it claims no keys in the write queue. Instead, when the queue lets a
+ * later write start, that write tests its own rows against the list. It waits only if the list contains one of those
+ * rows.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { Claim, Space, Start, WriteQueue } from "@reefkv/client/internal"
@@ -14,12 +16,21 @@ import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 import type { Selection } from "./selectRows.ts"
 
-/** `isNewRow`: the write creates rows in the range, and changes no others. */
+/**
+ * The rows that a write claims in the write queue. `isNewRow` means that the write creates rows in the range, and
+ * changes no existing rows.
+ */
 export type RowClaim = Claim | ListWrite | (Range & { readonly isNewRow: true })
 
-/** So many rows can be written ahead of a list that has no view yet. Further writes wait for the view. */
+/**
+ * The most rows that later writes may change before the list has taken its snapshot. Further writes wait for the
+ * snapshot.
+ */
 const overtakenMax = 100_000
-/** A write is tested against so many lists of its collection at most. Further lists claim their whole range. */
+/**
+ * The most open list writes of one collection against which a write is tested. Further list writes claim their whole
+ * range.
+ */
 const openListsMax = 64
 
 type Opened = readonly [view: KvSnapshot, finder: Finder]
@@ -31,7 +42,10 @@ export class ListWrite {
   private readonly writer: RowWriter
   private readonly query: Query
   private readonly where: Selection["where"]
-  /** The rows that did not match before a later write, which the view may include. */
+  /**
+   * The keys of rows that later writes have changed before the list took its snapshot. These rows did not match the
+   * list before, so the list skips them even if they match in the snapshot.
+   */
   private readonly overtaken = new Set<string>()
   private readonly opening = Promise.withResolvers<void>()
   private readonly ending = Promise.withResolvers<void>()
@@ -46,7 +60,10 @@ export class ListWrite {
     this.where = where
   }
 
-  /** The view must have its timestamp. Returns the `where` that selects the rows in it. */
+  /**
+   * Records the list's snapshot, which must already have its timestamp. Returns the `where` that selects the list's
+   * rows in that snapshot.
+   */
   onOpened(...opened: Opened): Selection["where"] {
     this.opened = opened
     this.opening.resolve()
@@ -59,7 +76,10 @@ export class ListWrite {
     this.ending.resolve()
   }
 
-  /** Resolves when a later write may begin. All other earlier writes of its rows must have ended. */
+  /**
+   * Resolves when a later write with this claim may begin. All other earlier writes of the claimed rows must have ended
+   * before this call.
+   */
   async admit(claim: RowClaim): Promise<void> {
     const { access, rows } = this.writer
     if (typeof claim === "string") return this.ending.promise
@@ -70,7 +90,7 @@ export class ListWrite {
       return "isNewRow" in claim ? undefined : this.waitIfAny((view) => scanRows(view, range, undefined))
     }
     const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
-    // The first step of the list makes the data current.
+    // On a standby, wait until the list has opened, because its first step brings the data up to date.
     if (access.mayBeStale?.() === true) await this.opening.promise
     await this.waitIfAny((view) => rowsAt(view, keys))
     if (this.overtaken.size + keys.length > overtakenMax) await this.opening.promise
@@ -92,7 +112,8 @@ export class ListWrite {
         }
       }
     } catch (error) {
-      // The list reports a row that its schema or its `where` cannot take. That is no failure of the later write.
+      // If the list's schema or `where` fails on a row, the list write reports that error itself. The later write only
+      // waits for it.
       if (error instanceof CollectionError || isInvalidArgument(error)) return this.ending.promise
       throw error
     }
@@ -108,7 +129,10 @@ const rowsAt = async function* (view: KvSnapshot, all: ReadonlyArray<Uint8Array>
   }
 }
 
-/** Returns `writes.run` for the writes of rows, which each earlier list must also admit. */
+/**
+ * Returns a variant of `writes.run` for row writes, which also waits until each earlier list write has admitted the
+ * write.
+ */
 export const orderOfRows = (writes: WriteQueue) => {
   const open = new Map<Space, Set<ListWrite>>()
   const after =

@@ -1,4 +1,7 @@
-/** The keys that a list deletes in one transaction, from the page that a self reference has refused. */
+/**
+ * Collects the remaining keys of a list's `delete` after one page has violated a reference from the collection to
+ * itself. These keys, starting with that page, are then deleted in a single transaction.
+ */
 import type { CollectionError } from "../../common/errors.ts"
 import type { Listed } from "../queries/Query.ts"
 import { restTooLarge } from "../references/selfRefusals.ts"
@@ -14,10 +17,10 @@ export class RefusedRest {
     this.refusal = refusal
   }
 
-  /** Throws the refusal if the keys exceed the limits of a transaction. */
+  /** Adds the keys of the rows. Throws `refusal` if the keys exceed the limits of a transaction. */
   add(rows: ReadonlyArray<Listed>): void {
     for (const [key] of rows) {
-      // A key can be a part of a buffer with its whole page.
+      // Copy the key, because it can be a view that keeps its whole page in memory.
       this.keys.push(new Uint8Array(key))
       this.bytes += key.length
     }
