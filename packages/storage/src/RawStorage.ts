@@ -57,7 +57,7 @@ export type RawCommands = ReturnType<typeof commandsOf>
 
 export class RawStorage extends Context.Service<RawStorage, RawCommands>()("@reefkv/storage/RawStorage") {}
 
-/** There is no scheduler, so expired values are hidden but not deleted. */
+/** Creates the raw commands. They run without a scheduler, so expired values are hidden but not deleted. */
 export const makeRawStorage = (parts: RawStorageParts): Effect.Effect<RawCommands, never, Scope.Scope> =>
   Effect.map(
     makeStorage({

@@ -1,9 +1,9 @@
 /**
- * The storage commands of one store. Each door asks in its own way, and all ways lead to the one runner:
+ * The storage commands of one store. There are three entry points, which all use the same Runner:
  *
- *   run        a command by its value: unary calls, tests, the embedded store
- *   runBatched a member of a BatchCommands frame
- *   openFeed   a client's stream of changes (feed/ChangeFeed.ts)
+ * - `run` runs a given command, for unary calls, tests and the embedded store.
+ * - `runBatched` runs one request of a BatchCommands frame.
+ * - `openFeed` opens a client's stream of changes (feed/ChangeFeed.ts).
  */
 
 import type { WriteTrace } from "@reefkv/core"
@@ -27,10 +27,13 @@ import { keepingCommits } from "./locks/keepingCommits.ts"
 import type { Fork } from "./region/SlicedReads.ts"
 import type { StorageConfig } from "./StorageConfig.ts"
 
-/** Takes the one reply to a request. Must not throw. */
+/** The callback for the reply to a request. It is called exactly once, and must not throw. */
 export type Done<Response> = (response: Response) => void
 
-/** The reply to a request that must not run; undefined: it may. For servers that give rights to their clients. */
+/**
+ * A hook with which a server enforces access rights. It returns the reply for a request that must not run, or undefined
+ * to let the request run.
+ */
 export type ReplyInstead = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>,
   request: Request
@@ -46,18 +49,24 @@ type RunBatched = (
 
 export interface Storage {
   readonly config: StorageConfig
-  /** `deadlineMs` as in RequestHeader: monotonic, 0 for the store's own limit. Calls `done` exactly once, now or later. */
+  /**
+   * Runs a command, and calls `done` exactly once, synchronously or later. `deadlineMs` is a monotonic time, as in
+   * RequestHeader. With 0, the store's own timeout applies.
+   */
   readonly run: <Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
     request: Request,
     deadlineMs: number,
     done: Done<Response>,
-    /** For the writes of a request that is traced. */
+    /** Records the writes of the request, if the request is traced. */
     trace?: WriteTrace,
-    /** For a reply that goes to a socket. The caller releases it when `done` is called. */
+    /** The memory reserved for a reply that goes to a socket. The caller releases it when `done` is called. */
     reservation?: Reservation
   ) => void
-  /** False when no command serves this member: `done` is never called. */
+  /**
+   * Runs one request of a BatchCommands frame. Returns false, and never calls `done`, if no command handles that kind
+   * of request.
+   */
   readonly runBatched: (
     request: BatchRequest,
     deadlineMs: number,
@@ -68,19 +77,19 @@ export interface Storage {
   readonly openFeed: (output: FeedOutput) => FeedInput
   readonly stats: Runner["stats"]
   readonly waits: Runner["waits"]
-  /** Expired raw values that this store has deleted as leader since its start. */
+  /** The number of expired raw values that this store has deleted as leader since its start. */
   readonly expiredKeysDeleted: () => number
   readonly cleaned: () => Cleaned
-  /** Answers another store: see gc/checkLeader.ts. */
+  /** Answers another store's CheckLeader request. See gc/checkLeader.ts. */
   readonly checkLeader: (request: kvrpcpb.CheckLeaderRequest) => kvrpcpb.CheckLeaderResponse
-  /** The timestamp up to which stale reads need no leader; 0n if there were none lately. */
+  /** The timestamp up to which stale reads need no leader. It is 0n if there have been no stale reads recently. */
   readonly safeTs: () => bigint
 }
 
-/** Nothing joins the fibers of requests, so a bug in one would leave no trace. */
+/** Logs a defect in a request's fiber. Nothing joins these fibers, so the defect would otherwise go unnoticed. */
 const logDefect = (defect: unknown) => Effect.logError("internal error in a request", Cause.die(defect))
 
-/** Closing the scope answers the long reads that are under way. */
+/** Creates the storage layer of a store. When the scope closes, the long reads in progress are ended with a reply. */
 export const makeStorage = Effect.fnUntraced(function* (
   parts: RunnerParts
 ): Effect.fn.Return<Storage, never, Scope.Scope> {

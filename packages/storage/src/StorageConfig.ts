@@ -15,41 +15,55 @@ export interface StorageConfig {
   readonly apiVersion: ApiVersion
   readonly keyMaxBytes: number
   readonly valueMaxBytes: number
-  /** Most pairs in the reply to one scan range. A larger limit is accepted only if the range contains no more pairs. */
+  /**
+   * The maximum number of pairs in the reply for one scan range. A request with a higher limit is accepted only if the
+   * range has at most this many pairs.
+   */
   readonly scanPairsMax: number
-  /** Most bytes of keys and values in one reply. A server gives TiKV's clients a `ReplyLimit` of their own. */
+  /**
+   * The maximum size of the keys and values in one reply. A server applies a separate `ReplyLimit` to TiKV's clients.
+   */
   readonly replyMaxBytes: number
   /** Entries that a scan reads in one event-loop tick. A longer scan continues in later ticks, from a snapshot. */
   readonly scanSliceEntries: number
-  /** Most long scans and checksums at the same time. More are rejected with ServerIsBusy. */
+  /** The maximum number of concurrent long scans and checksums. Further requests are rejected with ServerIsBusy. */
   readonly slicedReadsMax: number
-  /** Most atomic commands that wait for one key. More are rejected with ServerIsBusy. */
+  /** The maximum number of atomic commands that wait for one key. Further commands are rejected with ServerIsBusy. */
   readonly latchWaitersMax: number
-  /** Most requests that wait for locks of transactions. More are answered at once, as if they had waited. */
+  /**
+   * The maximum number of requests that wait for transaction locks. Further requests are answered at once, as if their
+   * wait had timed out.
+   */
   readonly lockWaitersMax: number
-  /** How often a PD is asked for the safe point of garbage collection. The same for all stores of a cluster. */
+  /** How often the store asks PD for the GC safe point. All stores of a cluster must use the same interval. */
   readonly gcAskMs: number
   /** How often resolved timestamps are reported. ReefKV's scheduler answers with the safe points. */
   readonly resolveEveryMs: number
   /**
-   * For a store that may run only for a moment: it cleans at its start, keeps its progress on disk, and goes on for at most this long
-   * when it closes. 0 for a server.
+   * How long garbage collection may continue when the store closes. A server uses 0. A positive value is for stores
+   * that may run only briefly: they also collect garbage at their start, and save their progress on disk.
    */
   readonly cleanAtCloseMs: number
-  /** How often expired raw values are searched, to delete them; 0 for never. */
+  /** How often the store looks for expired raw values and deletes them. 0 disables this. */
   readonly ttlCheckPollIntervalMs: number
-  /** Values are deleted so long after their expiry. The clocks of stores must differ by less. */
+  /** How long after its expiry a value is deleted. The clocks of the stores must differ by less than this. */
   readonly expiryMarginSeconds: number
   /**
    * True if no client reads at a timestamp of the future, as in an embedded store. A new leader can then use its cheap check for
    * conflicts at once, and not only after two minutes. Default false.
    */
   readonly trustsTimestamps?: boolean
-  /** No commit from before the store's start has a later time. Only a store without replicas can know that. */
+  /**
+   * An upper bound for the time of all commits from before the store's start. Only a store without replicas can know
+   * it.
+   */
   readonly startLimitMs?: number
   /** The longest wait for a lock, for tests on the real clock in which no wait may expire. Default `lockWaitMsMax`. */
   readonly lockWaitMs?: number
-  /** For the simulator, whose few keys need small blocks, and which compares each answer from them with a plain scan. */
+  /**
+   * The block sizes for the simulator, whose few keys need small blocks. Through `onSummarized`, the simulator compares
+   * each answer that was computed from block summaries with a plain scan.
+   */
   readonly blockLimits?: BlockLimits
   readonly onSummarized?: (scan: SummarizedScan) => void
 }

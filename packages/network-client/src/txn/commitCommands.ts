@@ -12,35 +12,55 @@ export interface OnlyRead {
   readonly ts: bigint
   readonly keys: ReadonlyArray<Uint8Array>
   readonly ranges: ReadonlyArray<Range>
-  /** If these ranges have no key, its absences (ReadSet.ts) hold up to that commit timestamp. */
+  /**
+   * Returns the ranges that must be empty for the transaction's absence conditions (ReadSet.ts) to hold up to the
+   * commit timestamp `ts`.
+   */
   readonly emptyAt: (ts: bigint) => ReadonlyArray<Range>
 }
 
 export interface Prewriting extends Writing {
   /** All mutations of the transaction. */
   readonly mutations: ReadonlyArray<Mutation>
-  /** The transaction does not commit before it. */
+  /** The lowest allowed commit timestamp. */
   minCommitTs: bigint
-  /** `minCommitTs` is from before the commit began, so each store must raise it. See storeTimestamp.ts. */
+  /**
+   * True if each store must obtain a fresh timestamp and raise `minCommitTs`, which dates from before the commit began.
+   * See storeTimestamp.ts.
+   */
   takesTimestamp: boolean
-  /** If the stores would have to commit it later, they leave the commit to the client. 0n: no limit. */
+  /**
+   * The highest commit timestamp that the stores may choose, or 0n for no limit. If they would need a higher one, they
+   * only lock the keys and leave the commit to the client.
+   */
   maxCommitTs: bigint
-  /** It can commit without a second phase: its keys fit into the lock of the primary key, or see largeOnePhase.ts. */
+  /**
+   * True if the transaction can commit without a second phase. Either its keys fit into the lock of the primary key, or
+   * it is sent as one large request (largeOnePhase.ts).
+   */
   readonly isSmall: boolean
-  /** False unless the stores are known to be ReefKV's: TiKV lets a client that does not know async commit roll one back. */
+  /**
+   * True only if the stores are known to be ReefKV's. On TiKV, a client that does not support async commit could roll
+   * back a transaction that has committed that way.
+   */
   readonly allowsAsyncCommit: boolean
-  /** The transaction has recorded reads, which must be checked before its primary key is committed. */
+  /** True if the transaction has recorded reads, which must be validated before its primary key is committed. */
   readonly checksReads: boolean
-  /** With `checksReads`: the store can check these, and commit in one phase. */
+  /**
+   * The reads that the store can validate itself, so that it can commit in one phase. It is only set with
+   * `checksReads`.
+   */
   readonly onlyRead?: OnlyRead | undefined
   /**
-   * For a rerun with locks (RerunLock.ts): the keys, by `mapKey`, that have had no write since its snapshot as long as their lock has this
-   * `forUpdateTs`. 0n: any lock of the transaction proves it.
+   * The expected `forUpdateTs` of each rerun lock (RerunLock.ts), indexed by `mapKey`. If the store still has the lock
+   * with that value, the key has not been written since the rerun's snapshot. 0n means that any lock of the transaction
+   * proves this.
    */
   readonly guards: Map<string, bigint> | undefined
   /**
-   * Only for TiKV: the `forUpdateTs` of the body's locks. It can lose a lock, and a late copy of the request would take it again after
-   * another write. Source: tikv `actions/prewrite.rs`, `check_lock`.
+   * The `forUpdateTs` of each lock that the body took, which the store compares with the lock that it has. This is only
+   * set for TiKV. TiKV can lose a lock, and a delayed duplicate of the lock request could then take it again after
+   * another transaction's write. Source: tikv `actions/prewrite.rs`, `check_lock`.
    */
   readonly lockedAt: ReadonlyMap<string, bigint> | undefined
   /** Set when a request that can commit the transaction has got no answer. */
@@ -53,7 +73,10 @@ const noteLostAnswer = (txn: Prewriting): Kind => ({
   }
 })
 
-/** The client cannot know the commit timestamp, so the store checks absences up to this much later. Past that it only locks. */
+/**
+ * How far beyond `minCommitTs` the store validates absence conditions, since the client cannot know the commit
+ * timestamp in advance. If the store needs a later commit timestamp, it only locks the keys.
+ */
 const absenceLead = composeTimestamp(250, 0)
 
 const checkedReads = (
@@ -62,7 +85,8 @@ const checkedReads = (
   { emptyAt, keys, ranges, ts }: OnlyRead
 ): Pick<kvrpcpb.PrewriteRequest, "maxCommitTs" | "reads"> => {
   const encoded = (range: Range): kvrpcpb.KeyRange => {
-    // Not clipped to the region: after a split, the store must see that it lacks a part.
+    // Do not clip the range to the region. After a split, the store must notice that part of the range is no longer in
+    // its region.
     const { end, start } = codec.encodeRange(range)
     return { startKey: start, endKey: end }
   }
@@ -99,8 +123,9 @@ const inRequest = (codec: KeyCodec, mutations: ReadonlyArray<Mutation>): Array<k
 }
 
 /**
- * A small transaction asks for a commit in one phase if all its mutations are in one request, and otherwise for async commit: then
- * the lock of the primary key names all other keys. A large one needs the second phase, so an unanswered prewrite has not committed.
+ * Builds a prewrite. A small transaction asks for one-phase commit if all its mutations are in this request. Otherwise
+ * it asks for async commit, and the lock of the primary key lists all other keys. A large transaction always needs the
+ * second phase, so a lost response to its prewrite cannot mean that it has committed.
  */
 export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>, txn: Prewriting) =>
   forItems(
@@ -121,7 +146,8 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,
         txnSize: BigInt(txn.mutations.length),
-        // Readers cannot push a lock without one. Each push would repeat the check, so with busy readers it might never end.
+        // Send 0n if reads must be validated, because readers cannot push a lock without a `minCommitTs`. Each push
+        // would repeat the validation, so with busy readers the commit might never finish.
         minCommitTs: txn.checksReads ? 0n : txn.minCommitTs,
         maxCommitTs: (checked ?? txn).maxCommitTs,
         forUpdateTs: txn.forUpdateTs,

@@ -1,4 +1,7 @@
-/** What must hold at a timestamp for a transaction to end there, apart from its locks. Each check returns the conflict, if any. */
+/**
+ * Checks the conditions, other than its locks, that must hold for a transaction to commit at a timestamp. Each check
+ * returns a conflict if it fails.
+ */
 import { Effect } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { isKnownToHave } from "../servers/abilities.ts"
@@ -6,25 +9,28 @@ import { checkReads } from "./checkReads.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { conflictAt } from "./TxnParts.ts"
 
-/** A request to commit would get no time for its answer. */
+/** Creates the error for a deadline that has passed before the commit request was sent. */
 export const timeIsOver = (): KvError =>
   new KvError({
     reason: "deadline",
     message: `transaction: timed out before the commit${nothingWritten}. Raise timeoutMs`
   })
 
-/** Renews the limits that lie before `ts`. Nothing was written yet, so a failed renewal is no more than a reason to run again. */
+/**
+ * Renews the commit limits that are below `ts`, and returns the error if that fails. Nothing is committed yet, so the
+ * transaction can safely run again.
+ */
 export const checkLimits = (open: OpenTransaction, ts: bigint): Effect.Effect<KvError | undefined> =>
   Effect.map(renewedLimit(open, ts), (limit) => (typeof limit === "bigint" ? undefined : limit))
 
-/** The same, but without a conflict it returns the lowest limit, or 0n if there is none. */
+/** Like `checkLimits`, but on success it returns the lowest limit, or 0n if there are no limits. */
 export const renewedLimit = Effect.fnUntraced(function* (
   { commitLimits, deadlineMs, parts }: OpenTransaction,
   ts: bigint
 ): Effect.fn.Return<KvError | bigint> {
   let least = 0n
   for (const { renew, timestamp } of commitLimits) {
-    // The renewal can be a function of the program, which may never end.
+    // Apply the deadline, because the renewal can be a function of the program that never returns.
     const inTime = () => parts.until(deadlineMs, renew, () => Effect.fail(timeIsOver()))
     const limit = timestamp >= ts ? timestamp : yield* Effect.catch(inTime(), Effect.succeed)
     if (typeof limit !== "bigint") return limit
@@ -34,16 +40,20 @@ export const renewedLimit = Effect.fnUntraced(function* (
   return least
 })
 
-/** Releasing a rerun lock can remove a lock that the body has taken. TiKV keeps such locks in memory, and loses them with a leader. */
+/**
+ * Returns true if a lock that the body has taken may have been lost. Releasing a rerun lock can remove such a lock.
+ * Also, TiKV keeps pessimistic locks in memory, and loses them when a leader fails.
+ */
 export const mayLoseLocks = (open: OpenTransaction): boolean =>
   open.hasTwoTimestamps || !isKnownToHave(open.parts.routing, "durableLocks")
 
 /**
- * For a transaction that ends without a prewrite, because it has only locked keys or its body has failed. A lock returns the newest
- * value, so the body may have seen two moments. A serializable transaction must not report a result or an error that follows from
- * such a view. Without locks the body has seen one snapshot, which is always consistent.
+ * Validates the reads of a transaction that ends without a prewrite, because it only locked keys or its body failed.
+ * Locking a key returns its newest value, so the body may have seen data from two points in time. A serializable
+ * transaction must not report a result or an error that is based on such a view. Without locks the body has seen one
+ * snapshot, which is always consistent.
  *
- * A transaction that may have lost a lock is checked with either isolation.
+ * A transaction that may have lost a lock is validated at either isolation level.
  */
 export const staleView = Effect.fnUntraced(function* (
   open: OpenTransaction

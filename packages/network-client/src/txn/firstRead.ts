@@ -1,13 +1,15 @@
 /**
- * The first read of a snapshot or transaction is sent as KvRead without a timestamp, if its store has the scheduler's leader in
- * its process. The reply brings the timestamp, which saves a round trip.
+ * Saves the round trip for the timestamp of a snapshot or transaction. If the store of the first read runs in the same
+ * process as the scheduler's leader, that read is sent as KvRead without a timestamp. The store obtains the timestamp,
+ * and returns it with the data.
  *
- * Invariant: the store takes the timestamp after the call began, and before it checks its lease (storage/src/txn/read.ts). The
- * result counts only if that timestamp has become the snapshot's.
+ * Invariant: the store takes the timestamp after the call began, and before it checks its lease
+ * (storage/src/txn/read.ts). The result is used only if that timestamp has become the snapshot's timestamp.
  *
- * KvRead never waits, and the ordinary commands read what it has left out. That costs the store a second attempt. It costs
- * an additional round trip only if the store had no timestamp. A first read never fails either: it gets half of the call's time,
- * and then the scheduler and the ordinary command succeed or report the cause.
+ * KvRead never waits, so it may leave keys out. The ordinary commands then read those keys, which costs the store a
+ * second attempt. It costs an additional round trip only if the store returned no timestamp. A first read never fails
+ * the call either. It gets half of the call's time, and then the client falls back to the scheduler and the ordinary
+ * command, which succeed or report the cause.
  */
 import { kvrpcpb, mapKey } from "@reefkv/wire"
 import { StoreFeature } from "@reefkv/wire/internal"
@@ -20,11 +22,14 @@ import { firstKeyOf, type LookedUp, type Lookup, lookedUpIn, lookupCommand } fro
 import type { ReadPage } from "./pagedScan.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 
-/** The most keys or entries of a first read. A larger one gains little, and wastes more if it is declined. */
+/**
+ * The maximum number of keys or entries in a first read. A larger read gains little, and wastes more work if the store
+ * declines it.
+ */
 const firstReadKeysMax = 128
 
 export interface FirstRead<A> extends Lookup {
-  /** Undefined if the ordinary command is still needed. */
+  /** Extracts the result from the lookup. Returns undefined if the ordinary command is still needed. */
   readonly resultOf: (found: LookedUp) => { readonly value: A } | undefined
 }
 
@@ -33,7 +38,10 @@ export const firstGet = (key: Uint8Array): FirstRead<Uint8Array | undefined> => 
   resultOf: ({ values }) => (values.length === 1 ? { value: values[0] && own(values[0]) } : undefined)
 })
 
-/** It adds the values to `found`, by `mapKey`. `onRest` gets the items that the store has left out. */
+/**
+ * Builds the first read for a batch get. The read adds the values to `found`, indexed by `mapKey`, and passes the items
+ * that the store left out to `onRest`.
+ */
 export const firstBatchGet = (
   items: ReadonlyArray<KeyItem>,
   found: Map<string, Uint8Array>,
@@ -52,7 +60,7 @@ export const firstBatchGet = (
 }
 
 export const firstPage = (range: Range, { keysOnly, limit, reverse }: PageOptions): FirstRead<ReadPage> | undefined => {
-  // KvRead always returns values.
+  // KvRead always returns values, so it does not suit a keys-only scan.
   if (keysOnly || limit > firstReadKeysMax) return undefined
   return {
     keys: [],
@@ -65,7 +73,7 @@ export const firstPage = (range: Range, { keysOnly, limit, reverse }: PageOption
 
 interface Listener<A> {
   readonly onResult: (result: A) => void
-  /** The caller goes on with the ordinary command. The timestamp may be known by now. */
+  /** Called if the caller must fall back to the ordinary command. The timestamp may be known by then. */
   readonly onDeclined: () => void
 }
 
@@ -78,7 +86,7 @@ const extension = {
 export const isOffered = ({ runner }: Routing, read: Lookup): boolean =>
   runner.savesRoundTrip(firstKeyOf(read), StoreFeature.timestamp)
 
-/** Needs `ts.allowsFirstRead`. Returns the function that cancels the read. */
+/** Sends the first read, and returns a function that cancels it. `ts.allowsFirstRead` must be true. */
 export const sendFirstRead = <A>(
   routing: Routing,
   ts: ReadTimestamp,

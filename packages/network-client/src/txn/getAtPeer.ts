@@ -1,4 +1,7 @@
-/** A single read at a chosen peer, without retries. The dispatcher would send it to the peer that the cache takes for the leader. */
+/**
+ * Sends a single Get to a chosen peer, without retries. It bypasses the dispatcher, which would send it to the cached
+ * leader.
+ */
 import { exactRegionId, isRoundedId, type kvrpcpb, type metapb, type StoreId, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
@@ -12,11 +15,11 @@ export interface PeerRead {
   readonly key: Uint8Array
   readonly ts: bigint
   readonly cached: CachedRegion
-  /** It can be newer than the cached one. */
+  /** The region's metadata, which can be newer than `cached`. */
   readonly region: metapb.Region
 }
 
-/** Undefined if the store does not answer in time. */
+/** Returns the peer's response, or undefined after a failure or timeout. */
 export const getAtPeer = (
   { codec, stores }: Routing,
   { cached, key, region: { id, regionEpoch }, ts }: PeerRead,

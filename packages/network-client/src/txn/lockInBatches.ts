@@ -1,15 +1,19 @@
 /**
  * Locks the keys of a large rerun lock (RerunLock.ts) in key order, with as few requests as other writers allow.
  *
- * A store locks all keys of a request or none, and refuses the request if one key is locked or was just written. Only a request for a
- * single key can keep a place in the store's queue and accept a newer version. So there are three kinds of steps:
+ * A store locks all keys of a request or none, and refuses the request if one key is locked or was just written. Only a
+ * request for a single key can keep a place in the store's queue and accept a newer version. So there are three kinds
+ * of steps:
  *
- *   batch    the next keys of one region. It does not wait. If it is refused, the key that the store names counts as busy.
- *   busy     one busy key. This is the only step that waits without a bound, and the rerun then holds no later key of this list.
- *   burst    where batches keep being refused, one request for each of the next keys, all at once and with a short wait. If one of
- *            them is refused, the keys after it are released again.
+ * - batch: requests the next keys of one region, without waiting. If the store refuses, the key that it names is marked
+ *   busy.
+ * - busy: requests one busy key. Only this step waits without a bound, and meanwhile the rerun holds no later key of
+ *   the list.
+ * - burst: used when batches keep being refused. It sends one request for each of the next keys, concurrently and with
+ *   a short wait. If a key is refused, the keys after it are released again.
  *
- * Each refusal makes another key busy or removes an expired lock, so the steps end however often the keys are written.
+ * Each refusal marks another key busy or removes an expired lock, so the loop terminates however often the keys are
+ * written.
  */
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -21,7 +25,7 @@ import type { RerunStoreLocks } from "./RerunStoreLocks.ts"
 
 const batchKeysMax = 512
 const burstKeysMax = 256
-/** A burst follows this many refusals, unless `burstKeysMax` keys were locked meanwhile. */
+/** The number of refused batches that triggers a burst. The count restarts after each `burstKeysMax` locked keys. */
 const refusalsMax = 8
 
 export interface BatchedLocking {
@@ -29,12 +33,15 @@ export interface BatchedLocking {
   readonly wait: LockWait
   readonly timestamp: Effect.Effect<bigint, KvError>
   decodeKey(stored: Uint8Array): Uint8Array
-  /** Waits for the key as long as necessary. */
+  /** Locks one key, and waits for it as long as necessary. */
   lockKey(key: Uint8Array, forUpdateTs: bigint): Effect.Effect<void, KvError>
   isStopped(): boolean
 }
 
-/** `keys` are in key order. `alone` are those that are known to be busy, or that the client may have no right to lock. */
+/**
+ * Locks `keys`, which must be sorted. The keys in `alone` are requested singly, because they are known to be busy or
+ * the client may lack the right to lock them.
+ */
 export const lockInBatches = Effect.fnUntraced(function* (
   locking: BatchedLocking,
   keys: ReadonlyArray<Uint8Array>,
@@ -44,7 +51,7 @@ export const lockInBatches = Effect.fnUntraced(function* (
   const busy = new Set(alone.map((key) => mapKey(key)))
   let [next, countedFrom, refusals] = [0, 0, 0]
   while (next < keys.length && !locking.isStopped()) {
-    // Every version after this timestamp refuses a batch, so each step takes a new one.
+    // Take a new timestamp for each step, because any version newer than `forUpdateTs` makes the store refuse a batch.
     const forUpdateTs = yield* locking.timestamp
     if (next - countedFrom >= burstKeysMax) [countedFrom, refusals] = [next, 0]
     if (refusals >= refusalsMax) {
@@ -58,7 +65,7 @@ export const lockInBatches = Effect.fnUntraced(function* (
         locks.unlock(burst.slice(refused + 1))
       }
       next += refused === -1 ? burst.length : refused
-      // The following keys are probably as busy, so a single refusal starts the next burst.
+      // The following keys are probably contended too, so let a single refusal start the next burst.
       countedFrom = next
       refusals = refusalsMax - 1
       continue
@@ -79,7 +86,7 @@ export const lockInBatches = Effect.fnUntraced(function* (
   }
 })
 
-/** It ends before the first busy key. */
+/** Returns the batch that begins at `start`. The batch ends at the size limits, or before the first busy key. */
 const batchFrom = (keys: ReadonlyArray<Uint8Array>, start: number, busy: ReadonlySet<string>): Array<Uint8Array> => {
   const batch: Array<Uint8Array> = []
   let bytes = 0
@@ -91,7 +98,10 @@ const batchFrom = (keys: ReadonlyArray<Uint8Array>, start: number, busy: Readonl
   return batch
 }
 
-/** A killed client can leave thousands of locks, and a wait in the store's queue for each of them would take minutes. */
+/**
+ * Resolves an expired lock right away, and returns true if it is gone. A killed client can leave thousands of locks,
+ * and waiting in the store's queue for each of them would take minutes.
+ */
 const removeIfExpired = (
   wait: LockWait,
   lock: kvrpcpb.LockInfo | undefined,

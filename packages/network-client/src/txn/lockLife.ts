@@ -1,14 +1,22 @@
-/** Keeps the locks of a running transaction from expiring, and removes those that it does not need. */
+/**
+ * Sends heartbeats that keep a running transaction's locks from expiring, and removes locks that it no longer needs.
+ */
 import { Effect, type Fiber } from "effect"
 import type { KeyItem } from "../contract/keys.ts"
 import { heartBeatCommand, unlockCommand, type Writing } from "./commands.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
-/** How long other transactions wait for the locks of a client that has stopped. */
+/** The TTL of locks. Other transactions wait this long for the locks of a client that has crashed. */
 export const lockTtlMs = 3_000
-/** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
+/**
+ * The longest TTL of locks. A large transaction needs a longer TTL, because its heartbeats queue behind its own
+ * requests.
+ */
 export const lockTtlMsMax = 10_000
-/** Often enough that a slow heartbeat still arrives in time. Locks with a short life get three in that time. */
+/**
+ * The interval of heartbeats, which is short enough for a slow heartbeat to arrive in time. Locks with a short TTL get
+ * three heartbeats per TTL.
+ */
 const heartBeatMs = 1_000
 
 /** Sends heartbeats to the primary keys until the fiber is interrupted. */
@@ -17,7 +25,7 @@ export const keepAlive = (
   primaries: () => ReadonlyArray<Writing>,
   ttlMs: () => number = () => lockTtlMs
 ): Fiber.Fiber<void> => {
-  // If one is lost, the next one follows. If the lock is gone, the commit finds out.
+  // Ignore failures. A lost heartbeat is followed by the next one, and the commit detects a lost lock.
   const beat = (txn: Writing) => Effect.ignore(routing.runner.run(heartBeatCommand(routing.codec, txn), ttlMs() / 3))
   const beats = Effect.suspend(() => {
     const all = primaries()
@@ -26,7 +34,7 @@ export const keepAlive = (
   return routing.fork(Effect.forever(Effect.andThen(Effect.sleep(Math.min(heartBeatMs, ttlMs() / 3)), beats)))
 }
 
-/** Removes the pessimistic locks that were taken up to `forUpdateTs`. No caller waits for it. */
+/** Removes, in the background, the pessimistic locks that were taken up to `forUpdateTs`. */
 export const unlockLater = (
   parts: TxnParts,
   items: ReadonlyArray<KeyItem>,
@@ -37,6 +45,6 @@ export const unlockLater = (
   const { codec, runner, settings } = parts.routing
   const deadlineMs = runner.nowMs() + settings.timeoutMs
   const removed = parts.each(items, deadlineMs, (group) => unlockCommand(codec, group, startTs, forUpdateTs))
-  // Locks that stay expire.
+  // Ignore failures, because any remaining locks expire.
   parts.finish(Effect.ignore(removed))
 }

@@ -1,4 +1,4 @@
-/** `collectGarbage`, and the background work of the option `tikvHistoryMs`. */
+/** Provides `collectGarbage`, and runs the background garbage collection that the option `tikvHistoryMs` enables. */
 import { Context, Deferred, Effect, References, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { learnAbility } from "../servers/abilities.ts"
@@ -8,14 +8,18 @@ import type { TxnParts } from "./TxnParts.ts"
 
 const againMs = 60_000
 
-/** Gets the failures of background work, which is repeated. */
+/** The callback for failures of background work. The work is retried afterwards. */
 export const OnFailure = Context.Reference<(work: string, error: KvError) => void>("reefkv/OnFailure", {
   defaultValue: () => (work, error) => process.emitWarning(`reefkv: ${work}: ${error.message}; it will be retried`)
 })
 
 const onTikv = Effect.promise(() => import("./tikv/collect.ts"))
 
-/** `partsOf` gives the parts for all keys that share the safe points. Returns `collectGarbage`. */
+/**
+ * Starts the background collection if it is enabled, and returns the client's `collectGarbage`. `partsOf` returns a
+ * client for all keys that share the safe points: those of the keyspace if it has its own safe points, and otherwise
+ * those of the cluster.
+ */
 export const makeCollector = Effect.fnUntraced(function* (
   parts: TxnParts,
   partsOf: (hasOwnSafePoints: boolean) => TxnParts,
@@ -27,7 +31,8 @@ export const makeCollector = Effect.fnUntraced(function* (
     const onFailure = yield* OnFailure
     const round = Effect.gen(function* () {
       const automatic = yield* Effect.result(isAutomatic(routing.runner.nowMs() + routing.settings.timeoutMs))
-      // The cluster may be ReefKV's, which ignores the option. Each call reports the cause.
+      // If the kind of cluster cannot be determined, retry without a warning. It may be ReefKV, where the option has no
+      // effect, and the program's own calls report the error anyway.
       if (automatic._tag === "Failure") return againMs
       return automatic.success ? undefined : yield* (yield* onTikv).collectIfDue(parts, partsOf, tikvHistoryMs)
     }).pipe(
@@ -37,7 +42,8 @@ export const makeCollector = Effect.fnUntraced(function* (
       Effect.orElseSucceed(() => againMs),
       Effect.catchDefect(() => Effect.succeed(againMs))
     )
-    // The end of a short program waits for the first round, as it does for a second phase.
+    // Register the first round as background work, so that a short program waits for it before exiting, as it does for
+    // the second phase of a commit.
     const first = Deferred.makeUnsafe<number | undefined>()
     parts.finish(Effect.asVoid(Deferred.into(round, first)))
     yield* Effect.forkScoped(

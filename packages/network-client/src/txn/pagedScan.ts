@@ -17,7 +17,10 @@ const noEntries: ScanPage = { entries: PairPage.empty, rest: undefined }
 
 export interface Counted {
   readonly count: number
-  /** What follows the last counted key if the count has reached its limit. Undefined: the range has no more keys. */
+  /**
+   * The part of the range after the last counted key, if the count reached its limit. It is undefined if the range has
+   * no more keys.
+   */
   readonly rest: Range | undefined
 }
 
@@ -28,10 +31,10 @@ export interface ReadPage extends ScanPage, Counted {
 
 /** A page of a scan, before the writes of a transaction are merged in. */
 export interface ScannedPage {
-  /** The part of the scan's range that the page has covered. */
+  /** The part of the scan's range that the page covers. */
   readonly range: Range
   readonly entries: ReadonlyArray<Entry>
-  /** The key with which the scan has reached its limit, if it has. */
+  /** The key at which the scan reached its limit, or undefined if it has not. */
   readonly lastKey: Uint8Array | undefined
   readonly scanStart: Uint8Array
   readonly reverse: boolean
@@ -39,7 +42,10 @@ export interface ScannedPage {
   readonly writes: BufferView | undefined
 }
 
-/** The items that a scan makes of a store's page, or of entries that were merged with the writes of a transaction. */
+/**
+ * Converts scan results to the items of the stream. `ofPage` takes a store's page, and `ofEntries` takes entries that
+ * were merged with a transaction's writes.
+ */
 export interface ScanForm<A> {
   readonly ofPage: (page: PairPage) => ReadonlyArray<A>
   readonly ofEntries: (entries: ReadonlyArray<Entry>) => ReadonlyArray<A>
@@ -51,7 +57,7 @@ export const asPages: ScanForm<PairPage> = {
 }
 
 interface Scan {
-  /** Undefined if the range is empty. */
+  /** The range to scan, or undefined if it is empty. */
   readonly range: Range | undefined
   readonly limit: number
   readonly keysOnly: boolean
@@ -87,7 +93,8 @@ export const pagedScan = <A>(
       if (range === undefined || left === 0) return Effect.succeed([[], Option.none()] as const)
       const unread = writes === undefined ? range : writes.unread(range, reverse)
       const read = (limit: number) => (unread === undefined ? Effect.succeed(noEntries) : ahead.page(unread, limit))
-      // Entries that the transaction has deleted take the places of others. The more there were, the more will probably follow.
+      // Ask for extra entries, because the transaction's buffered deletes hide some of the store's entries. The number
+      // hidden so far is the estimate for how many more will be.
       const sized = readSized(Math.min(left + hidden, size), pageEntries, read)
       const stepping = Effect.flatMap(sized, ({ nextSize, page }) => {
         const covered = readOf(range, page.rest, reverse)

@@ -1,6 +1,6 @@
 /**
- * What a prewrite does about another transaction: it waits, gives way and runs again with a rerun lock (RerunLock.ts),
- * or locks more keys.
+ * Decides what a prewrite does when it meets another transaction. It can wait, lock more keys, or give way, which means
+ * to abort and retry with a rerun lock (RerunLock.ts).
  */
 import { equalBytes, kvrpcpb, mapKey, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -14,17 +14,26 @@ import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { existsAlready } from "./TxnParts.ts"
 
-/** Checking more keys costs more than the overtaking of a rerun, which then takes a lock. */
+/**
+ * A commit with more keys than this does not check whether reruns are queued for them. The check would cost more than
+ * overtaking a rerun, which then takes a lock in the store.
+ */
 const checkedKeysMax = 256
 /**
- * A rerun waits this long for the prewrite of a newer transaction. That one has usually met the rerun's locks, and is
- * being rolled back.
+ * How long a rerun waits for the prewrite lock of a newer transaction. That transaction has usually met the rerun's
+ * locks, and is being rolled back.
  */
 const rerunPatienceMs = 100
-/** A conflict would end the call of a last attempt. So that one waits this long for a pessimistic lock, even in a deadlock. */
+/**
+ * How long a transaction's last attempt waits for a pessimistic lock, even if that may be a deadlock. Giving way
+ * earlier would fail the whole call.
+ */
 const lastPatienceMs = 400
 
-/** A key at which the commit would overtake a rerun of this client. */
+/**
+ * Returns a key for which a rerun of this client is queued, if the commit should give way to that rerun instead of
+ * overtaking it.
+ */
 export const keyOfRerun = (open: OpenTransaction, mutations: ReadonlyArray<Mutation>): Uint8Array | undefined => {
   const key = mutations.length > checkedKeysMax ? undefined : open.parts.reruns.claimedOf(mutations)
   if (key === undefined || open.rerunLock !== undefined || open.holdsLocks) return undefined
@@ -32,16 +41,18 @@ export const keyOfRerun = (open: OpenTransaction, mutations: ReadonlyArray<Mutat
 }
 
 export interface Standing {
-  /** The transaction has locks, or may have. */
+  /** True if the transaction holds locks, or may hold some. */
   readonly blocksOthers: boolean
   readonly pausedMs: number
-  /** The primary key has shown that the lock's transaction is running. */
+  /** True if a status check at the lock's primary key has confirmed that its transaction is still running. */
   readonly isConfirmed: boolean
 }
 
 /**
- * The stores' detector of deadlocks does not see the waits of a prewrite. So a prewrite that holds locks waits without a bound only
- * for older prewrites, which follow the same rule. The function behind a pessimistic lock can still ask for any key.
+ * Returns true if the prewrite must abort instead of waiting for `lock`. The stores' deadlock detector does not see the
+ * waits of a prewrite. So a prewrite that holds locks waits without a bound only for older prewrites, which follow the
+ * same rule. Waiting for a pessimistic lock could deadlock, because the function of its transaction can still request
+ * any key.
  */
 export const mustGiveWay = (
   open: OpenTransaction,
@@ -55,7 +66,7 @@ export const mustGiveWay = (
   }
   if (isNewer) return true
   if (isLastAttempt(open.call)) return blocksOthers && isConfirmed && pausedMs >= lastPatienceMs
-  // If the lock may have expired, its removal can save the rerun.
+  // Do not give way yet if the lock may have expired, because resolving it can avoid a rerun.
   return isConfirmed || physicalMsOf(lock.lockVersion) + lock.lockTtl >= physicalMsOf(txn.startTs) + open.ageMs
 }
 
@@ -66,13 +77,14 @@ export interface RefusedPrewrite {
 }
 
 /**
- * A rerun with locks has its snapshot after its start timestamp (RerunLock.ts), but a prewrite compares keys without a lock to the
- * start timestamp. So it reports a conflict for a version that the snapshot has, such as an index entry that the previous rerun has
- * written.
+ * Handles false write conflicts of a rerun that holds locks, and returns the errors that remain. The snapshot of such a
+ * rerun is later than its start timestamp (RerunLock.ts), but a prewrite checks unlocked keys against the start
+ * timestamp. So the store reports a conflict even for a version that the snapshot contains, such as an index entry that
+ * the previous rerun wrote.
  *
- * The rerun then locks those keys at the timestamp of its snapshot, which makes the store compare them to that, and sends the
- * prewrite again. It does the same for a rollback record, which a transaction leaves when it gives way to this rerun.
- * Returns the errors that remain.
+ * This function locks those keys at the snapshot's timestamp, which makes the store check them against that timestamp
+ * instead. The caller then sends the prewrite again. A conflict with a rollback record, which a transaction leaves when
+ * it gives way to this rerun, is handled in the same way.
  */
 export const lockLate = Effect.fnUntraced(function* (
   open: OpenTransaction,
@@ -91,7 +103,8 @@ export const lockLate = Effect.fnUntraced(function* (
   if (guards.has(mapKey(key)) || conflict.conflictTs === txn.startTs || !(isInSnapshot || isRollback)) return errors
   const inserted = new Set(mutations.flatMap((one) => (one.op === "insert" ? mapKey(one.key) : [])))
   if (writes.isLocked(key)) {
-    // The function has written the key and then locked it. A second request for that lock would compare nothing.
+    // The transaction's function wrote the key and then locked it. Locking it again would check nothing, because the
+    // lock exists already.
     if (!isInSnapshot) return errors
     const before = [...writes.lockedValues].find((one) => equalBytes(one.key, key))?.value
     if (inserted.has(mapKey(key)) && before !== undefined) return yield* existsAlready(key)
@@ -100,7 +113,7 @@ export const lockLate = Effect.fnUntraced(function* (
   }
   const unguarded = mutations.filter((one) => !guards.has(mapKey(one.key)) && !writes.isLocked(one.key))
   rerunLock.adopt(unguarded, snapshotTs)
-  // `mustGiveWay` decides whether a commit waits for a lock.
+  // Do not let the store wait for other locks, because `mustGiveWay` decides whether a commit waits.
   const locking = {
     ...txn,
     forUpdateTs: snapshotTs,

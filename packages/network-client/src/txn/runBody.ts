@@ -1,6 +1,6 @@
 /**
- * Runs the function of a transaction until it ends or the transaction is abandoned. The function runs in a context that names its
- * transaction, so that a transaction that it starts finds the outer one (Nesting.ts).
+ * Runs the function of a transaction until it ends or the transaction is abandoned. The function runs in a context that
+ * identifies its transaction, so that a nested transaction can find the outer one (Nesting.ts).
  */
 import { Context, Effect, Exit, Fiber } from "effect"
 import { checkNotLazy } from "../contract/checkNotLazy.ts"
@@ -10,14 +10,15 @@ import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { Transaction } from "./TxnClient.ts"
 
 /**
- * The options of a library's own transaction, such as a single `put`. They are the defaults, but the isolation is always
- * "snapshot", and the first run of the function gets no context, which would slow these frequent calls.
+ * The options for a transaction that the library starts itself, such as for a single `put`. The isolation is always
+ * "snapshot", and all other options have their defaults. The first run of the function gets no async context, because
+ * that would slow down these frequent calls.
  */
 export const ownTransaction: TransactionOptions = Object.freeze({})
 
 // ---- functions that return a promise
 
-/** An error of a body, as opposed to one of the client. */
+/** Wraps an error that a transaction's function threw, to distinguish it from the client's own errors. */
 export class Thrown {
   readonly error: unknown
   constructor(error: unknown) {
@@ -25,7 +26,7 @@ export class Thrown {
   }
 }
 
-/** A browser has none. */
+/** Node's `async_hooks` module, which is undefined in a browser. */
 const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks")
 const context = hooks && new hooks.AsyncLocalStorage<OpenTransaction | undefined>()
 const { bun, deno, node = "" } = globalThis.process?.versions ?? {}
@@ -33,7 +34,7 @@ const { bun, deno, node = "" } = globalThis.process?.versions ?? {}
 export const contextSlowsPromises = bun === undefined && deno === undefined && Number.parseInt(node, 10) < 24
 let bodiesInContext = 0
 
-/** The transaction whose running function has made the current call. */
+/** Returns the transaction from whose running function the current call was made, if any. */
 export const callingTransaction = (): OpenTransaction | undefined => {
   const open = bodiesInContext === 0 ? undefined : context?.getStore()
   return open?.isOpen === true ? open : undefined
@@ -43,13 +44,16 @@ export const callingTransaction = (): OpenTransaction | undefined => {
 export const isInsideTransaction = (): boolean => callingTransaction() !== undefined
 
 /**
- * Starts a library's own work that the function of a transaction has only triggered. Otherwise its writes would count as writes
- * of that function through `db`, and could be refused (Nesting.ts).
+ * Runs the library's own work outside the context of the transaction whose function happened to trigger it. Otherwise
+ * the work's writes would count as nested writes of that function through `db`, and could be refused (Nesting.ts).
  */
 export const outsideTransaction = <A>(work: () => A): A =>
   context !== undefined && isInsideTransaction() ? context.run(undefined, work) : work()
 
-/** Never rejects. What the function does after the transaction was abandoned is ignored. */
+/**
+ * Runs a transaction function that may return a promise. The result never rejects. Whatever the function does after the
+ * transaction was abandoned is ignored.
+ */
 export const runAsyncBody = <A>(
   open: OpenTransaction,
   body: (txn: Transaction) => A | Promise<A>,
@@ -87,12 +91,15 @@ export const runAsyncBody = <A>(
 
 // ---- functions that return an Effect
 
-/** As `callingTransaction`. The transaction may have ended. */
+/** The Effect counterpart of `callingTransaction`. Unlike that function, it can yield a transaction that has ended. */
 export const CallingTransaction = Context.Reference<OpenTransaction | undefined>("@reefkv/client/CallingTransaction", {
   defaultValue: () => undefined
 })
 
-/** An abandoned body is interrupted. It has a fiber of its own, so that the call need not wait for an uninterruptible part. */
+/**
+ * Runs a transaction function that returns an Effect, and interrupts it if the transaction is abandoned. The function
+ * gets its own fiber, so that the call need not wait for an uninterruptible section.
+ */
 export const runEffectBody = <A, E, R>(
   open: OpenTransaction,
   body: (txn: Transaction) => Effect.Effect<A, E, R>
@@ -108,7 +115,7 @@ export const runEffectBody = <A, E, R>(
       const started = Effect.runForkWith(Context.add(services, CallingTransaction, open))(
         Effect.suspend(() => body(open))
       )
-      // A body without a pause can pass its deadline before `fiber` is set.
+      // A body that never yields can pass its deadline, and be abandoned, before `fiber` is set.
       if (open.abandoned !== undefined) return started.interruptUnsafe()
       fiber = started
       started.addObserver((exit) => {

@@ -1,11 +1,17 @@
-/** The safe points that apply to a client: those of the cluster, or of its keyspace if that has its own. */
+/**
+ * Finds the GC safe points that apply to a client. A keyspace can have its own safe points, and otherwise the cluster's
+ * apply.
+ */
 import { EMPTY, KEYSPACE_ID_DEFAULT, type KeyCodec, pdpb, services, splitKeyspace } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
-/** On TiKV, for this long, a new timestamp or an answer of PD proves that versions are kept. So short transactions ask PD nothing. */
+/**
+ * On TiKV, a new timestamp or a safe point from PD is trusted for this long to mean that no needed version was
+ * collected. So short transactions never ask PD for the safe point.
+ */
 export const trustedMs = 1_000
 
 export type SafePoints = Pick<PdClient, "advanceTxnSafePoint" | "advanceGcSafePoint" | "gcSafePoint">
@@ -15,7 +21,7 @@ export const keyspaceIdOf = (codec: KeyCodec): number | undefined =>
 
 export const scopeOf = (value: number) => pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value } })
 
-/** Undefined if the keyspace has no safe points of its own. */
+/** Returns the GC state of a keyspace, or undefined if the keyspace has no safe points of its own. */
 export const ownGcState = (
   pd: PdClient,
   keyspaceId: number,
@@ -33,7 +39,7 @@ export const ownGcState = (
   )
 }
 
-/** Undefined if the cluster's apply. */
+/** Returns the safe points of the client's keyspace, or undefined if the cluster's safe points apply. */
 export const ownSafePoints = Effect.fnUntraced(function* (
   { codec, pd }: Routing,
   deadlineMs: number

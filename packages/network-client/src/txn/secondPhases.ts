@@ -1,18 +1,25 @@
 /**
- * Work that follows the result of a transaction: the commit or the rollback of its other keys. Locks that stay make the next reader
- * wait, so the work delays both `close` and the end of a program that never calls it.
+ * Runs the background work that follows a transaction's result: committing or rolling back its secondary keys. Leftover
+ * locks make the next reader wait, so both `close` and the exit of a program that never calls `close` wait for this
+ * work.
  */
 import { Context, Effect, FiberSet, type Scope } from "effect"
 
-/** The longest such delay. By then the locks of most transactions have expired, and no reader waits for them. */
+/**
+ * The longest time that `close` or an exit waits. By then the locks of most transactions have expired, and no longer
+ * block readers.
+ */
 const secondPhaseMsMax = 3_000
 
-/** Keeps the process alive until the result is called, for at most `ms`. Only a client whose connections do not do so has it. */
+/**
+ * A function that keeps the process alive for at most `ms`, or until the function that it returns is called. It is only
+ * provided for clients whose connections do not keep the process alive.
+ */
 export const KeepProcess = Context.Reference<((ms: number) => () => void) | undefined>("reefkv/KeepProcess", {
   defaultValue: () => undefined
 })
 
-/** Returns `TxnParts.finish`. The connections must close after the scope. */
+/** Creates `TxnParts.finish`. The client's connections must stay open until the scope has closed. */
 export const makeSecondPhases = Effect.fnUntraced(function* (): Effect.fn.Return<
   (work: Effect.Effect<void>) => void,
   never,

@@ -1,6 +1,7 @@
 /**
- * The end of a transaction whose last request was refused, although an earlier one may have committed it: that one can still be on
- * its way, or the record of its commit can be deleted as an old version by now.
+ * Determines the outcome of a transaction whose last request was refused, although an earlier request may have
+ * committed it. That earlier request may still be in flight, or its commit record may have been garbage-collected by
+ * now.
  */
 import { Effect } from "effect"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
@@ -10,7 +11,8 @@ import type { Prewriting } from "./commitCommands.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 
 export const undetermined = ({ code, message }: KvError): KvError => {
-  // The failed request has written nothing, but an earlier one may have.
+  // Remove the claim that nothing was written. It holds for the failed request, but an earlier request may have
+  // written.
   const why = message.replace(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
   return new KvError({
     reason: "undetermined",
@@ -19,7 +21,10 @@ export const undetermined = ({ code, message }: KvError): KvError => {
   })
 }
 
-/** Fails unless the region of `key` still has all records since `startTs`. Only then does a missing one prove something. */
+/**
+ * Fails with `undetermined` unless the region of `key` still has all records since `startTs`. A missing commit record
+ * only proves that there was no commit if nothing was garbage-collected.
+ */
 export const checkRecordsKept = (
   { kept, routing: { codec, runner } }: TxnParts,
   key: Uint8Array,
@@ -34,8 +39,9 @@ export const checkRecordsKept = (
   )
 
 /**
- * Ends a small transaction as another client would: it has committed if each key has its lock or its version. A key without either
- * gets a rollback, which stops late prewrites. Returns the commit timestamp, or 0n if the transaction cannot commit any more.
+ * Resolves a small transaction as another client would: it has committed if each key has its lock or its committed
+ * version. A key with neither gets a rollback record, which blocks delayed prewrites. Returns the commit timestamp, or
+ * 0n if the prewrites have not committed the transaction and no longer can.
  */
 export const settleSmall = Effect.fnUntraced(function* (
   parts: TxnParts,

@@ -1,9 +1,11 @@
 /**
- * A store that has the scheduler's leader in its process takes the timestamp for a commit, which saves a round trip.
+ * Lets a store obtain the timestamp for a commit if it runs in the same process as the scheduler's leader. This saves a
+ * round trip.
  *
- * Invariant: a calculated commit timestamp is above a timestamp that the scheduler gave after the commit began. So each prewrite
- * of a small transaction either carries such a timestamp, or makes its store take one, or can only lock. A store that has no
- * timestamp, or has not announced the feature, runs nothing. That costs one more round trip.
+ * Invariant: a commit timestamp that a store calculates is above a timestamp that the scheduler issued after the commit
+ * began. So each prewrite of a small transaction either carries such a timestamp, or makes its store obtain one, or may
+ * only lock its keys. A store that cannot obtain a timestamp, or has not announced the feature, does not run the
+ * prewrite. That costs one more round trip.
  */
 import { StoreFeature } from "@reefkv/wire/internal"
 import { Effect } from "effect"
@@ -12,7 +14,10 @@ import type { KeyItem } from "../contract/keys.ts"
 import type { OnlyRead, Prewriting } from "./commitCommands.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 
-/** `items` has a key of each region that the transaction writes. */
+/**
+ * Returns true if all stores involved can obtain the timestamp themselves. `items` must contain a key of each region
+ * that the transaction writes.
+ */
 export const storesTakeTimestamp = (
   { parts: { routing, timestamps } }: OpenTransaction,
   items: ReadonlyArray<KeyItem>,
@@ -20,14 +25,17 @@ export const storesTakeTimestamp = (
 ): boolean =>
   !timestamps.hasWaitingMoment &&
   items.every(({ key }) => routing.runner.savesRoundTrip(key, StoreFeature.commitTimestamp)) &&
-  // The ranges of absences depend on the time of the commit, so the client must know it.
+  // The ranges of absence conditions depend on the time of the commit, so the client needs its own timestamp if there
+  // are any.
   (onlyRead === undefined || onlyRead.emptyAt(onlyRead.ts).length === 0)
 
 /**
- * Prepares the next round of prewrites after a store has declined. No request of `txn` may be open.
+ * Prepares the next round of prewrites after a store has declined to obtain a timestamp. No request of `txn` may be in
+ * flight.
  *
- * A transaction that may have written must not wait for the scheduler, because it blocks others or has even committed. Its
- * next round learns of such a commit, and otherwise locks the keys for a second phase.
+ * A transaction that may have written must not wait for the scheduler, because its locks block other transactions, or
+ * it has even committed. Its `maxCommitTs` is lowered instead. The next round then either discovers that commit, or
+ * locks the keys for a second phase.
  */
 export const withoutStoreTimestamp = (
   open: OpenTransaction,

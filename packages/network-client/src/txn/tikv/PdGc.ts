@@ -1,6 +1,7 @@
 /**
- * The safe points of PD. Its main branch has barriers and a txn safe point. PD 7.5 and 8.5 have service safe points, and keep the txn
- * safe point in an etcd key. Source: pd `pkg/gc`; client-go `tikv/compatible_txn_safe_point_loader.go`.
+ * Reads and moves the GC safe points of PD, the scheduler of TiKV. PD's main branch has barriers and a txn safe point.
+ * PD 7.5 and 8.5 have service safe points instead, and keep the txn safe point in an etcd key. Source: pd `pkg/gc`;
+ * client-go `tikv/compatible_txn_safe_point_loader.go`.
  */
 import { etcdserverpb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -12,14 +13,14 @@ import type { Routing } from "../../routing/makeRouting.ts"
 import { accepted, keyspaceIdOf, scopeOf } from "../safePoints.ts"
 
 const savedSafePoint = "/tidb/store/gcworker/saved_safe_point"
-/** The names of the barriers that only `collectGarbage` may move. */
+/** The name prefix of the barriers that this library sets. `collectGarbage` may move these barriers, and no others. */
 export const ownPrefix = "reefkv-keep-"
 
 export interface GcState {
-  /** No read may begin below it. */
+  /** The timestamp below which no read may begin. */
   readonly txnSafePoint: bigint
   readonly gcSafePoint: bigint
-  /** Only of a keyspace with safe points of its own. */
+  /** The keyspace to which the state applies. It is only set for a keyspace with its own safe points. */
   readonly keyspaceScope?: pdpb.KeyspaceScope | undefined
 }
 
@@ -33,7 +34,7 @@ export class PdGc {
     this.routing = routing
   }
 
-  /** With `end`: the first key of that range. */
+  /** Reads a key from PD's etcd. If `end` is given, it reads the first key in `[key, end)`. */
   read(key: string, deadlineMs: number, end = "") {
     const request = etcdserverpb.RangeRequest.create({ key: toBytes(key), rangeEnd: toBytes(end), limit: 1 })
     return Effect.map(
@@ -60,7 +61,7 @@ export class PdGc {
       this.hasBarriers = false
     }
     const saved = yield* this.saved(deadlineMs)
-    // Some programs move only this one.
+    // Consider the GC safe point too, because some programs advance it without saving a txn safe point.
     const gcSafePoint = yield* pd.gcSafePoint(deadlineMs)
     return { gcSafePoint, txnSafePoint: later(saved, gcSafePoint) }
   })
@@ -69,7 +70,10 @@ export class PdGc {
     return Effect.map(this.read(savedSafePoint, deadlineMs), (found) => BigInt(found ? toText(found.value) : 0))
   }
 
-  /** Keeps the versions from `ts` on, or else as many as are left, and returns from where. */
+  /**
+   * Sets a barrier that keeps the versions from `ts` on. If the safe point has passed `ts`, the barrier is set at the
+   * safe point. Returns the barrier's timestamp.
+   */
   readonly keep = Effect.fnUntraced(
     { self: this },
     function* (name: string, ts: bigint, ttlMs: number, deadlineMs: number): Effect.fn.Return<bigint, KvError> {
@@ -98,7 +102,10 @@ export class PdGc {
     return Effect.flatMap(reply, accepted)
   }
 
-  /** Raises the txn safe point as far as the barriers allow. `blocker` contains the name of the lowest one. */
+  /**
+   * Raises the txn safe point toward `target`, as far as the barriers allow. The result's `blocker` contains the name
+   * of the lowest barrier.
+   */
   readonly announce = Effect.fnUntraced(
     { self: this },
     function* (
@@ -112,7 +119,7 @@ export class PdGc {
         const request = { header: undefined, keyspaceScope, target }
         const reply = yield* this.routing.pd.call(services.PD.methods.AdvanceTxnSafePoint, request, deadlineMs)
         if (!reply.header?.error?.message) return { ts: reply.newTxnSafePoint, blocker: reply.blockerDescription }
-        // Another collector may have been faster.
+        // The error does not matter if another collector has already passed the target.
         const ts = (yield* this.state(deadlineMs)).txnSafePoint
         if (ts < target) yield* accepted(reply)
         return { ts, blocker: "" }
@@ -126,10 +133,14 @@ export class PdGc {
     }
   )
 
-  /** Lets the stores delete. No lock of a transaction below `target` may be left. */
+  /**
+   * Advances the GC safe point, which lets the stores delete old versions. All locks of transactions below `target`
+   * must be resolved first.
+   */
   release({ keyspaceScope }: GcState, target: bigint, deadlineMs: number): Effect.Effect<void, KvError> {
     const { pd } = this.routing
-    // The older method accepts a target that another collector has passed.
+    // Use PD's older method for the cluster's safe point. It does not fail if another collector has already passed the
+    // target.
     if (keyspaceScope === undefined) return pd.advanceGcSafePoint(target, deadlineMs)
     const request = { header: undefined, keyspaceScope, target }
     return Effect.flatMap(pd.call(services.PD.methods.AdvanceGCSafePoint, request, deadlineMs), (reply) =>

@@ -1,9 +1,11 @@
 /**
- * TiKV answers a read below the safe point with what is left, and no read holds the safe point. So the client holds it in PD, and
- * compares with it after each read. Source: client-go `tikv/kv.go`, `CheckVisibility`.
+ * Protects reads on TiKV from garbage collection. TiKV answers a read below the safe point with whatever versions
+ * remain, and reads do not hold back the safe point. So the client sets a barrier in PD, and compares its timestamp
+ * with the safe point after each read. Source: client-go `tikv/kv.go`, `CheckVisibility`.
  *
- * All clients share one barrier for each minute of timestamps, with one TTL. So none shortens the hold of another, a client that
- * stops has nothing to remove, and their number does not grow with the clients.
+ * All clients share one barrier for each minute of timestamps, and use the same TTL. So no client shortens another
+ * client's protection, a client that stops has nothing to remove, and the number of barriers does not grow with the
+ * number of clients.
  */
 import { composeTimestamp, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
@@ -13,9 +15,12 @@ import { trustedMs } from "../safePoints.ts"
 import { PdGc } from "./PdGc.ts"
 
 const minuteMs = 60_000
-/** The default of `gc-life-time` after the last use, which can be a minute after the last renewal. */
+/**
+ * The TTL of a barrier: the default `gc-life-time`, plus one minute because the last read can come that long after the
+ * last renewal.
+ */
 export const barrierMs = 11 * minuteMs
-/** The default of `gc-hold-max`. */
+/** The longest time for which a reader can hold back garbage collection. It equals the default of `gc-hold-max`. */
 const holdMsMax = 24 * 60 * minuteMs
 
 export class ReadBarriers {
@@ -35,7 +40,7 @@ export class ReadBarriers {
     this.ageMsMax = historyMs + holdMsMax
   }
 
-  /** Keeps the versions of `ts`. Fails if they are known to be lost. */
+  /** Sets or renews the barrier that protects `ts`. Fails if the safe point is known to have passed `ts`. */
   hold(ts: bigint, deadlineMs: number): Effect.Effect<void, KvError> {
     const { pd, runner } = this.routing
     const renew = Effect.gen({ self: this }, function* () {
@@ -52,12 +57,13 @@ export class ReadBarriers {
     return this.after(renew, () => !this.isHeld(ts), ts)
   }
 
-  /** Fails unless the versions of `ts` were complete until now. */
+  /** Fails if versions that a read at `ts` needs may have been garbage-collected by now. */
   check(ts: bigint, deadlineMs: number): Effect.Effect<void, KvError> {
     return Effect.suspend(() => {
       if (ts === TIMESTAMP_MAX) return Effect.void
       const { runner } = this.routing
-      // Only `collectGarbage` passes a barrier, and it gives readers this time to notice.
+      // If a barrier protects `ts`, a safe point fetched within `trustedMs` is recent enough. Only `collectGarbage` can
+      // override a barrier, and it gives readers that long to notice.
       const sinceMs = runner.nowMs() - (this.isHeld(ts) ? trustedMs : 0)
       const ask = Effect.gen({ self: this }, function* () {
         const nowMs = runner.nowMs()
@@ -76,7 +82,9 @@ export class ReadBarriers {
     return ts >= this.heldTs && this.routing.runner.nowMs() < this.renewMs
   }
 
-  /** Compares `ts` with the safe point, after a request that concurrent callers share. */
+  /**
+   * Runs `request` if `isNeeded`, and then fails if `ts` is below the safe point. Concurrent callers share one request.
+   */
   private after(request: Effect.Effect<void, KvError>, isNeeded: () => boolean, ts: bigint) {
     const ifNeeded = <E>(work: Effect.Effect<void, E>) =>
       Effect.suspend(() => (ts >= this.safePoint && isNeeded() ? work : Effect.void))

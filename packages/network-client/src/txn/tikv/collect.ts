@@ -1,8 +1,10 @@
 /**
- * Garbage collection on TiKV, in the order of collectGarbage.ts: by a call, or in rounds for the option `tikvHistoryMs`.
+ * Garbage collection on TiKV, with the steps described in collectGarbage.ts. It runs on an explicit call, or in
+ * periodic rounds if the option `tikvHistoryMs` is set.
  *
- * Processes with the same value share a record in PD's etcd. The process that changes it first does the round, and saves its
- * progress, so that a series of short programs completes one. Each value has a barrier, so the longest value counts.
+ * Processes with the same `tikvHistoryMs` share a record in PD's etcd. The first process to update the record runs the
+ * round. It saves its progress there, so that a series of short-lived programs can complete a round. Each distinct
+ * `tikvHistoryMs` has its own barrier, so the longest history is kept.
  */
 import { composeTimestamp, EMPTY, etcdserverpb, hex, physicalMsOf, services } from "@reefkv/wire"
 import { Duration, Effect } from "effect"
@@ -16,29 +18,42 @@ import { type GcState, ownPrefix, PdGc } from "./PdGc.ts"
 import { barrierMs } from "./ReadBarriers.ts"
 
 const intervalMsMax = 600_000
-/** A round is saved this often. Another process continues it if it was not saved for `claimMs`. */
+/**
+ * The progress of a round is saved every `sliceMs`. Another process takes the round over if nothing was saved for
+ * `claimMs`.
+ */
 const sliceMs = 1_000
 const claimMs = 5_000
-/** The barrier of a value outlasts its last process by so many intervals. */
+/**
+ * The barrier for a `tikvHistoryMs` value stays for this many intervals after the last process with that value has
+ * stopped.
+ */
 const intervalsKept = 6
 const ownBarriersMax = 2_048
 const ownBarrier = new RegExp(`${ownPrefix}([\\w-]+)`)
 
 interface Round {
-  /** No process begins before this time of PD. */
+  /** The time, by PD's clock, before which no process may start or take over a round. */
   readonly dueMs: number
-  /** Of an unfinished round: its safe point, and in hex the key below which no older lock is left. */
+  /**
+   * The progress of an unfinished round. `ts` is its safe point, and `from` is the key, in hex, up to which old locks
+   * are resolved.
+   */
   readonly ts?: string
   readonly from?: string
 }
 
-/** The parts for all keys that share the safe points. */
+/** Returns a client for all keys that share the safe points: the keys of one keyspace, or of the whole cluster. */
 type PartsOf = (hasOwnSafePoints: boolean) => TxnParts
 
 const earlier = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 const before = (now: bigint, ms: number): bigint => composeTimestamp(Math.max(0, physicalMsOf(now) - ms), 0)
 
-/** A TiDB collects for the whole cluster, by a life time that only it knows. Source: pd `pkg/utils/keypath`; tidb `pkg/ddl/util`. */
+/**
+ * Returns true if a TiDB server is running, and fails if TiDB has used the cluster but is not running. TiDB collects
+ * garbage for the whole cluster, with a GC life time that only it knows. Source: pd `pkg/utils/keypath`; tidb
+ * `pkg/ddl/util`.
+ */
 const hasTidb = Effect.fnUntraced(function* (gc: PdGc, { keyspaceScope }: GcState, deadlineMs: number) {
   const root = keyspaceScope ? `/keyspaces/tidb/${keyspaceScope.keyspace?.value}/tidb` : "/tidb"
   if (yield* gc.read(`${root}/server/minstartts/`, deadlineMs, `${root}/server/minstartts0`)) return true
@@ -48,7 +63,10 @@ const hasTidb = Effect.fnUntraced(function* (gc: PdGc, { keyspaceScope }: GcStat
   return yield* new KvError({ reason: "refused", message })
 })
 
-/** As on ReefKV, the call passes the holds of readers, but not those of other services. */
+/**
+ * Collects garbage for an explicit call. As on ReefKV, the call overrides the barriers of readers, but not the barriers
+ * of other services.
+ */
 export const collectNow = Effect.fnUntraced(function* (
   parts: TxnParts,
   partsOf: PartsOf,
@@ -79,7 +97,7 @@ export const collectNow = Effect.fnUntraced(function* (
   return announced.ts
 })
 
-/** Does a round if one is due. Returns the time until the next look. */
+/** Runs a round of garbage collection if one is due. Returns the milliseconds until the next check. */
 export const collectIfDue = Effect.fnUntraced(function* (
   parts: TxnParts,
   partsOf: PartsOf,
@@ -100,7 +118,7 @@ export const collectIfDue = Effect.fnUntraced(function* (
 
   const offsetMs = physicalMsOf(now) - runner.nowMs()
   let revision = found?.modRevision ?? 0
-  /** False if another process has changed the record. */
+  /** Saves the round's progress with a compare-and-swap. Returns false if another process has changed the record. */
   const save = (progress: Omit<Round, "dueMs">, forMs: number): Effect.Effect<boolean, KvError> => {
     const { Compare, Compare_CompareTarget, PutRequest, TxnRequest } = etcdserverpb
     const key = toBytes(name)
@@ -124,7 +142,8 @@ export const collectIfDue = Effect.fnUntraced(function* (
   const target = before(now, historyMs)
   yield* gc.keep(`history-${historyMs}`, target, intervalsKept * intervalMs, limit())
   if (!(yield* hasTidb(gc, state, limit()))) {
-    // Readers may not have noticed a later one yet.
+    // Go no further than `target`, even if the announced safe point is later, because readers may not have noticed that
+    // safe point yet.
     const ts = earlier(last.ts === undefined ? (yield* gc.announce(target, limit())).ts : BigInt(last.ts), target)
     if (ts > state.gcSafePoint) {
       let from: Uint8Array | undefined = last.from === undefined ? EMPTY : Buffer.from(last.from, "hex")
