@@ -62,8 +62,8 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const transfer = new Transfer(index, () => store.readClockMs())
   const catchUp = outgoing.track(regionId, to.id, message.term, transfer)
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
-  // The worker calls `head` after it has taken the engine's snapshot, so the safe points and the range cover all
-  // deletes in that snapshot.
+  // The worker calls `head` after it has taken the engine's snapshot. So the safe points and the deleted range in the
+  // head cover all deletes in that snapshot.
   const head = (snapshot: Message["snapshot"]) => ({
     ...toRaftMessage(envelope, { ...message, snapshot: snapshot && withDeletedRange(store, snapshot) }),
     extraCtx: encodeSafePoints(store.safePoints.all())
@@ -100,7 +100,7 @@ const whyFailed = (answer: WorkerAnswer<number, unknown>): string | undefined =>
 
 const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
   if (!isCorruption(error) || peer.destroyed) return
-  // After a failed read, the next snapshot waits for a check instead.
+  // Pause only after proven corruption. After a failed read, the next snapshot waits for a recheck instead.
   if (error.isUnreadable !== true) peer.nextSnapshotMs = store.nowMs + damagePauseMs
   if (error.range === undefined) containReadDamage(store, error, peer.regionId)
   else containMismatches(store)
@@ -111,8 +111,9 @@ const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
 const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused", reason })
 
 /**
- * Receives the stream in the caller's fiber. This fiber does not change the store's state; it sends messages to the loop.
- * Succeeds when Raft has accepted the snapshot. The record is also removed if the stream breaks or the fiber is interrupted.
+ * Receives a snapshot stream in the caller's fiber, and succeeds when Raft has accepted the snapshot. This fiber does
+ * not change the store's state; it sends messages to the loop. If the stream breaks or the fiber is interrupted, the
+ * snapshot's record in `store.incoming` is removed.
  */
 export const receive = (
   store: StoreState,
@@ -207,7 +208,7 @@ const ask = <A>(
   Effect.callback((resume) => {
     const message = question((result) => resume(Effect.succeed(result)))
     const { mailbox } = store
-    // `snapshotReceivesMax` bounds the number of "snapshotStaged" messages.
+    // A "snapshotStaged" message bypasses the mailbox's limit, because `snapshotReceivesMax` bounds their number.
     const put = () =>
       message.type === "snapshotOpened" ? mailbox.offer(message, weightOf(message)) : mailbox.put(message)
     if (store.phase !== "running" || !put()) message.answer(refused("the store is not running or too busy"))
@@ -219,7 +220,7 @@ export const refuseSnapshot = (store: StoreState, message: StoreMessage, reason:
   store.answers.call(() => message.answer(refused(reason)))
 }
 
-/** Called in the loop. */
+/** Decides whether to accept a new snapshot stream. Called in the loop. */
 export const onSnapshotOpened = (
   store: StoreState,
   { head, answer }: Extract<StoreMessage, { type: "snapshotOpened" }>
@@ -235,7 +236,10 @@ export const onSnapshotOpened = (
   else store.answers.call(() => answer(opened))
 }
 
-/** Called in the loop. Repeats the checks, because the store may have changed while the chunks were received. */
+/**
+ * Passes a completely received snapshot to Raft. Called in the loop. It repeats the checks of `onSnapshotOpened`,
+ * because the store may have changed while the chunks were received.
+ */
 export const onSnapshotStaged = (
   store: StoreState,
   { head, staged, answer }: Extract<StoreMessage, { type: "snapshotStaged" }>
@@ -274,7 +278,10 @@ const refuse = (
   store.answers.call(() => answer(refused(reason)))
 }
 
-/** A snapshot does not create its peer: the leader's first heartbeat has done that before. */
+/**
+ * Returns why the addressed peer cannot take the snapshot, or undefined if it can. The peer must already exist: the
+ * leader's first heartbeat creates it, and a snapshot never does.
+ */
 const refuseReceiver = (store: StoreState, head: raft_serverpb.RaftMessage, index: number): string | undefined => {
   const peer = store.peers.get(head.regionId)
   if (peer === undefined || peer.id !== head.toPeer?.id)
@@ -296,9 +303,9 @@ const refuseRange = (
 }
 
 /**
- * Steps a rejected snapshot into Raft if this peer has already applied its index, because a response to the leader was lost.
- * Raft ignores the data and responds with the peer's last index. Without this response the leader could send the same snapshot
- * for ever: if the group cannot commit without this peer, the index of its snapshots does not rise.
+ * Steps a rejected snapshot into Raft if this peer has already applied its index. The leader sends such a snapshot if
+ * the peer's earlier response was lost. Raft ignores the data and responds with the peer's last index. Without this
+ * response the leader could send the same snapshot forever, if the group cannot commit new entries without this peer.
  */
 const answerApplied = (store: StoreState, head: raft_serverpb.RaftMessage): void => {
   const peer = store.peers.get(head.regionId)
@@ -343,7 +350,7 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
   store.outgoing.onClearing(staged.region)
   const task = { staged, alsoClear, source: source && takeSource(source, staged.region) }
   store.offLoop(store.services.workers.applySnapshot, task, (answer) => {
-    // Also needed if the peer must be destroyed, because its destruction has waited for this answer.
+    // Touch the peer in every case: a pending destruction has also waited for this result.
     store.touch(peer)
     // The merge target of a frozen peer has also waited for this answer.
     const target = peer.freeze && store.peers.get(peer.freeze.target.id)
@@ -368,7 +375,10 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
   })
 }
 
-/** The snapshot's data and the reset of the log are durable. Publishes the region, before the acknowledgement is sent. */
+/**
+ * Publishes the region after a snapshot. Called once the snapshot's data and the reset of the log are durable, and
+ * before the acknowledgement is sent.
+ */
 export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, bytes }: SnapshotInPlace): void => {
   const { regionId } = peer
   const { freeze, region } = store.incoming.get(regionId)!
@@ -379,7 +389,7 @@ export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, byte
   store.regions.change(peer, region, "replaced")
   peer.peerCache = undefined
   peer.lastConfChange = undefined
-  // The snapshot contains these entries.
+  // Drop the unapplied entries, because the snapshot already contains their effects.
   peer.applyBacklog = []
   peer.logBytes = 0
   peer.lastWriteIndex = applyState.appliedIndex

@@ -1,14 +1,15 @@
 /**
- * Finds a peer that was removed while its store was cut off. If the members that it knew were removed too, no peer
- * sends it a tombstone message. So a peer without a leader for `stalePeerCheckMs` asks the scheduler for its region. If
- * it is no member any more, it asks the present members, and the tombstone message of one of them destroys it.
+ * Detects a peer that was removed while its store was cut off. If all members that the peer knew were removed too, no
+ * member sends it a tombstone message. So a peer that has had no leader for `stalePeerCheckMs` asks the scheduler for
+ * its region. If the region no longer lists the peer, it asks the current members, and a tombstone message from any of
+ * them destroys it.
  *
- * The scheduler's answer is not enough: the members may not know yet that the removal is committed, and need this
- * peer's vote (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv `on_check_peer_stale_state`,
- * tikv/tikv#1003.
+ * The scheduler's answer alone is not enough: the members may not know yet that the removal is committed, and still
+ * need this peer's vote (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv
+ * `on_check_peer_stale_state`, tikv/tikv#1003.
  *
- * If the scheduler does not know the region, it may have merged into another one. The peer then asks all stores,
- * because it may not know the last members. Only the tombstone of a merged peer answers (mergeSource.ts).
+ * If the scheduler does not know the region, the region may have merged. The peer then asks all stores, because it may
+ * not know the region's last members. Only a store with the tombstone of a merged peer answers (mergeSource.ts).
  */
 import { epochOf, findPeerById, metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
@@ -17,7 +18,10 @@ import { sendExtra, sendTombstoneOf } from "./send.ts"
 
 const { MsgCheckStalePeer } = raft_serverpb.ExtraMessageType
 
-/** A halted or frozen peer asks sooner, because the store refuses snapshots of its range while the peer exists. */
+/**
+ * A halted or frozen peer asks the scheduler after at most this many election timeouts. It asks sooner than other peers
+ * because the store refuses snapshots of its range while it exists.
+ */
 const haltedElectionTimeouts = 5
 
 /** Called at each tick for awake and for damaged peers. */
@@ -32,7 +36,7 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
   const waitMs = isServing ? stalePeerCheckMs : Math.min(stalePeerCheckMs, haltedMs)
   if (peer.staleCheckPending || store.nowMs - peer.leaderHeardMs < waitMs) return
   peer.staleCheckPending = true
-  // The peer asks again after the same time, whatever the answer is.
+  // Restart the timer, so that the peer asks again after `waitMs`, whatever the answer is.
   const askedMs = store.nowMs
   peer.leaderHeardMs = askedMs
   store.offLoop(store.services.workers.lookUpRegion, peer.regionId, (answer) => {
@@ -48,14 +52,15 @@ const askStoresIfMerged = (store: StoreState, peer: Peer): void =>
     if (answer._tag !== "Done" || peer.destroyed) return
     for (const { id: storeId, state } of answer.value) {
       if (storeId === store.storeId || state === metapb.StoreState.Tombstone) continue
-      // No member has a higher confVer, so none mistakes the request for a report of this peer's removal.
+      // Claim the highest possible confVer, so that no live member concludes that this peer was removed
+      // (`answerStalePeer`).
       sendExtra(store, peer, metapb.Peer.create({ storeId }), MsgCheckStalePeer, Number.MAX_SAFE_INTEGER)
     }
   })
 
 /**
- * Only a newer membership without this peer proves that it was removed. The scheduler may know only an older
- * membership, to which a new peer did not belong yet.
+ * Asks the members of `region` to confirm the peer's removal, if `region` has a newer membership without the peer. An
+ * older membership proves nothing: the scheduler may not know yet that the peer was added.
  */
 const askMembersIfRemoved = (store: StoreState, regionId: RegionId, asked: Peer, region: metapb.Region): void => {
   const peer = store.peers.get(regionId)
@@ -67,8 +72,8 @@ const askMembersIfRemoved = (store: StoreState, regionId: RegionId, asked: Peer,
 }
 
 /**
- * Peer `from` was a member at `confVer`, and the scheduler has said that it was removed. Replies with a tombstone
- * message if the local peer has applied that removal.
+ * Answers a peer that suspects its own removal: `from` was a member at `confVer`, but the scheduler no longer lists it.
+ * Replies with a tombstone message if the local peer has applied the removal.
  */
 export const answerStalePeer = (store: StoreState, peer: Peer, from: metapb.Peer, confVer: number): void => {
   if (!peer.isInitialized || epochOf(peer.region).confVer <= confVer) return

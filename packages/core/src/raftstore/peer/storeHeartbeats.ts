@@ -1,6 +1,7 @@
 /**
- * Store heartbeats to the scheduler: disk, load, CPU, health, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
- * only its newest task, so the loop never waits for the scheduler.
+ * Store heartbeats to the scheduler: disk, load, CPU, health, damaged peers, and the mark of the directory
+ * (state/Run.ts). The worker that sends them keeps only the newest heartbeat, so the loop never waits for the
+ * scheduler.
  */
 import { EngineError } from "@reefkv/engine"
 import { type metapb, pdpb } from "@reefkv/wire"
@@ -13,7 +14,10 @@ import { checkDiskRoom, readStats } from "./diskRoom.ts"
 import { intervalSince } from "./heartbeats.ts"
 import { healthReport } from "./probes.ts"
 
-/** The interval has passed. If the mark must rise first, the loop sends the heartbeat after this pass's append. */
+/**
+ * Sends the periodic store heartbeat. If the directory's mark must be raised first, the loop sends the heartbeat after
+ * this pass has written the new mark.
+ */
 export const onStoreHeartbeatDue = (store: StoreState): void => {
   const { run } = store.services
   if (run.isWitnessed && run.hasAppended) run.isMarkDue = true
@@ -35,7 +39,8 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
   const roomBytes = checkDiskRoom(store, stats)
-  // `roomBytes` may already include free space inside the files.
+  // The free space inside the engine's files that `roomBytes` already includes. It must not be reported as reclaimable
+  // too.
   const reusedBytes = (roomBytes ?? 0) - (stats.availableBytes ?? 0)
   const { isAlone, report } = store.services.run
   if (isAlone) return
@@ -82,14 +87,14 @@ export const heartbeatStore = (store: StoreState): void => {
 }
 
 /**
- * After this time, a store with a hung disk stops sending heartbeats, so that the scheduler eventually replaces its
+ * A store with a hung disk stops sending heartbeats after this long, so that the scheduler eventually replaces its
  * replicas.
  */
 const stuckHeartbeatsMsMax = 300_000
 
 /**
- * Called by the timer at each tick that the loop has not handled. Without these heartbeats, a hung disk would look like
- * a dead process.
+ * Repeats the last heartbeat with current health data while the loop is blocked, so that a hung disk does not look like
+ * a dead process. Called by the timer at each tick that the loop has not handled.
  */
 export const heartbeatWhileStuck = (store: StoreState): void => {
   const { config, lastHeartbeat } = store
@@ -122,7 +127,8 @@ const onRunUnknown = (store: StoreState, rejected: metapb.StoreRun): void => {
   store.offLoop(workers.registerAgain, { ...run.report, highestId: rejected.highestId }, (answer) => {
     if (answer._tag === "Done") run.isWitnessed = true
     if (answer._tag !== "Failed") return
-    // An EngineError ends the store. After an error of the scheduler, the next heartbeat leads here again.
+    // An EngineError stops the store. A scheduler error is ignored, because the next rejected heartbeat retries the
+    // registration.
     const error = Cause.squash(answer.cause)
     if (error instanceof EngineError || Cause.hasDies(answer.cause)) throw error
   })

@@ -14,7 +14,10 @@ import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { sendTombstoneOf } from "./send.ts"
 
-/** In election timeouts. A cut link wakes the peer after 1.5 of them (hibernate.ts); the rest allows for lost messages. */
+/**
+ * Tombstone messages are resent for this many election timeouts. A link that stays cut wakes the removed peer after 1.5
+ * election timeouts (hibernate.ts); the remaining time allows for lost messages.
+ */
 const resendElectionTimeouts = 10
 
 /** Called on the leader after each conf change. `before` is the region before the change. */

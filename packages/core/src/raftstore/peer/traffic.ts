@@ -1,6 +1,7 @@
 /**
- * The leader of a busy region samples its keys (state/KeySampler.ts), and sends heartbeats more often. With them the scheduler
- * finds hot regions within seconds, and decides whether to move or to split them. A quiet region costs one counter.
+ * The leader of a busy region samples the accessed keys (state/KeySampler.ts), and sends region heartbeats more often.
+ * This lets the scheduler find hot regions within seconds, and decide whether to move or to split them. For a quiet
+ * region the only cost is one counter.
  */
 import { epochOf } from "@reefkv/wire"
 import { KeySampler } from "../state/KeySampler.ts"
@@ -9,7 +10,7 @@ import type { StoreState } from "../state/StoreState.ts"
 import { heartbeatNow } from "./heartbeats.ts"
 
 export const trafficWindowMs = 1_000
-/** Keys read and written in one window. */
+/** A region is busy if at least this many keys are read and written in one window. */
 const busyKeysMin = 100
 const windowsPerHeartbeat = 2
 

@@ -1,4 +1,7 @@
-/** Reports the differences between replicas that halt no replica, and the replicas that an older release has halted without a majority. */
+/**
+ * Reports the results of consistency checks that need an operator: replicas that differ without a majority, and
+ * replicas that an older release has halted only because they differed from the leader.
+ */
 import { findPeerById, type metapb, type RegionId } from "@reefkv/wire"
 import { isHaltedByLeaderHash } from "../disk/resumeHalted.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -6,7 +9,7 @@ import type { StoreState } from "../state/StoreState.ts"
 
 const namedRegionsMax = 5
 
-/** The replicas differ at `index`, and no majority is known. `hashes` says which store has which hash. */
+/** Reports that the replicas differ at `index`, and that no hash has a majority. `hashes` lists each store's hash. */
 export const reportUndecided = (store: StoreState, peer: Peer, index: number, hashes: string): void => {
   const { regionId } = peer
   store.checks.undecided.set(regionId, peer.region.peers)
@@ -15,11 +18,14 @@ export const reportUndecided = (store: StoreState, peer: Peer, index: number, ha
   store.emit({ type: "ReplicasDiffer", storeId: store.storeId, regionId, index, hashes })
 }
 
-/** The notices for the store's heartbeat. The status shows them even if the scheduler runs an older release. */
+/**
+ * Returns the notices about differing replicas for the store's heartbeat. The cluster status shows them even if the
+ * scheduler runs an older release.
+ */
 export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
   const undecided = [...store.checks.undecided].flatMap(([regionId, compared]) => {
     const region = store.peers.get(regionId)?.region
-    // A replica that was removed since may have been the one that differed.
+    // Drop the notice if a compared replica has been removed since, because it may have been the differing replica.
     return region !== undefined && compared.every(({ id }) => findPeerById(region, id)) ? [regionId] : []
   })
   const halted = [...store.damagedRegionIds].filter((id) => isHaltedByLeaderHash(store.peers.get(id)?.damaged))

@@ -1,20 +1,22 @@
 /**
- * Another store did not receive messages. If its connection was closed, its process has probably ended, and the regions that it led need
- * another leader. Their followers then do not wait for the rest of their election timeouts:
+ * Handles the transport's report that messages to another store were lost. If the connection was closed, that store's
+ * process has probably ended, and the regions that it led need new leaders. Their followers then skip the random part
+ * of their election timeout:
  *
- *   1. Store A is killed. Its leaders have sent heartbeats up to `heartbeatTicks` before.
- *   2. Stores B and C see the end of their connections to A.
- *   3. After `electionTicks` without a message of A, when no vote can break its lease, one voter of each region campaigns.
- *   4. If that one cannot win, because its log is behind, the next voter follows `staggerTicks` later.
+ * 1. Store A is killed. Its leaders sent their last heartbeats up to `heartbeatTicks` earlier.
+ * 2. Stores B and C see their connections to A close.
+ * 3. After `electionTicks` without a message from A, its leases have expired, and one voter of each region campaigns.
+ * 4. If that voter cannot win because its log is behind, the next voter campaigns `staggerTicks` later.
  *
- * Without step 2 the wait is up to twice as long, and longer still if two voters campaign at the same time.
+ * The ordinary election timeout is up to twice as long, and the wait is longer still if two voters campaign at the same
+ * time.
  */
 import { isVoter, type StoreId } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { wakePeersOf } from "./hibernate.ts"
 
-/** Longer than an election takes. */
+/** The delay between the campaigns of two voters. It is longer than an election takes. */
 const staggerTicks = 2
 
 export const onUnreachable = (
@@ -24,7 +26,7 @@ export const onUnreachable = (
   store.stopping?.unreachable.add(storeId)
   wakePeersOf(store, storeId)
   for (const peer of store.peers.values()) {
-    // Messages may be lost, so a leader probes its peers there again.
+    // Messages may have been lost, so a leader goes back to probing its followers on that store.
     if (peer.isLeader) {
       for (const one of peer.region.peers) if (one.storeId === storeId) peer.raft.reportUnreachable(one.id)
     } else if (isClosed && peer.leader?.storeId === storeId)
@@ -33,8 +35,9 @@ export const onUnreachable = (
 }
 
 /**
- * The position of this peer among the remaining voters. Which one is first depends on the region, to spread the new
- * leaders. Ids of regions are often multiples of the same number, so their bits are mixed.
+ * Returns this peer's position in the order in which the remaining voters campaign. The order is rotated by a hash of
+ * the region id, to spread the new leaders over the stores. The plain id would not do, because region ids are often
+ * multiples of the same number.
  */
 const campaignPositionOf = ({ id, leader, region, regionId }: Peer): number => {
   const voters = region.peers.filter((peer) => isVoter(peer) && peer.id !== leader?.id)

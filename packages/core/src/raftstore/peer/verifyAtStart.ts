@@ -12,7 +12,7 @@ import { verifyInBackground } from "../workers/verifyInBackground.ts"
 import { containReadDamage } from "./damage.ts"
 import { onMismatchFound } from "./mismatch.ts"
 
-/** The check must not compete with the first requests. */
+/** The delay before the check begins, so that it does not compete with the first requests. */
 const verifyAfterMs = 1_000
 
 export const verifyAtStart = Effect.fnUntraced(function* (store: StoreState) {
@@ -30,7 +30,8 @@ export const verifyAtStart = Effect.fnUntraced(function* (store: StoreState) {
   yield* checkData(
     Effect.fnUntraced(function* (cf, options) {
       if ((yield* verify(cf, options)) === undefined) return
-      // An unreadable page has ended the check. Find the regions that have such pages, and check the others.
+      // An unreadable page has aborted the check. Check region by region, so that only the regions with such pages are
+      // skipped and reported.
       for (const { endKey, id, startKey } of [...store.regions.all()]) {
         const unreadable = yield* verify(cf, { range: { start: startKey, end: endKey } }, id)
         if (unreadable !== undefined) report(store, unreadable, id)
@@ -51,7 +52,7 @@ const report = (store: StoreState, error: EngineError, regionId: RegionId | unde
     const { cf, key } = error
     try {
       if (cf === undefined || key === undefined) throw error
-      // The value may have been replaced since the check read it.
+      // Read the value again, because it may have been overwritten since the check found it corrupt.
       store.engine.latest.scan(cf, { start: key, end: nextKey(key), limit: 1 }, () => {})
     } catch (found) {
       if (!containReadDamage(store, found, regionId)) throw found

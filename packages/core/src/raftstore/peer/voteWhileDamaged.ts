@@ -12,7 +12,10 @@ import type { StoreState } from "../state/StoreState.ts"
 
 const { MsgAppend, MsgHeartbeat, MsgRequestPreVote, MsgRequestVote } = eraftpb.MessageType
 
-/** An ordinary election ends sooner, so a single damaged replica stays halted. Safety does not depend on this time. */
+/**
+ * A halted peer votes again after its region has had no leader for this many election timeouts. An ordinary election
+ * ends sooner, so a single damaged replica stays halted. Safety does not depend on this time.
+ */
 const leaderlessElectionTimeouts = 3
 
 /** Called for each Raft message to a halted peer. */
@@ -23,7 +26,7 @@ export const voteIfLeaderless = (store: StoreState, peer: Peer, type: eraftpb.Me
   peer.leaderlessSinceTick ??= store.tick
   if (store.tick - peer.leaderlessSinceTick < leaderlessElectionTimeouts * store.config.electionTicks) return
   peer.voting = { handOvers: 0, nextHandOverTick: 0 }
-  // The scheduler counts this peer as lost until it hears otherwise.
+  // Send a store heartbeat soon, because the scheduler counts this voter as lost until a heartbeat says that it votes.
   store.nextStoreHeartbeatMs = store.nowMs
   store.touch(peer)
 }

@@ -9,7 +9,10 @@ import type { SafePoint } from "../contract/RegionObserver.ts"
 import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 
 const ascii = new TextEncoder()
-/** The loop and the snapshot streams write their batches in any order, so each has its own record. */
+/**
+ * The log and snapshots store their safe points under separate keys, because their batches can be written in any order,
+ * and an older value must not overwrite a newer value.
+ */
 const keys = { log: ascii.encode("store/safe-points/log"), snapshot: ascii.encode("store/safe-points/snapshot") }
 
 export class AppliedSafePoints {
@@ -27,7 +30,10 @@ export class AppliedSafePoints {
     return Array.from(this.load(), ([keyspaceId, ts]) => ({ keyspaceId, ts }))
   }
 
-  /** `batch` must be written before the data from which versions were deleted, or with it. */
+  /**
+   * Raises the safe points, and adds their record to `batch`. The batch must be written no later than the deletes, or
+   * the snapshot data, that the safe points cover.
+   */
   raise(points: ReadonlyArray<SafePoint>, source: keyof typeof keys, batch: WriteBatch): void {
     raiseIn(this.load(), points)
     batch.put("raft", keys[source], encodeSafePoints(this.all()))
@@ -44,7 +50,7 @@ export class AppliedSafePoints {
       } catch (error) {
         // A damaged record must not stop the store: the scheduler has the same safe points, and the next deletes write it again.
         if (!isProvenDamage(error) && !isFailedRead(error)) throw error
-        // The next call reads again.
+        // After a failed read, the next call tries again.
         if (isFailedRead(error)) isLoaded = false
       }
     }

@@ -16,7 +16,7 @@ export class ApplyPass {
   readonly batch: WriteBatch = new WriteBatch()
   /** True if the batch contains a tombstone, a split, a merge or a damage record, and so must be synced. */
   sync = false
-  /** Keys plus values of all puts. */
+  /** The total size of the keys and values of all puts. */
   bytes = 0
   /** Number of write commands; a `deleteRange` counts as one. */
   keys = 0
@@ -29,7 +29,7 @@ export class ApplyPass {
 /** What an applied entry changes outside the engine, once the batch is written. */
 export type AfterApply =
   | { readonly type: "split"; readonly outcome: SplitOutcome }
-  /** PrepareMerge with a `freeze`, RollbackMerge without. */
+  /** A PrepareMerge if `freeze` is set, otherwise a RollbackMerge. */
   | {
       readonly type: "freeze"
       readonly region: metapb.Region
@@ -66,7 +66,7 @@ export class PeerApply {
   removed = false
   /** Entries for the next pass: the batch must be written before they are applied. */
   rest: ReadonlyArray<Entry> = []
-  /** In the order of the entries. */
+  /** The changes to publish after the batch is written, in the order of their entries. */
   readonly after: Array<AfterApply> = []
   /** The applied entries that this peer proposed, with the result for their callers. Undefined stands for success. */
   readonly finished: Array<{ readonly proposal: Proposal; readonly result: AdminDone | RegionError | undefined }> = []
@@ -82,13 +82,13 @@ export class PeerApply {
     this.truncatedTerm = truncatedTerm
   }
 
-  /** `view` has the state before this pass. */
+  /** Returns the lineage after the entries applied so far. `view` must have the state from before this pass. */
   lineageIn(view: ReadView): Lineage {
     return this.lineage ?? readLineage(view, this.peer.region, this.peer)
   }
 }
 
-/** `stop`: later entries of the region are applied in the next pass. */
+/** The result of applying an admin entry. With `stop`, the region's later entries wait for the next pass. */
 export interface AdminOutcome {
   readonly result: AdminDone | RegionError
   readonly stop?: boolean

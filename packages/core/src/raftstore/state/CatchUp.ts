@@ -12,11 +12,15 @@
 import type { PeerId, RegionId } from "@reefkv/wire"
 import { slowTransferMs, type Transfer } from "../workers/snapshot/Transfer.ts"
 
-/** After this many failures, an attempt counts as progress only when it gets further than all earlier ones. */
+/**
+ * After this many failures, an attempt counts as progress only once it has sent more bytes than every earlier attempt.
+ */
 const freeFailures = 3
 /** The pause between attempts that have kept failing for `slowTransferMs`. Earlier failures are retried at once. */
 const retryPauseMs = 2_000
-/** The longest pause after an attempt that the writes have outrun. */
+/**
+ * The longest pause after an attempt was outrun, which means that the log was truncated before the peer had caught up.
+ */
 const outrunPauseMsMax = 10 * 60_000
 
 export class CatchUp {
@@ -28,8 +32,8 @@ export class CatchUp {
   /** The current or last attempt. */
   transfer: Transfer
   /**
-   * The peer needs the entries after this index. While `failed`: the index that it must reach to no longer need a
-   * snapshot.
+   * The index after which the peer needs entries. In phase `failed`, it is instead the index that the peer must reach
+   * to no longer need a snapshot.
    */
   private reached = 0
   progressMs: number
@@ -38,15 +42,15 @@ export class CatchUp {
   failures = 0
   /** The reason of the last failure. */
   failure = ""
-  /** The number of attempts that the writes have outrun. */
+  /** The number of attempts that failed because writes filled the log faster than the peer caught up. */
   outruns = 0
   private seenBytes = 0
   private furthestBytes = 0
   private firstFailureMs: number | undefined
   private pausedUntilMs = 0
   /**
-   * Set during the pause after the writes have outrun an attempt. Describes the leader's last write: if no other write
-   * follows within `quietMs`, the pause ends early.
+   * The leader's last write, tracked only during the pause after an outrun attempt. If no further write follows within
+   * `quietMs`, the pause ends early.
    */
   private lastWrite: { index: number; atMs: number; readonly quietMs: number } | undefined
   /** While `replaying`: the index that the peer is to reach next, and when it was chosen. */
@@ -103,8 +107,8 @@ export class CatchUp {
   }
 
   /**
-   * The log is about to be truncated up to `index`, past the entries that the peer needs. The pause is as long as the lost
-   * attempt, and doubles with each further one.
+   * Fails the attempt because the log is about to be truncated up to `index`, past the entries that the peer needs. The
+   * pause before the next attempt is as long as the failed attempt took, and doubles with each further outrun.
    */
   onOutrun(reason: string, index: number, nowMs: number): void {
     this.onFailed(reason, nowMs)
@@ -114,7 +118,10 @@ export class CatchUp {
     this.lastWrite = { index, atMs: nowMs, quietMs: Math.min(attemptMs, slowTransferMs) }
   }
 
-  /** Ends the pause after an outrun when the writes have stopped, as they do if the region needs this peer for its quorum. */
+  /**
+   * Ends the pause after an outrun early if the writes have stopped. They stop, for example, if the region needs this
+   * peer for its quorum.
+   */
   watchWrites(lastWriteIndex: number, nowMs: number): void {
     const { lastWrite } = this
     if (lastWrite === undefined) return
@@ -125,8 +132,9 @@ export class CatchUp {
   }
 
   /**
-   * Call it while the leader's log has the entry after `match`. Returns true if the peer has caught up: within `roundMs` it has
-   * received all entries that the leader had applied at the start of that time. Source: Raft thesis, 4.2.1.
+   * Records the peer's match index. Call it only while the leader's log has the entry after `match`. Returns true if
+   * the peer has caught up: it took at most `roundMs` to receive all entries that the leader had applied at the start
+   * of the round. Source: Raft thesis, 4.2.1.
    */
   onMatch(match: number, appliedIndex: number, roundMs: number, nowMs: number): boolean {
     if (match < this.reached) return false
@@ -135,7 +143,7 @@ export class CatchUp {
       this.activeMs = nowMs
     }
     this.reached = match
-    // A snapshot can arrive although its sender saw a failure.
+    // This also ends the phase `failed`, because a snapshot can arrive although its sender saw a failure.
     this.phase = "replaying"
     const { round } = this
     if (match >= appliedIndex) return true

@@ -15,7 +15,7 @@ export interface RegionCheck {
   hash: Uint8Array | undefined
   /** How long hashing has occupied the thread. Set when the worker ends, even without a hash. */
   busyMs: number | undefined
-  /** From a `verifyHash` entry that was applied before this replica's hash was ready. */
+  /** The hash from a `verifyHash` entry that was applied before this replica's own hash was ready. */
   expected: Uint8Array | undefined
   /** True if the hash in the `verifyHash` entry is marked as that of a majority. */
   hasMajority: boolean
@@ -25,7 +25,7 @@ export interface RegionCheck {
 export interface LedCheck {
   /** The region's fingerprint at the start of the check; see `stateOf` in command/consistency/rounds.ts. */
   readonly state: string
-  /** Checks that were started in this state. */
+  /** The number of checks that were started with this fingerprint. */
   readonly attempts: number
   isComplete: boolean
 }
@@ -45,7 +45,7 @@ export class ConsistencyChecks {
   isProposing = false
   private readonly checks = new Map<RegionId, RegionCheck>()
 
-  /** A hash is wanted at `index`. A hash for an older index that is not ready yet will be ignored. */
+  /** Starts a check at `index`. If the hash of an earlier check is still being computed, its result will be ignored. */
   onComputeHash(regionId: RegionId, index: number): RegionCheck {
     const check: RegionCheck = {
       index,
@@ -59,7 +59,10 @@ export class ConsistencyChecks {
     return check
   }
 
-  /** Undefined if the replica has restarted or received a snapshot since `index`, or if a newer check has begun. */
+  /**
+   * Returns the check at `index`. Returns undefined if the replica has restarted or received a snapshot since, or if a
+   * newer check has begun.
+   */
   at(regionId: RegionId, index: number): RegionCheck | undefined {
     const check = this.checks.get(regionId)
     return check?.index === index ? check : undefined
@@ -73,7 +76,10 @@ export class ConsistencyChecks {
     return verdictOf(check)
   }
 
-  /** `verifyHash` was applied. Undefined if this replica has no hash for `index`, or none yet: `onHashed` then returns the verdict. */
+  /**
+   * Compares this replica's hash with that of an applied `verifyHash` entry. Returns undefined if the replica has no
+   * hash for `index`. If the hash is still being computed, `onHashed` returns the verdict later.
+   */
   onVerifyHash(regionId: RegionId, index: number, hash: Uint8Array, isMajority = false): Verdict | undefined {
     const check = this.at(regionId, index)
     if (check === undefined || (check.hasMajority && !isMajority)) return undefined
@@ -88,7 +94,7 @@ export class ConsistencyChecks {
     return check?.hash === undefined ? undefined : { index: check.index, hash: check.hash }
   }
 
-  /** The peer was destroyed, or a snapshot replaced its data. */
+  /** Drops the region's records. Called when its peer is destroyed, or a snapshot replaces its data. */
   forget(regionId: RegionId): void {
     for (const records of [this.checks, this.rounds, this.led, this.undecided]) records.delete(regionId)
   }

@@ -34,12 +34,12 @@ export class Counters {
   /** The number of checks led by this store that compared all replicas, and the number that did not. */
   consistencyChecks = 0
   consistencyChecksIncomplete = 0
-  /** Replicas differed, and no majority was known. */
+  /** The number of checks in which the replicas differed and no hash had a majority. */
   consistencyChecksUndecided = 0
   hibernations = 0
   bytesWritten = 0
   keysWritten = 0
-  /** Estimated. */
+  /** An estimate: the keys read times their region's average size per key. */
   bytesRead = 0
   keysRead = 0
 

@@ -14,7 +14,10 @@ export class GarbageRanges {
   delete(range: KeyRange): void {
     this.ranges.delete(range)
   }
-  /** The reason to reject a snapshot of `region`, or undefined: the worker would delete the new data too. */
+  /**
+   * Returns a reason to reject a snapshot of `region` if it overlaps a range that is being deleted, because the worker
+   * would delete the new data too.
+   */
   refusal(region: metapb.Region): string | undefined {
     for (const { start, end } of this.ranges) {
       if (rangesOverlap(region.startKey, region.endKey, start, end)) {

@@ -1,33 +1,44 @@
 /**
- * Decides how long a store under load gathers writes into a batch, if other stores lead busy regions too.
+ * Decides how long a store under load gathers writes into a batch (group commit), if other stores lead busy regions
+ * too.
  *
- * With one leader, all callers are answered together, and their next writes share one entry and one sync. With three
- * leaders, the answers of each store are divided among all stores again, so the batches stay small. Each store also
- * syncs once for its own batch, and once for the batch of each other leader. So such a store works in rounds:
+ * With one leading store, all callers are answered together, so their next writes share one entry and one sync. With
+ * three leading stores, the callers that one store answers send their next writes to all three, so the batches stay
+ * small. Each store also syncs once for its own batch, and once for the batch of each other leader. To avoid that, a
+ * store works in rounds:
  *
- *   1. It holds new writes until about as many have arrived as it usually has open.
- *   2. It proposes them and sends the entries, but does not write its log yet.
- *   3. When the entries of the other leaders have arrived too, it writes all of them with one sync.
+ * 1. It holds new writes until about as many have arrived as it usually has in flight.
+ * 2. It proposes them and sends the entries, but does not write its log yet.
+ * 3. When the entries of the other leaders have arrived too, it writes all of them with one sync.
  *
- * All stores then answer at about the same time, which keeps the callers together. Nothing waits on a store with few
- * writes, with very many or large ones, or without other busy leaders. A round has a time limit. If most rounds reach
- * it, the callers do not wait for each other's answers, and the store stops gathering for a while.
+ * All stores then answer at about the same time, so the callers' next writes arrive together again. A store does not
+ * gather if it has few writes, very many or large writes, or no other busy leaders. A round has a timeout. If most
+ * rounds time out, the callers evidently do not send in step, and the store stops gathering for a while.
  *
- * Only Raft messages overtake a held write: any other message ends the round. loop/gather.ts carries the decisions out.
+ * Only Raft messages overtake a held write: any other message ends the round. loop/gather.ts executes these decisions.
  */
 import { eraftpb, type StoreId } from "@reefkv/wire"
 import type { OpenWrites } from "./OpenWrites.ts"
 import type { StoreMessage } from "./storeMessage.ts"
 
-/** With fewer open writes the store has time to spare, and a wait would only add latency. */
+/**
+ * The minimum number of writes in flight for gathering. With fewer, the store has time to spare, and waiting would only
+ * add latency.
+ */
 export const gatheredWritesMin = 8
-/** Above either bound, the fixed costs of a pass are small compared with its work. */
+/**
+ * The maximum number and size of the writes in flight for gathering. Above either bound, the fixed costs of a pass are
+ * already small compared with its work.
+ */
 export const gatheredWritesMax = 128
 export const gatheredBytesMax = 64 * 1024
 /** A round may take this many times as long as a write takes from its proposal to its answer, and at most `roundMsMax`. */
 const roundPerWriteTime = 2
 export const roundMsMax = 10
-/** The share of the usual writes that step 1 waits for. The writes of a round are not divided evenly among the stores. */
+/**
+ * Step 1 waits for this fraction of the usual number of writes. It is below 1 because the writes of a round are not
+ * divided evenly among the stores.
+ */
 const awaitedShare = 0.75
 /** A source of writes counts as busy for this long after its last write. */
 export const busyMs = 50
@@ -67,8 +78,8 @@ export class Gathering {
   }
 
   /**
-   * Step 1. Takes the messages of a pass, and returns those to handle now: either without the writes, or together with
-   * the held writes.
+   * Step 1. Returns the messages of a pass that the loop should handle now. While the round waits for more writes, the
+   * writes are held back. Otherwise the result also includes the writes that were held earlier.
    */
   select(taken: ReadonlyArray<StoreMessage>, nowMs: number, isStopping: boolean): ReadonlyArray<StoreMessage> {
     let writes = this.held.length
@@ -112,7 +123,7 @@ export class Gathering {
     if (this.arrived.size > 0) this.arrived.clear()
   }
 
-  /** An entry of this store was committed `ms` after its proposal. */
+  /** Records that an entry of this store was committed `ms` after its proposal. */
   onCommitted(ms: number): void {
     this.usualWriteMs += (Math.min(ms, roundMsMax) - this.usualWriteMs) * averageWeight
   }
@@ -130,7 +141,7 @@ export class Gathering {
       if (message.entries.length === 0) continue
       this.leaders.set(fromPeer.storeId, nowMs)
       this.arrived.add(fromPeer.storeId)
-      // The messages of one batch are from one store.
+      // One append is enough, because all messages of a batch come from the same store.
       return
     }
   }

@@ -3,14 +3,17 @@ import { confStateOf } from "../codec/confState.ts"
 
 /** The hashes that the replicas of a region have reported for one log index. See command/consistency/rounds.ts. */
 export class HashRound {
-  /** The region as of `index`. Its voters decide. */
+  /** The region as of `index`. Its voters determine the majority. */
   readonly region: metapb.Region
   readonly index: number
   readonly isPeriodic: boolean
   readonly sinceTick: number
   /** Whether the majority's hash is in the log. */
   verdict: "none" | "proposed" | "applied" = "none"
-  /** Undefined for a replica that has answered that it has no hash for this index. */
+  /**
+   * The hash that each replica has reported. It is undefined if the replica answered that it has no hash for this
+   * index.
+   */
   private readonly answers = new Map<PeerId, Uint8Array | undefined>()
 
   constructor(region: metapb.Region, index: number, isPeriodic: boolean, sinceTick: number) {
@@ -20,7 +23,7 @@ export class HashRound {
     this.sinceTick = sinceTick
   }
 
-  /** Only members count, each with the first hash that it reports. */
+  /** Records a replica's answer. Non-members are ignored, and a member's first hash is final. */
   add(peerId: PeerId, hash: Uint8Array | undefined): void {
     if (this.answers.get(peerId) === undefined && this.region.peers.some(({ id }) => id === peerId)) {
       this.answers.set(peerId, hash)
@@ -44,7 +47,10 @@ export class HashRound {
     return reports.some(({ hash }) => !equalBytes(hash, reports[0]!.hash))
   }
 
-  /** The hash of more than half of all voters; in a joint configuration, of both the old and the new voters. */
+  /**
+   * The hash that more than half of all voters have, if any. A joint configuration needs a majority of both its old and
+   * its new voters.
+   */
   get majority(): Uint8Array | undefined {
     const { voters, votersOutgoing } = confStateOf(this.region)
     const { reports } = this

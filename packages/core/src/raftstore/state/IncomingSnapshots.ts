@@ -37,7 +37,7 @@ export type IncomingProgress =
       readonly state: "inPlace"
       readonly ready: Ready
       readonly applyState: ApplyState
-      /** Keys plus values. */
+      /** The total size of the snapshot's keys and values. */
       readonly bytes: number
     }
   | { readonly state: "failed" }
@@ -49,7 +49,7 @@ export interface IncomingSnapshot extends MergeRecords {
   readonly regionId: RegionId
   /** The region at the snapshot's index. */
   readonly region: metapb.Region
-  /** As in the Raft message: metadata and manifest. */
+  /** The snapshot as the Raft message carries it: metadata and manifest, without the data. */
   readonly snapshot: Snapshot
   readonly lineage: Lineage | undefined
   readonly progress: IncomingProgress
@@ -143,15 +143,18 @@ export class IncomingSnapshots {
     known.progress = to
   }
 
-  /** Either the new data is published, or the stream has ended without a staged snapshot and its staging keys are deleted. */
+  /**
+   * Removes the record. Called when the new data is published, or when the stream has ended without a staged snapshot
+   * and its staging keys are deleted.
+   */
   close(regionId: RegionId): void {
     this.assertInLoop()
     this.byRegion.delete(regionId)
   }
 
   /**
-   * The region's peer was destroyed, and the batch of its tombstone deleted the staging keys. If the stream is still open, it
-   * may write more: its fiber deletes these keys, and the record stays until then.
+   * Called when the region's peer was destroyed, which also deleted its staging keys. A stream that is still open may
+   * write more staging keys. Its record then stays until the stream's fiber has deleted them.
    */
   onDestroyed(regionId: RegionId): void {
     const state = this.stateOf(regionId)

@@ -1,13 +1,13 @@
 /**
- * Finds the key at which the traffic of a busy region divides. It samples the keys that are read and put, in windows of
- * about a second. The samples of one window propose a key, and those of the next must confirm it. So there is no key if
- * one key has nearly all the traffic, or if the traffic moves through the region, as in an import. A split would not
- * divide the traffic in either case.
+ * Finds a split key that divides the traffic of a busy region evenly. It samples the keys that are read and put, in
+ * windows of about a second. The samples of one window propose a key, and the samples of the next window must confirm
+ * it. So no split key is found if a single key has nearly all the traffic, or if the traffic moves through the region,
+ * as in an import. A split would not help in either case.
  */
 import { compareBytes, copyBytes } from "@reefkv/wire"
 import { userKeyOf } from "../workers/splitCheck.ts"
 
-/** Per window. */
+/** The target, minimum and maximum number of samples per window. */
 const samplesWanted = 64
 const samplesMin = 16
 const samplesMax = 4 * samplesWanted
@@ -18,34 +18,37 @@ export class KeySampler {
   /** The version of the region whose keys are sampled. */
   readonly version: number
   windows = 0
-  /** Confirmed by the last window. */
+  /** The split key, if the last window has confirmed one. */
   splitKey: Uint8Array | undefined
   private proposed: Uint8Array | undefined
   private samples: Array<Uint8Array> = []
   /** The mean number of keys from one sample to the next. */
   private stride = 1
   private untilSample = 1
-  /** The distance between samples varies, because a fixed distance could hit the same key in every batch. */
+  /**
+   * The state of the random numbers that vary the distance between samples. A fixed distance could hit the same key in
+   * every batch.
+   */
   private seed = 1
 
   constructor(version: number) {
     this.version = version
   }
 
-  /** True if one of these keys must be passed to `sample`. */
+  /** Counts accessed keys. Returns true if a sample is due: the caller must then pass these keys to `sample`. */
   count(keys: number): boolean {
     this.untilSample -= keys
     return this.untilSample <= 0
   }
 
-  /** Takes one of the keys. */
+  /** Samples one of the keys at random. */
   sample(keys: ReadonlyArray<Uint8Array>): void {
     this.untilSample = 1 + this.below(2 * this.stride - 1)
     const key = keys[this.below(keys.length)]
     if (key !== undefined && this.samples.length < samplesMax) this.samples.push(copyBytes(userKeyOf(key)))
   }
 
-  /** `keys`: how many were read and written in the window. */
+  /** Ends a sampling window in which `keys` keys were read and written. */
   endWindow(keys: number): void {
     const { proposed } = this
     const samples = this.samples.length < samplesMin ? [] : this.samples.sort(compareBytes)
@@ -58,8 +61,8 @@ export class KeySampler {
   }
 
   /**
-   * A linear congruential generator. The store's own random numbers decide elections, and sampling must not affect
-   * them.
+   * Returns a random integer below `bound`, from a linear congruential generator. The store's own random numbers are
+   * not used, because they decide elections, which sampling must not affect.
    */
   private below(bound: number): number {
     this.seed = (Math.imul(this.seed, 1_664_525) + 1_013_904_223) >>> 0

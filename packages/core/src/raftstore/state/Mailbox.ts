@@ -42,9 +42,9 @@ export class Mailbox<Message> {
   }
 
   /**
-   * False if the mailbox is closed, or if the message would exceed `share` of the bound. An empty mailbox accepts a message of
-   * any weight. Requests of clients get a smaller share than Raft messages: too many requests must not keep heartbeats out, or
-   * the leaders would lose their leadership.
+   * Adds a message. Returns false if the mailbox is closed, or if the total weight would exceed the fraction `share` of
+   * the bound. An empty mailbox accepts a message of any weight. Client requests get a smaller share than Raft
+   * messages, so that a flood of requests cannot block heartbeats and depose the leaders.
    */
   offer(message: Message, weight: number, share = 1): boolean {
     if (!this.open || (this.weight > 0 && this.weight + weight > this.weightMax * share)) return false
@@ -54,7 +54,7 @@ export class Mailbox<Message> {
     return true
   }
 
-  /** False only if the mailbox is closed. */
+  /** Adds a message regardless of the bound. Returns false only if the mailbox is closed. */
   put(message: Message): boolean {
     if (!this.open) return false
     this.items.push(message)
@@ -102,7 +102,8 @@ export class Mailbox<Message> {
       resume(Effect.void)
       return
     }
-    // Resuming through the dispatcher saves an event-loop tick per pass. A loop that was resumed at once would first have to yield.
+    // Resume through the dispatcher, which saves an event-loop tick per pass: a loop that was resumed synchronously
+    // would first have to yield.
     this.wake = () => this.waiter!.currentDispatcher.scheduleTask(() => resume(Effect.void), 0)
     return this.forgetWaiter
   })
