@@ -1,6 +1,6 @@
 /**
- * `update`, `patch` and `delete` of a list. They find the rows in one view that has none of their own writes, so a row that a change
- * moves within the index is not found again.
+ * Implements `update`, `patch` and `delete` of a list. Each call finds its rows in one view that does not include the
+ * call's own writes, so a row that moves within the index is not found a second time.
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
@@ -26,12 +26,21 @@ import { ListWrite, type RowClaim } from "./ListWrite.ts"
 import { RefusedRest } from "./RefusedRest.ts"
 import { type Selection, selectRows, skipping, unlimited } from "./selectRows.ts"
 
-/** The most rows of one transaction, outside of the program's own. The pages of a list bound their bytes. */
+/**
+ * The most rows per transaction when the list is changed outside a transaction of the program. The list's pages also
+ * bound the bytes.
+ */
 const pageRowsMax = 128
-/** A list in a transaction keeps up to `pageRowsMax` found rows of this total size, instead of reading them again. */
+/**
+ * Within a transaction, the found rows are kept in memory instead of being read again, if there are at most
+ * `pageRowsMax` rows with at most this many bytes in total.
+ */
 const keptBytesMax = 2 ** 18
 
-/** Calls `work` after the earlier writes of the rows, and before the later ones. Each `step` is a transaction, or a part of the open one. */
+/**
+ * Calls `work` after the earlier writes of the claimed rows, and before the later writes. Each `step` runs in a
+ * transaction of its own, or in the program's open transaction.
+ */
 export type InSteps = <A>(claim: RowClaim, work: (step: <B>(body: Body<B>) => Promise<B>) => Promise<A>) => Promise<A>
 
 type Matches = (at: number, row: Found) => boolean | Promise<boolean>
@@ -41,7 +50,7 @@ interface Change {
   readonly call: string
   readonly query: Query
   readonly selection: Selection
-  /** Undefined deletes the rows. */
+  /** Computes the new value of each row. If it is undefined, the rows are deleted. */
   readonly rewrite: Rewrite | undefined
 }
 
@@ -77,7 +86,7 @@ export const writesOfList = (
       return run("patch", patching(definition, fields))
     },
     delete: async (...surplus: ReadonlyArray<unknown>) => {
-      // A key or a filter that is ignored here would delete more rows than the program has meant.
+      // Refuse arguments, because ignoring a key or a filter would delete more rows than the program intended.
       if (surplus.length > 0)
         throw errorIn(definition.name, "delete of a list takes no arguments; it deletes all of its rows")
       return run("delete", undefined)
@@ -85,7 +94,10 @@ export const writesOfList = (
   }
 }
 
-/** The check of the bounds reads rows outside of them, so it uses `unrecorded`, which must see the same data as `view`. */
+/**
+ * Checks the bounds of the query, and opens its finder in `view`. The check reads rows outside the bounds, which should
+ * not join the read set, so it uses `unrecorded`. Both views must see the same data.
+ */
 const openChecked = async ({ call, query, writer }: Change, view: KvSnapshot, unrecorded = view): Promise<Finder> => {
   for (const search of query.searches) await checkBounds(writer.access.shapes, unrecorded, call, search)
   return query.open(view, query.after)
@@ -99,10 +111,10 @@ const changeAtOnce = async (change: Change, txn: KvTransaction, shape: Shape): P
   const [view, unrecorded] = [frozenView(txn), unrecordedView(txn)]
   try {
     const finder = await openChecked(change, view, unrecorded)
-    // Keys alone would need a search for expired rows, now and again in the commit.
+    // Read whole rows. Reading only keys would need a search for expired rows, both now and again at the commit.
     for await (const page of selectRows(...(await skipping(finder, selection)))) {
       for (const { 0: key, 1: row } of page) {
-        // A key or a row can be a part of a buffer with its whole page.
+        // Copy the key and the row, because each can be a view that keeps its whole page in memory.
         keys.push(new Uint8Array(key.subarray(writer.rows.length)))
         keptBytes += row.encoded.length
         if (keys.length > pageRowsMax || keptBytes > keptBytesMax) kept = undefined
@@ -129,14 +141,16 @@ const changeInPages = async (
 ): Promise<number> => {
   const { call, selection, writer } = change
   const { limit, where } = selection
-  // A write that cannot begin fails also if the list is empty, and the view must be of current data.
+  // Run an empty step first. It makes a write that cannot begin fail even if the list is empty, and it ensures that the
+  // view sees current data.
   await step(async () => {})
   const view = writer.access.reader()
   let count = 0
   const changeAll = async (): Promise<void> => {
     const finder = await openChecked(change, view)
     await view.timestamp()
-    // A row that no longer matches does not count, so a later one takes its place.
+    // Select without a limit: a row that no longer matches at its commit does not count, so a later row takes its
+    // place.
     const all = { ...selection, limit: unlimited, where: order.onOpened(view, finder) }
     const matches = async (now: Listed) => (await finder.has(now)) && (where === undefined || where(now))
     const commit = async (keys: ReadonlyArray<Uint8Array>, stillMatches: Matches): Promise<void> => {
@@ -149,7 +163,8 @@ const changeInPages = async (
       try {
         await commit(keys, (i, row) => isUnchanged(row, found[i]![1]) || matches([keys[i]!, row]))
       } catch (error) {
-        // An update creates no row, so a later page cannot supply its missing parent.
+        // Only a delete that violates a self reference can succeed together with later pages. An update creates no row,
+        // so a later page cannot supply a missing parent.
         if (change.rewrite !== undefined || !isSelfRefusal(error)) throw error
         rest = new RefusedRest(error)
       }
@@ -158,7 +173,8 @@ const changeInPages = async (
       if (rest === undefined) return
       const { keys, refusal } = rest
       rest = undefined
-      // The values were not kept. As in a page, an unchanged row stays selected even if `where` now answers otherwise.
+      // The original values were not kept, so they are read again from the view. As in `commitPage`, an unchanged row
+      // stays selected even if `where` now rejects it.
       const committing = commit(keys, async (i, row) => {
         const key = keys[i]!
         return (await matches([key, row])) || isUnchanged(row, await rowIn(key, await view.get(key), view))
@@ -188,8 +204,9 @@ const changeInPages = async (
 }
 
 /**
- * Writes all rows or none, and returns their number. `matches` gets the position in `keys`, and the row as it is now.
- * `found` has those rows if this transaction has just read them. The write of one row changes no other living row.
+ * Changes all matching rows or none, and returns their number. `matches` receives a position in `keys` and the current
+ * row. `found` holds the current rows if this transaction has just read them. They stay valid, because writing one row
+ * changes no other live row.
  */
 const changeRows = async (
   { call, rewrite, writer }: Change,
@@ -204,7 +221,8 @@ const changeRows = async (
   const isOwn = access.calls === undefined
   const writes = new PackedRows(keys.length)
   for (const [at, packed] of keys.entries()) writes.set(at, packed)
-  // `rewriteRow` compares a row with those in the transaction, which has none of these writes yet.
+  // Collect the new rows to check their unique values against each other. `rewriteRow` compares a row only with the
+  // rows in the transaction, which has none of these writes yet.
   const toCompare: Array<NewRow> | undefined = hasSeveralForms(definition, shape) ? [] : undefined
   let at = 0
   let count = 0
@@ -214,7 +232,7 @@ const changeRows = async (
       const before = toCompare && rewrite && (await valueToStore(definition, previous, join(rows, packed)))
       const encode: RowWriter["encode"] = (value, details) => {
         const encoded = writer.encode(value, details)
-        // The result of `onWrite` is encoded last.
+        // `encode` can run more than once per row. The last call has the final value, which is the result of `onWrite`.
         if (toCompare !== undefined) toCompare[count] = { packed, encoded, before }
         return encoded
       }
@@ -223,7 +241,7 @@ const changeRows = async (
         else await rewriteRow({ ...writer, encode }, txn, shape, { packed, previous }, rewrite, store)
       } catch (cause) {
         if (!isOwn || cause instanceof KvError || cause instanceof CollectionError) throw cause
-        // The program's own error has no place for the number of changed rows.
+        // Wrap the program's error, which could not otherwise report the number of changed rows.
         const details = { collection, key: unpackKey(packed, keyTypes), cause }
         throw new CollectionError("invalid-value", `${call} threw an error: ${messageOfThrown(cause)}`, details)
       }

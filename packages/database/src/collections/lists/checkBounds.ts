@@ -1,4 +1,7 @@
-/** A write to a list refuses the bounds that would give it other rows than they seem to say. */
+/**
+ * Checks the bounds of a list before its rows are changed. A bound is refused if it would select other rows than the
+ * program probably intends, for example because it has the wrong type.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { decodeValue, entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
@@ -19,7 +22,7 @@ const valueOf = async ({ definition }: Search, [key, row]: Listed): Promise<unkn
   try {
     return await valueToStore(definition, row, key)
   } catch (error) {
-    // A row whose migration fails can still be deleted.
+    // Fall back to the stored value, so that a row whose migration fails can still be deleted.
     if (error instanceof CollectionError) return decodeValue(row.encoded)
     throw error
   }
@@ -29,7 +32,10 @@ export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string
   const { all, bounds, definition, name } = search
   const { prefix = [] } = bounds
   const rangeWith = (values: ReadonlyArray<unknown>) => tuplesWith(entryStart(definition.name, name, values))
-  /** A schema need not tell its types. An index sorts by type first, so the rows at the ends of a range show if it has several. */
+  /**
+   * Returns the types of `field` in the first and last rows of the range. Stored rows are used because a schema need
+   * not declare its types. An index sorts by type first, so these two rows reveal whether the range has several types.
+   */
   const typesIn = async (range: Range, field: string): Promise<ReadonlyArray<string>> => {
     const types = new Set<string>()
     for (const reverse of [false, true]) {
@@ -53,7 +59,8 @@ export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string
       const selected = await typesIn(within(compared, all), field)
       const types = selected.length > 0 ? selected : await typesIn(compared, field)
       const other = types.find((one) => one !== type)
-      // A field can have several types, and then an empty list is no sign of a mistake.
+      // Accept a bound that selects no rows if the field has several types, because the empty result then does not
+      // indicate a mistake.
       if (other === undefined || (selected.length === 0 && types.length > 1)) continue
       const problem = `${bound} has the type ${type}, but a row's ${field} has the type ${other}`
       throw errorIn(definition.name, `${call}: ${problem}. Convert the bound, or select the rows with where`)

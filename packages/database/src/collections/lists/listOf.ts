@@ -1,4 +1,4 @@
-/** The reading methods of a list. Each call of one reads the query anew, in one view. */
+/** The reading methods of a list. Each method call runs the query again, in a single snapshot or transaction. */
 
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, warnOfArgument } from "@reefkv/client/internal"
@@ -19,7 +19,10 @@ import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimi
 
 type Select<Item> = (finder: RowFinder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
 
-/** `Response.json(list)` sends no rows, and the compiler accepts it. */
+/**
+ * The prototype of lists. It warns if a list is serialized as JSON, because `Response.json(list)` compiles but sends no
+ * rows.
+ */
 export const withWarning = {
   toJSON(): object {
     warnOfArgument("JSON.stringify", "a list has not read its rows yet. Await its toArray(), values() or page()")
@@ -29,7 +32,7 @@ export const withWarning = {
 
 const withCursor = sharedGetter("cursor")
 
-/** Checks the options of `page`. */
+/** Validates the options of `page`, and returns whether they ask for the total. */
 export const hasTotalIn = (collection: string, options: { readonly total?: unknown }): boolean => {
   checkOptions(collection, options, ["total"])
   const { total = false } = options
@@ -47,11 +50,12 @@ export const listOf = <Key, Value>(
   const { keyTypes, name } = definition
   const { limit, offset } = selection
   const keyStart = rowsOf(name).length
-  /** One row more tells whether there is another page. */
+  /** The selection with one extra row, which shows whether there is another page. */
   const withNext = { ...selection, limit: limit === 0 ? 0 : limit + 1 }
   const cursorAt = (keyed: Keyed) =>
     cursorOf(query.scope, query.sortKeyOf?.(keyed) ?? keyed[2] ?? keyed[0].subarray(keyStart))
-  // The collection's types hold for everything that was written through it.
+  // The casts to `Key` and `Value` are safe, because the collection's types hold for everything that was written
+  // through it.
   const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
   let rowsDecoded = 0
   const valueOf = (listed: Listed) =>
@@ -69,7 +73,7 @@ export const listOf = <Key, Value>(
     make: (listed: Listed, value: Value) => A
   ): Promise<Array<A>> => {
     const all: Array<A> = []
-    // Without the iterator, whose promises would take as long as the rows.
+    // Loop over the pages directly. The promises of the row iterator would take as much time as reading the rows.
     for await (const page of pages) {
       for (let i = 0; i < page.length; i++) {
         const listed = page[i]!
@@ -80,12 +84,12 @@ export const listOf = <Key, Value>(
     return all
   }
 
-  /** What the property `cursor` stands for. */
+  /** The last row that was read, from which the property `cursor` is computed. */
   let last: Keyed | undefined
   const unsetLast = (): void => {
     last = undefined
   }
-  /** Ends with `last` unset, unless more rows follow. */
+  /** Yields the pages of the list. Clears `last` at the start, and again at the end unless more rows follow. */
   const tracked = <Item extends Keyed>(select: Select<Item>): AsyncGenerator<ReadonlyArray<Item>> =>
     pagesInView(
       access,
@@ -124,7 +128,10 @@ export const listOf = <Key, Value>(
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     }, hasTotal)
 
-  /** Only a function of the program can observe the order of the rows. */
+  /**
+   * Computes a sum or a grouping over the rows. The rows are sorted only if `hasFunction` is true, because only a
+   * callback of the program can observe their order.
+   */
   const reported = <Answer>(report: Report<Answer>, hasFunction: boolean): Promise<Answer> =>
     read(async (finder) => {
       const all = finder.allRows?.(hasFunction && query.hasSort === true)
@@ -181,7 +188,7 @@ export const listOf = <Key, Value>(
       checkSurplus("groupBy", 2, surplus)
       return reported(grouping(access.shapes, definition, by, options), true)
     }) as List<Key, Value>["groupBy"],
-    // It stands last, because V8 adds the properties after a computed name one by one.
+    // Keep this property last, because V8 adds the properties after a computed name one by one, which is slower.
     [Symbol.asyncIterator]: iterate
   }
   Object.setPrototypeOf(list, prototype)

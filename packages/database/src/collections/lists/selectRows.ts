@@ -10,15 +10,18 @@ import { isSampled, type MissingFields } from "../shapes/MissingFields.ts"
 
 export interface Selection {
   readonly offset: number
-  /** It can be infinite. */
+  /** The most rows to return. Can be infinite. */
   readonly limit: number
-  /** Returns a promise only if the schema is asynchronous. */
+  /** The row filter. It returns a promise only if the schema is asynchronous. */
   readonly where: ((listed: Listed) => boolean | Promise<boolean>) | undefined
 }
 
 export const unlimited = Number.POSITIVE_INFINITY
 
-/** Checks the options. `missing` gets the rows that `where` decodes. */
+/**
+ * Validates the options `limit`, `offset` and `where`. `missing` checks a sample of the rows that are decoded for
+ * `where` for missing fields.
+ */
 export const selectionOf = (
   definition: AnyCollection,
   { limit, offset, where }: FindOptions<never, never>,
@@ -45,7 +48,7 @@ const testOf = (
   const { keyTypes, name: collection } = definition
   if (typeof where !== "function") throw errorIn(collection, `where must be a function, got ${shown(where)}`)
   const notSynchronous = () => errorIn(collection, "where must be synchronous, but it returned a promise")
-  // The mistake must also show while the list is empty.
+  // Refuse an async function at once, so that the mistake also shows while the list is empty.
   if (Reflect.get(where, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous()
   const keyStart = rowsOf(collection).length
   let rowsDecoded = 0
@@ -60,7 +63,7 @@ const testOf = (
       throw new CollectionError("invalid-value", problem, { collection, key, cause })
     }
     if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== "function") return Boolean(result)
-    // The refusal replaces a rejection, which would end the process as an unhandled one.
+    // Handle a possible rejection of the returned promise, because an unhandled rejection would end the process.
     void Promise.allSettled([result])
     throw notSynchronous()
   }
@@ -71,7 +74,10 @@ const testOf = (
   }
 }
 
-/** Leaves `offset` at what the finder could not skip. */
+/**
+ * Lets the finder skip as much of the offset as it can without reading rows. Returns the finder of the remaining rows,
+ * and the selection with the remaining offset.
+ */
 export const skipping = async (finder: RowFinder, selection: Selection): Promise<readonly [RowFinder, Selection]> => {
   const { limit, offset, where } = selection
   const passed = offset > 0 && limit > 0 && where === undefined ? await finder.skip(offset) : undefined
@@ -81,7 +87,10 @@ export const skipping = async (finder: RowFinder, selection: Selection): Promise
 const neededFor = ({ limit, offset, where }: Selection): number =>
   where === undefined && offset + limit <= Number.MAX_SAFE_INTEGER ? offset + limit : unlimited
 
-/** `where` gets no row after the last one that is needed. The rows before an error are still returned. */
+/**
+ * Applies `where`, `offset` and `limit` to the pages. `where` is not called after the last row that is needed. If
+ * `where` throws, the rows accepted before the error are still yielded.
+ */
 const selected = async function* <Item>(
   pages: Pages<Item>,
   { limit, offset }: Selection,
@@ -92,7 +101,7 @@ const selected = async function* <Item>(
   const slices = new TimeSlices()
   let seen = 0
   for await (const page of pages) {
-    // A row is read, decoded and handed out, which is about twice the work of other rows.
+    // Each row counts twice in the time slice, because it is not only read, but also decoded and returned.
     const yielding = slices.before(2 * page.length)
     if (yielding !== undefined) await yielding
     if (where === undefined) {

@@ -1,6 +1,7 @@
 /**
- * The query of a list with `sort`. It reads all rows of another query, keeps the keys and sort values of the first ones, and then
- * reads those rows again in the same view. So a serializable transaction and a live query depend on the whole range.
+ * The query of a list with `sort`. It reads all rows of an unsorted query, and keeps the keys and sort values of the
+ * rows that sort first. It then reads those rows again in the same view. A serializable transaction or a live query
+ * therefore depends on the whole range.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { errorIn } from "../../common/errors.ts"
@@ -21,7 +22,10 @@ import { countSelected, type Selection, selectRows, unlimited } from "./selectRo
 
 type Options = Pick<FindOptions, "cursor" | "reverse"> & { readonly sort?: unknown }
 
-/** A `sort` that the options inherit is none: they can be an instance of a class with such a method. */
+/**
+ * Returns whether the options have a `sort`. An inherited `sort` is ignored, because the options can be an instance of
+ * a class with a method of that name.
+ */
 export const isSorted = (options: Options): boolean => options.sort !== undefined && Object.hasOwn(options, "sort")
 
 interface Sort {
@@ -35,7 +39,7 @@ export interface Cursors extends Required<Pick<Query, "after" | "scope" | "sortK
   readonly positionOf: (sortKey: Uint8Array) => Position | undefined
 }
 
-/** Checks the cursor. */
+/** Validates the cursor of a sorted list, and returns the functions that convert between sort keys and positions. */
 export const sortedCursors = (
   definition: AnyCollection,
   unsorted: Scope,
@@ -53,7 +57,10 @@ export const sortedCursors = (
   }
 }
 
-/** `unsorted` has no cursor. The new query applies `where` and `offset` itself, so the list has only the limit left to apply. */
+/**
+ * Wraps the query `unsorted`, which must have no cursor, in a sort. The new query applies `where` and `offset` itself,
+ * so the returned selection has only the limit.
+ */
 export const sortedQuery = (
   shapes: Shapes,
   definition: AnyCollection,
@@ -95,7 +102,7 @@ export const sortedFinder = (
   const all = { ...selection, offset: 0, limit: unlimited }
   let total: number | undefined
 
-  /** Visits the rows after the cursor. Each gets the same `position` object. */
+  /** Calls `visit` for each row after the cursor. The same `position` object is reused for all rows. */
   const scan = async (visit: (position: Position, rowBytes: number) => void, afterPage?: () => void): Promise<void> => {
     const reader = new ColumnReader(shapes, definition, terms)
     const parts = terms.map((): Part => null)
@@ -118,7 +125,8 @@ export const sortedFinder = (
 
   const pagesOfFirst = async function* (limit: number): AsyncGenerator<ReadonlyArray<Kept>> {
     const first = new FirstRows(terms, offset + limit)
-    // A list asks for one row more than its limit, which does not count.
+    // Use the list's own limit here. `limit` includes the extra row that detects a next page, which must not count
+    // against `keptMax`.
     const mayExceed = offset + selection.limit > keptMax
     const add = (position: Position, rowBytes: number): void => {
       first.add(position, rowBytes)
@@ -153,7 +161,7 @@ export const sortedFinder = (
           yield page.map(({ key, parts }): Keyed => [key, undefined, undefined, parts])
       })(),
     count: async (limit) => {
-      // Without a cursor, the order changes nothing in the number of rows.
+      // Without a cursor, the count does not depend on the order, so no sort is needed.
       if (after === undefined) return countSelected(unsorted, { ...selection, limit })
       let count = 0
       await scan(() => count++)

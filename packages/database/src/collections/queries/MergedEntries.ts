@@ -1,4 +1,7 @@
-/** Merges the entries of several values of an index into the order of their rows' keys. It reads a few entries ahead of each value. */
+/**
+ * Merges the index entries of several values into the order of their row keys. A few entries are read ahead for each
+ * value.
+ */
 import { equalBytes } from "@reefkv/wire"
 import { smallReadMax } from "../../common/read.ts"
 
@@ -10,7 +13,7 @@ export interface Candidate {
   readonly packed: Uint8Array
 }
 
-/** Returns the next entries of one value, about `size` of them. If they are not the last ones, there is at least one. */
+/** Reads about `size` further entries of one value. Unless `isLast` is true, the result has at least one entry. */
 export type ReadMore = (size: number) => Promise<{ readonly found: ReadonlyArray<Candidate>; readonly isLast: boolean }>
 
 interface Source {
@@ -31,12 +34,12 @@ export class MergedEntries {
     this.order = (a, b) => (reverse ? -1 : 1) * Buffer.compare(a.packed, b.packed)
   }
 
-  /** The next keys, each once. Empty at the end. */
+  /** Returns the next row keys, without duplicates. Returns an empty array at the end. */
   async next(): Promise<Array<Uint8Array>> {
     const empty = this.sources.filter(({ ahead, isOver }) => ahead.length === 0 && !isOver)
     while (empty.length > 0) await Promise.all(empty.splice(0, requestsMax).map(fill))
     this.sources = this.sources.filter(({ ahead }) => ahead.length > 0)
-    // No entry that is still unread comes before this one.
+    // Entries up to the horizon can be returned, because no unread entry sorts before the horizon.
     let horizon: Candidate | undefined
     for (const { ahead, isOver } of this.sources) {
       const last = isOver ? undefined : ahead.at(-1)

@@ -1,10 +1,16 @@
-/** What `list`, `find`, `by`, `listBy` and `byAny` have in common. listOf.ts makes a list of it, and changeList.ts the writes of that list. */
+/**
+ * The query interface that `list`, `find`, `by`, `listBy` and `byAny` share. listOf.ts builds a list from a query, and
+ * changeList.ts builds the writes of that list.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { KeyPart, Range, Row } from "@reefkv/format"
 import type { Scope } from "../keys/cursors.ts"
 import type { Search } from "./Search.ts"
 
-/** `key` is the stored one. `sortKey` is what a cursor holds, if that is not the row's own key. */
+/**
+ * A found row, possibly without its value. `key` is the row's stored key. `sortKey` is the position that a cursor
+ * holds, if that differs from the row's key.
+ */
 export type Keyed = readonly [
   key: Uint8Array,
   row?: Row | undefined,
@@ -12,26 +18,38 @@ export type Keyed = readonly [
   sortValues?: SortValues
 ]
 export type Listed = readonly [key: Uint8Array, row: Row, sortKey?: Uint8Array | undefined, sortValues?: SortValues]
-/** The rows of a list with `sort` have these in place of a sort key, which only the last row needs. */
+/**
+ * The values of the sort terms. Rows of a list with `sort` carry these values instead of an encoded sort key, because
+ * only the last row needs to be encoded as a cursor.
+ */
 type SortValues = ReadonlyArray<KeyPart | null>
 
 export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
 
-/** The rows of a query in one view, whose versions the caller holds. A limit is the most rows that are needed, and can be infinite. */
+/**
+ * Reads the rows of a query in one view. The caller must protect the view's MVCC versions from garbage collection. Each
+ * `limit` is the most rows that are needed, and can be infinite.
+ */
 export interface RowFinder {
   rows(limit: number): Pages<Listed>
-  /** This and `count` read no values. They return undefined if only the rows can give the exact answer. */
+  /** `keys` and `count` do not read row values. They return undefined if an exact answer requires reading the rows. */
   keys(limit: number): Promise<Pages<Keyed> | undefined>
   count(limit: number): Promise<number | undefined>
-  /** A finder that applies `where` and `offset` itself counts the `total` of a page too. */
+  /** Returns the `total` of a page. Implemented by finders that apply `where` and `offset` themselves. */
   total?(): Promise<number>
-  /** Each row once, for a total. Undefined if the order decides which rows the list has. */
+  /**
+   * Yields each matching row once, for a sum or a grouping. Returns undefined if the list's rows depend on their order,
+   * as with a limit.
+   */
   allRows?(wantsOrder: boolean): Pages<Listed> | undefined
-  /** Passes as many of the first `count` rows as it can without reading values. */
+  /**
+   * Skips as many of the first `count` rows as is possible without reading values. Returns the number of skipped rows,
+   * and a finder for the rest.
+   */
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: RowFinder } | undefined>
 }
 
-/** The finder of a list that can write. */
+/** The finder of a list that supports `update`, `patch` and `delete`. */
 export interface Finder extends RowFinder {
   /** Whether a row with this value belongs to the query. */
   has(listed: Listed): boolean | Promise<boolean>
@@ -42,15 +60,18 @@ export interface RowQuery {
   readonly scope: Scope
   /** The sort key of the cursor. */
   readonly after: Uint8Array | undefined
-  /** For a finder with `allRows`: the program has given a `sort`. */
+  /** True if the program has passed a `sort`. Only used if the finder has `allRows`. */
   readonly hasSort?: boolean
-  /** For rows that have sort values. */
+  /** Encodes the sort key for a cursor. Implemented by queries whose rows carry sort values. */
   sortKeyOf?(keyed: Keyed): Uint8Array
-  /** `hasTotal`: the caller will also ask for the total. */
+  /**
+   * Opens a finder for the rows after the sort key `after`. `hasTotal` is true if the caller will also ask for the
+   * total.
+   */
   open(view: KvSnapshot, after: Uint8Array | undefined, hasTotal?: boolean): RowFinder | Promise<RowFinder>
 }
 
-/** The query of a list that can write. */
+/** The query of a list that supports `update`, `patch` and `delete`. */
 export interface Query extends RowQuery {
   /** The stored keys of all rows that the query can find are in this range. */
   readonly rowRange: Range

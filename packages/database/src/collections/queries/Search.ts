@@ -7,16 +7,22 @@ export interface Search {
   readonly name: string
   /** The range of the value or the prefix, without `from` and `to`. */
   readonly prefixed: Range
-  /** The range of all pages. */
+  /** The range of the whole search, regardless of the cursor. */
   readonly all: Range
-  /** What is left of it after the cursor. */
+  /** The part of `all` that follows the cursor. */
   readonly range: Range
-  /** The parts of `all` that `to` leaves out, because their rows lack a field. */
+  /** The parts of `all` that the bound `to` excludes, because the rows there lack an indexed field. */
   readonly holes: ReadonlyArray<Range>
-  /** Those of `value`, `prefix`, `startsWith`, `from` and `to` that are given, each with its values for the first fields. */
+  /**
+   * The arguments that were given, out of `value`, `prefix`, `startsWith`, `from` and `to`. Each maps to its values for
+   * the first fields of the index.
+   */
   readonly bounds: Readonly<Record<string, ReadonlyArray<unknown>>>
   readonly reverse: boolean
   readonly isByValue: boolean
-  /** It has a value for each field, so a unique index has at most one entry for it: `all.start`. */
+  /**
+   * True if the search has a value for each field. A unique index then has at most one matching entry, whose key is
+   * `all.start`.
+   */
   readonly isOneValue: boolean
 }

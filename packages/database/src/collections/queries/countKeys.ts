@@ -1,9 +1,10 @@
 /**
- * Counts rows by their keys, or by their entries in an index, without reading them. The store counts the keys; this file subtracts the
- * rows that have expired and are not deleted yet. Each row with a TTL has an expiry entry, so the due entries name all of those.
+ * Counts rows by their keys or index entries, without reading the rows. The store counts the keys, and this file
+ * subtracts the rows that have expired but are not deleted yet. Each row with a TTL has an entry in the expiry list, so
+ * the due entries identify all such rows.
  *
- * Expiry is no write. So a serializable transaction relies on the absence of due entries up to its commit, and a live query looks for
- * the next entry that will be due.
+ * An expiry is not a write, so conflict detection does not notice it. A serializable transaction therefore requires
+ * that no entry becomes due before its commit. A live query instead looks up the next entry that will become due.
  */
 
 import {
@@ -29,15 +30,15 @@ import { TimeSlices } from "../../common/TimeSlices.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"
 
-/** How a count tells a live query what its result depends on, beyond the keys that it has read. */
+/** Lets a count declare what the result of a live query depends on, beyond the keys that the count has read. */
 export interface LiveReads {
-  /** A query with more reads depends on whole collections. */
+  /** A live query that reads more keys than this depends on whole collections instead of single keys. */
   readonly readsMax: number
   dependOn(range: Range): void
   addExpiry(expiresMs: number): void
-  /** Counts up to `limit` keys, without depending on them. */
+  /** Counts up to `limit` keys, without making the live query depend on them. */
   estimate(range: Range, limit: number): Promise<number>
-  /** Reads a key, without depending on it. */
+  /** Reads a key, without making the live query depend on it. */
   peek(key: Uint8Array): Promise<Uint8Array | undefined>
 }
 
@@ -47,17 +48,18 @@ export interface CountReader extends ShapeReader, Reader {
 
 export interface KeysToCount {
   readonly collection: string
-  /** Of rows, or of entries of `index`. */
+  /** The range of row keys, or of entries if `index` is set. */
   readonly range: Range
-  /** It has at most one entry for each row. */
+  /** The index whose entries are counted. It must have at most one entry per row. */
   readonly index?: Index
   readonly limit: number
   readonly reverse: boolean
 }
 
 /**
- * The expiry entries of all collections are in one list. A count passes at most as many of them as it has counted keys, within these
- * bounds. With more it is left to reading the rows.
+ * Bounds on the number of expiry entries that a count scans, since all collections share one expiry list. A count scans
+ * at most as many entries as it has counted keys, clamped to these bounds. If there are more entries, the caller reads
+ * the rows instead.
  */
 const expiriesMin = 64
 const expiriesMax = 65_536
@@ -65,13 +67,16 @@ const pageExpiriesMax = 2_048
 
 type Keys = Omit<KeysToCount, "limit">
 
-/** Undefined if the keys alone cannot answer. A locked row can be newer than the snapshot's entries. */
+/**
+ * Returns the reader's key-only operations, or undefined if keys alone cannot give the answer. Index entries cannot if
+ * the transaction has locked rows, because a locked row can be newer than the entries in the snapshot.
+ */
 export const directFor = (reader: CountReader, { collection, index }: Keys): KeyReads | undefined => {
   const direct = keyReadsOf(reader)
   return index !== undefined && direct?.mayHaveLocked(tuplesWith(rowsOf(collection))) === true ? undefined : direct
 }
 
-/** Undefined if only the rows can tell the exact number. */
+/** Counts the live rows, up to the limit. Returns undefined if an exact count requires reading the rows. */
 export const countKeys = async (reader: CountReader, keys: KeysToCount): Promise<number | undefined> => {
   const { limit, range, reverse } = keys
   const direct = directFor(reader, keys)
@@ -81,11 +86,14 @@ export const countKeys = async (reader: CountReader, keys: KeysToCount): Promise
   const expired = (await expiredKeys(reader, keys, count))?.length
   if (expired === undefined) return undefined
   if (expired === 0 || count < limit) return count - expired
-  // The expired rows may have taken the places of others.
+  // The first count reached its limit and included expired rows, so count again with a higher limit.
   return Math.min(limit, (await direct.count(storable(range), limit + expired, reverse)).count - expired)
 }
 
-/** The keys in the range whose rows have expired. The caller uses `count` keys of the range. Undefined if only the rows can tell. */
+/**
+ * Returns the keys in the range whose rows have expired, or undefined if that requires reading the rows. `count` is the
+ * number of keys that the caller uses from the range.
+ */
 export const expiredKeys = async (
   reader: CountReader,
   keys: Keys,
@@ -96,7 +104,9 @@ export const expiredKeys = async (
   const direct = directFor(reader, keys)
   if (direct === undefined) return undefined
   if (live !== undefined && index !== undefined) {
-    // A row gets a TTL without a write of its entries. A query that reads so many rows depends on the whole collection too.
+    // A live query must notice when a row gets a TTL, which does not write the row's index entries. So either the
+    // caller reads the rows, or the query depends on the whole collection. With `readsMax` rows or more, reading them
+    // would have the same effect.
     if (count < live.readsMax) return undefined
     live.dependOn(tuplesWith(rowsOf(collection)))
   }
@@ -116,17 +126,20 @@ export const expiredKeys = async (
   return expiredAmong(reader, keys, due, nowMs)
 }
 
-/** An entry can have a fraction of a millisecond, which its row rounds. */
+/**
+ * Returns the range of the expiry entries that are due at `nowMs`. Half a millisecond is added, because an entry's time
+ * can have a fraction, which is rounded in the row.
+ */
 const dueAt = (nowMs: number): Range => expiriesBetween(0, nowMs + 0.5)
 
 const listStart = expiriesBetween(0, 0).start
-/** In a tuple it follows a zero byte that is part of a string, and begins no part. */
+/** In an encoded tuple, this byte follows a zero byte that belongs to a string. No tuple part begins with this byte. */
 const escape = 0xff
 
-/** The expiry entries of the rows that may be among the counted ones. */
+/** Finds the expiry entries of the rows that the count may include. */
 class Expiries {
   private readonly rows: Uint8Array
-  /** An entry of the collection, up to the key of its row. */
+  /** A sample expiry entry of the collection, without the row key at its end. */
   private readonly head: Uint8Array
   private readonly range: Range
 
@@ -140,7 +153,7 @@ class Expiries {
     return `${this.range.start.length} ${mapKey(this.range.start)}${mapKey(this.range.end)}`
   }
 
-  /** The stored key of the entry's row. Undefined for other rows. */
+  /** Returns the stored key of the entry's row, or undefined if the row is outside the counted collection or range. */
   rowOf(entry: Uint8Array): Uint8Array | undefined {
     const { head } = this
     for (let at = listStart.length; at < head.length; at++) if (entry[at] !== head[at]) return undefined
@@ -186,11 +199,15 @@ class Expiries {
   }
 }
 
-/** Undefined if the store may hide entries of rows that the client can read. */
+/**
+ * Returns the first keys of the expiry list in the range. Returns undefined if access rights may hide entries of rows
+ * that the client can read.
+ */
 const visibleEntries = async (reader: CountReader, direct: KeyReads, range: Range, limit: number) => {
   try {
     const { keys, mayBeFiltered } = await direct.peekKeys(range, limit)
-    // This key names no row, so only a client that may read the whole list gets an answer.
+    // Test the client's rights. `listStart` belongs to no row, so only a client that may read the whole list can read
+    // this key.
     if (mayBeFiltered) await reader.get(listStart)
     return keys
   } catch (error) {
@@ -199,7 +216,10 @@ const visibleEntries = async (reader: CountReader, direct: KeyReads, range: Rang
   }
 }
 
-/** The counted keys that belong to these rows and have expired. A row can have got another expiry since its entry. */
+/**
+ * Returns the counted keys that belong to the rows in `due` and have really expired. Each row is checked, because its
+ * expiry time can have changed since its expiry entry was written.
+ */
 const expiredAmong = async (
   reader: CountReader,
   { collection, index, range }: Keys,
@@ -229,7 +249,8 @@ const expiredAmong = async (
         .filter((entry) => isIn(range, entry))
         .map((entry) => ({ entry, packed }))
     )
-    // An expired row can lack its entries, and another row can have its entry in a unique index; see writeRow.ts.
+    // Check that each index entry exists and points to this row. An expired row can lack its entries, and its entry in
+    // a unique index can belong to another row by now; see writeRow.ts.
     const holders = await read(
       reader,
       entries.map(({ entry }) => entry)

@@ -1,4 +1,7 @@
-/** The query of `byAny`. The entries of one value are in the order of the keys, so it merges them. Its sort keys are the rows' keys. */
+/**
+ * The query of `byAny`. The index entries of each value are in the order of their row keys, so the query merges the
+ * entries of all values. Its sort keys are the row keys.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, plainNameOf, restOf, rowsOf, sortKeysOf, tuplesWith } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
@@ -26,7 +29,7 @@ import { hitsInIndex, inIndex, storedIndexOf } from "./searchIndex.ts"
 import { searchOf } from "./searchOf.ts"
 import { expiredAhead } from "./storedKeys.ts"
 
-/** The most different values of one call. Each of them takes at least one read for each page. */
+/** The most distinct values in one call. Each value needs at least one read per page. */
 export const valuesMax = 1_000
 
 /** A search for each different value, in the order of the index. */
@@ -49,7 +52,10 @@ const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown
   return [...searches.values()].sort((a, b) => Buffer.compare(a.all.start, b.all.start))
 }
 
-/** `keyPrefix` leaves out the entries of other rows. It needs an index that is not unique, and the caller must still test the keys. */
+/**
+ * Creates the query. With `keyPrefix`, only the entries of rows whose keys have that prefix are read. `keyPrefix`
+ * requires a non-unique index, and the caller must still test the keys.
+ */
 export const queryByAny = (
   shapes: Shapes,
   definition: AnyCollection,
@@ -99,7 +105,7 @@ export const queryByAny = (
 
 const unknown = async (): Promise<undefined> => undefined
 
-/** As long as the index is not ready. */
+/** Returns a finder that scans and tests all rows. Used as long as the index is not ready. */
 const finderInRows = (all: () => AsyncIterable<ReadonlyArray<Listed>>, has: Finder["has"]): Finder => ({
   rows: async function* () {
     const slices = new TimeSlices()
@@ -120,12 +126,12 @@ interface Opened {
   readonly view: KvSnapshot
   readonly collection: string
   readonly index: ReadyIndex
-  /** They have the name of the stored index. */
+  /** One search per value, with the name of the stored index instead of the declared name. */
   readonly searches: ReadonlyArray<Search>
   readonly keyPrefix: Uint8Array | undefined
   readonly reverse: boolean
   readonly hasPaths: boolean
-  /** The keys of the rows that get an indexed value only when they are read. */
+  /** The keys of the rows whose indexed value is not stored, but is supplied by a default when the row is read. */
   readonly gaps: ReadonlyMap<string, Uint8Array>
   readonly has: Finder["has"]
 }
@@ -136,7 +142,10 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
   const direction = reverse ? -1 : 1
   const isLeft = ({ packed }: { readonly packed: Uint8Array }) =>
     after === undefined || direction * Buffer.compare(packed, after) > 0
-  /** The entry of a value in a unique index does not have the key, so `isLeft` decides. */
+  /**
+   * Returns the range of a value's entries after the cursor. An entry in a unique index does not contain the row key,
+   * so its range cannot be narrowed, and `isLeft` filters it instead.
+   */
   const entriesLeft = ({ all, isOneValue }: Search) => {
     if (index.isUnique && isOneValue) return all
     const range = keyPrefix === undefined ? all : tuplesWith(join(all.start, keyPrefix))
@@ -201,7 +210,8 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
       let passed = 0
       for (let left = await merging.next(); left.length > 0; left = await merging.next()) {
         while (left.length > 0) {
-          // Expired rows take the places of others. The more there were, the more will probably follow.
+          // Expired rows do not count as results. Read as many extra rows as were skipped so far, because more expired
+          // rows will probably follow.
           const next = left.splice(0, Math.min(size.rows, wanted + passed))
           const stored = next.map((packed) => join(rows, packed))
           const values = await read(view, stored)
@@ -223,7 +233,8 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
     count: async (limit) => {
       const direct = directFor(view, entries)
       if (!isExact || direct === undefined) return undefined
-      // Passing the keys takes no longer if each value has one entry, or if few are needed.
+      // Count by skipping over the keys. That is no slower than counting in the store if each value has one entry, or
+      // if few keys are needed.
       if (index.isUnique || Number.isFinite(limit)) return (await skip(limit))?.skipped
       const ranges = searches.map(entriesLeft)
       let count = 0

@@ -42,7 +42,7 @@ export const finderOfSearch = (shapes: Shapes, view: KvSnapshot, asked: Search, 
     return finderOf(shapes, view, asked, plan, hasCursor)
   }
   return {
-    // A plan takes a request of its own, and the first rows need none.
+    // `rows` does not wait for a plan, because planning costs a separate request and the first page needs no plan.
     rows: (limit) => searchIndex(shapes, view, asked, limit, plan),
     keys: async (limit) => (await planned()).keys(limit),
     count: async (limit) => (await planned()).count(limit),
@@ -56,16 +56,21 @@ const finderOf = (shapes: Shapes, view: KvSnapshot, asked: Search, plan: Plan, h
   const { definition, range, reverse } = search
   const { name: collection } = definition
   const rows = rowsOf(collection)
-  /** Uses the entries alone if each of them stands for one row. */
+  /**
+   * Calls `use` if the index entries alone can answer, that is, if each entry stands for exactly one row. Otherwise
+   * returns undefined.
+   */
   const byEntries = async <A>(limit: number, use: (keys: KeysToCount) => Promise<A>): Promise<A | undefined> => {
     // An index on paths can have several entries for a row, and entries without a row; see LowestSortKeys.ts.
     if (ready?.gaps !== noGaps || hasPaths) return undefined
     const { index } = ready
-    // A cursor is a sort key, and the entries of a unique index are not.
+    // A cursor is a sort key, which ends with the row key. The entries of a unique index lack the row key, so they
+    // cannot be compared with a cursor.
     if (index.isUnique && hasCursor) return undefined
     for (const hole of search.holes)
       if ((await read(view, { range: hole, limit: 1, reverse: false })).length > 0) return undefined
-    // The check can throw at once, so it starts first. Otherwise nothing would handle a rejection of the read.
+    // Start the version check before the read. The check can throw synchronously, which would leave a rejection of an
+    // already started read unhandled.
     const checking = shapes.checkVersion(definition, index, view)
     return (await Promise.all([checking, use({ collection, range, index, limit, reverse })]))[1]
   }

@@ -1,6 +1,6 @@
 /**
  * Reports a search value or bound whose type the schema rules out for its field. An index sorts by type first, so such
- * a search matches all rows or none. It still runs, because programs may rely on "not found".
+ * a search matches all rows or none. The search still runs, because programs may rely on its empty result.
  */
 import { fieldsOfIndex, plainNameOf, stepsOf } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
@@ -12,7 +12,7 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
 import type { Search } from "./Search.ts"
 
-/** The types that an index can hold, each with the type as which it sorts. */
+/** Maps each type that an index can hold to the type as which it is sorted. */
 const sortTypes: ReadonlyMap<BasicType, string> = new Map([
   ["string", "string"],
   ["number", "number"],
@@ -21,7 +21,10 @@ const sortTypes: ReadonlyMap<BasicType, string> = new Map([
   ["boolean", "boolean"]
 ])
 
-/** The search has already refused all objects other than bytes and dates. */
+/**
+ * Returns the type name of a search value. Any object is bytes or a date here, because the search has already refused
+ * all other objects.
+ */
 export const typeOf = (value: unknown): string =>
   typeof value !== "object" ? typeof value : isBytes(value) ? "bytes" : "date"
 
@@ -29,11 +32,11 @@ export interface TypedField {
   readonly field: string
   /** The types that the schema states, for the message. */
   readonly stated: string
-  /** The results of `typeOf` that sort among the field's values. */
+  /** The value types, as `typeOf` names them, that are comparable with the field's values. */
   readonly accepted: ReadonlySet<string>
 }
 
-/** Undefined unless the schema fixes the field's types. */
+/** Returns the types that a search may use for the field, or undefined if the schema does not fix the field's types. */
 export const typedField = (schema: Schema, field: string): TypedField | undefined => {
   const types = basicTypesAt(schema, stepsOf(field) ?? [field])
   // A schema for objects may also accept dates and bytes.

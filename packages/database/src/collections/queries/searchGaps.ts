@@ -1,4 +1,7 @@
-/** Adds to a search the rows that get an indexed value only when they are read; see gaps.ts in `@reefkv/format`. */
+/**
+ * Adds gap rows to a search. A gap row does not store an indexed value, but gets the value from a default when the row
+ * is read. See gaps.ts in `@reefkv/format`.
+ */
 
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
@@ -23,7 +26,7 @@ import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import type { FieldDefault } from "../shapes/Target.ts"
 import type { Search } from "./Search.ts"
 
-/** With more gaps in a field, a search reads all rows. */
+/** If a field has this many gap rows or more, a search scans all rows instead of using the index. */
 const gapsMax = 8_192
 const pageRowsMax = 128
 
@@ -40,7 +43,7 @@ export class Gaps {
     this.hits = hits.sort(this.order)
   }
 
-  /** `merged` uses the rows up, so each pass through the index takes a copy. */
+  /** Returns a fresh copy for one pass through the index, because `merged` consumes the gap rows. */
   unmerged(): Gaps {
     return this.rows.size === 0 ? this : new Gaps(this.rows, [...this.hits], this.reverse)
   }
@@ -49,7 +52,10 @@ export class Gaps {
     return this.rows.size > 0 && this.rows.has(mapKey(packed))
   }
 
-  /** The next page of the index, with each listed row at the sort key of its value as it is read. */
+  /**
+   * Merges the gap rows into the next page of index entries. Each gap row is placed at the sort key of the value that a
+   * read returns for it.
+   */
   merged(page: ReadonlyArray<SortedHit>, isLast: boolean): ReadonlyArray<SortedHit> {
     if (this.rows.size === 0) return page
     const end = isLast ? undefined : page.at(-1)
@@ -63,11 +69,12 @@ export const noGaps = new Gaps(new Map(), [], false)
 const overlap = (a: Range, b: Range): boolean =>
   Buffer.compare(a.start, b.end) < 0 && Buffer.compare(b.start, a.end) < 0
 
-/** Whether the default can put a row into the range of the search, or take one out of it. */
+/** Returns whether the default can move a row into or out of the search's range. */
 const mayMatch = ({ all, definition, isByValue, name }: Search, { constants, field, kind }: FieldDefault): boolean => {
   if (fieldsOf(name)[0] !== field) return true
   if (optionsOfIndex(name).nulls && overlap(all, tuplesWith(entryStart(definition.name, name, [null])))) return true
-  // A generated value that is not stored differs at the next read, so no search can find its row by it.
+  // A generated default that is not stored differs at each read, so a search by value cannot find the row by that
+  // default.
   if (kind !== "constant") return kind !== "generated" || !isByValue
   return constants
     .flatMap((constant) => valuesFrom(constant, field))
@@ -97,7 +104,10 @@ export const gapRowsFor = async (
   return listed
 }
 
-/** `search` has the names of the definition. Returns undefined if the search must read all rows. */
+/**
+ * Reads the gap rows of a search, and computes their sort keys. `search` must use the index name of the definition, and
+ * not the stored name. Returns undefined if the search must read all rows.
+ */
 export const gapsFor = async (
   shapes: Shapes,
   reader: KvSnapshot,

@@ -1,6 +1,7 @@
 /**
- * Finds rows by an index. The sort key of a row in an index is the values of its fields, then its key. That is its entry, except in a
- * unique index, whose entries end before the key. Ranges and cursors are made of sort keys.
+ * Finds rows by an index. A row's sort key in an index consists of the values of the indexed fields, followed by the
+ * row's key. The sort key is also the key of the index entry, except in a unique index, whose entries omit the row's
+ * key. Ranges and cursors are expressed in sort keys.
  */
 
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
@@ -38,18 +39,22 @@ import { type Gaps, gapsFor, noGaps } from "./searchGaps.ts"
 
 /** The most entries, and the most rows, that one request reads. */
 const pageMax = 128
-/** Without the index, each pass through all rows finds this many. */
+/** While the index is not ready, each scan of all rows collects at most this many results. */
 const sortedMax = 8_192
 
-/** A search begins with what earlier ones have learned about the size of the rows. */
+/**
+ * The page size of each collection. It is shared between searches, so that a new search benefits from the row sizes
+ * seen earlier.
+ */
 const pageSizes = new WeakMap<AnyCollection, PageSize>()
 
-/** `entry` is where the next page begins. */
+/** A row that the search has found. `entry` is the key of its index entry, after which the next page begins. */
 type Hit = SortedHit & { readonly entry: Uint8Array }
 
 /**
- * Whether the fields of the index are names of properties although they look like paths. A program that knew no paths has stored such
- * an index. If it has no entries, that program may have meant a path, which only the rows can answer: `isUsable` is false.
+ * Determines whether index fields that look like paths are literal property names (`isLiteral`). A release without path
+ * support stores such indexes. If such an index has no entries, the program may have meant a path after all. The index
+ * is then not usable, and the search must scan the rows.
  */
 const meaningOf = async (shapes: Shapes, reader: KvSnapshot, { definition, name }: Search) => {
   const shape = await shapes.find(definition.name)
@@ -61,7 +66,7 @@ const meaningOf = async (shapes: Shapes, reader: KvSnapshot, { definition, name 
 }
 const asPaths = { isLiteral: false, isUsable: true }
 
-/** The same search in the index that the fields have under their names from before a migration. */
+/** Translates a search to the stored index `name`, which has the names that the fields had before a migration. */
 export const inIndex = (search: Search, name: string): Search => {
   const { length } = indexOf(search.definition.name, search.name)
   const moved = (key: Uint8Array) => join(indexOf(search.definition.name, name), key.subarray(length))
@@ -78,7 +83,7 @@ export const inIndex = (search: Search, name: string): Search => {
 export const coversSortKey = ({ holes, range }: Search, sortKey: Uint8Array): boolean =>
   isIn(range, sortKey) && !holes.some((hole) => isIn(hole, sortKey))
 
-/** How a search finds its rows. Without `ready` it reads them all. */
+/** How a search finds its rows. If `ready` is undefined, the index cannot be used, and the search scans all rows. */
 export interface Plan {
   readonly search: Search
   readonly ready: { readonly index: ReadyIndex; readonly gaps: Gaps } | undefined
@@ -86,7 +91,7 @@ export interface Plan {
   readonly isLiteral: boolean
 }
 
-/** `index` is undefined if only the rows can answer. */
+/** Looks up the stored index for a search. `index` is undefined if the search must scan all rows. */
 export const storedIndexOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search) => {
   const index = await shapes.readyIndex(asked.definition, asked.name, reader)
   const stored = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
@@ -134,8 +139,10 @@ interface FirstPage {
 }
 
 /**
- * The first rows of a search and what is left of its range, by one request for the entries, their rows and the shape. It needs no
- * plan, because the same shape gives the same index as last time. Undefined: the search needs a plan, or the store has declined.
+ * Reads the first rows of a search, and returns them with the rest of the range. One request fetches the entries, their
+ * rows and the collection's stored shape. No planning is needed, because an unchanged shape proves that the index of
+ * the previous search is still valid. Returns undefined if the search needs a plan, or if the store has declined the
+ * request.
  */
 const firstPage = async (
   shapes: Shapes,
@@ -219,25 +226,29 @@ export const searchIndex = async function* (
   const rows = rowsOf(definition.name)
   const sortKeyStart = indexOf(definition.name, name).length
   const lowest = new LowestSortKeys(definition.name, { field: name, isLiteral }, search.all)
-  // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
+  // Only an index on paths can return a row more than once. An index on plain fields has one entry per row, and
+  // `hitsInRows` returns each row once.
   const mayRepeat = ready !== undefined && hasPaths
   const atOnce = pageSizeOf(definition)
   const gaps = ready?.gaps.unmerged()
   let range = first?.rest ?? search.range
   let skipped = 0
   while (wanted > 0) {
-    // Expired rows take the places of others. The more there were, the more will probably follow.
+    // Expired rows do not count as results. Read as many extra entries as were skipped so far, because more expired
+    // rows will probably follow.
     const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
     const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
     const readHits = () =>
       ready
         ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
         : hitsInRows(reader, { ...search, range }, size, lowest)
-    // The read can throw at once, and a rejection of the check must still be handled.
+    // The async wrapper turns a synchronous exception of the read into a rejection, so that a rejection of `checking`
+    // is still handled.
     const reading = checking ? Promise.all([(async () => readHits())(), checking]).then(([hits]) => hits) : readHits()
     const page = reading instanceof Promise ? await reading : reading
     const sorted = gaps?.merged(page, page.length < size) ?? page
-    // The entry of a unique index is before its sort key, so a reverse search meets the row of its cursor again.
+    // Filter by sort key. An entry of a unique index sorts before its row's sort key, so a reverse search reads the
+    // cursor's row again.
     const left = sorted.filter(({ sortKey }) => coversSortKey(search, sortKey))
     skipped += sorted.length - left.length
     while (left.length > 0) {
@@ -252,7 +263,7 @@ export const searchIndex = async function* (
       const found: Array<Listed> = []
       for (let i = 0; i < hits.length; i++) {
         const [hit, key, bytes] = [hits[i]!, keys[i]!, values[i]]
-        // The row can be gone too: a transaction reads newer values of the keys that it has locked.
+        // The row of an entry can be missing, because a transaction reads newer values for the keys that it has locked.
         const row = bytes && decodeRow(bytes)
         onRowsRead(reader, 1)
         const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
@@ -269,7 +280,10 @@ export const searchIndex = async function* (
   }
 }
 
-/** `isUnique` is the kind of the stored index, which need not be the one that the definition declares. */
+/**
+ * Reads up to `limit` index entries in the range. `isUnique` describes the stored index, and can differ from the
+ * declaration.
+ */
 export const hitsInIndex = (
   reader: KvSnapshot,
   search: Search,
@@ -278,7 +292,8 @@ export const hitsInIndex = (
   isUnique: boolean
 ): ReadonlyArray<Hit> | Promise<ReadonlyArray<Hit>> => {
   const { all, isOneValue, reverse } = search
-  // No row can have a longer entry, and the store would refuse the read. Unless the index is unique, the row's key follows the value.
+  // A value that exceeds the key size limit cannot match, and the store would refuse the read. In a non-unique index,
+  // the row's key adds at least one byte.
   if (isOneValue && all.start.length + (isUnique ? 0 : 1) > keyBytesMax) return []
   if (isUnique && isOneValue) {
     const entry = all.start
@@ -307,7 +322,7 @@ export const hitsOf = (
   return hits
 }
 
-/** The same from all rows, as long as the index is not ready. */
+/** Like `hitsInIndex`, but scans all rows. Used as long as the index is not ready. */
 const hitsInRows = async (
   reader: KvSnapshot,
   search: Search,
@@ -320,8 +335,9 @@ const hitsInRows = async (
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
   let hits: Array<Hit> = []
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
-    // Otherwise a loop of such searches would hold up commits, and the backfill of this very index. The scan must not
-    // yield instead, because a commit could then fall between two writes of a task that awaits the search.
+    // Charge the scanned rows to the tick's call budget. Otherwise a loop of such searches would block commits, and the
+    // backfill of this index. The scan must not yield to the event loop instead, because a commit could then fall
+    // between two writes of a task that awaits the search.
     localProcess.budget?.onRows(page.length)
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
