@@ -3,12 +3,12 @@ import type { raft_serverpb, StoreId } from "@reefkv/wire"
 /** One run of another store, from its start to its stop, as its keep-alive messages describe it. */
 export interface NeighbourRun {
   readonly id: number
-  /** The method of the hashes that it reports in consistency checks. 0: it reports none. */
+  /** The hash method that the store uses in consistency checks, or 0 if it reports no hashes. */
   readonly hashMethod: number
-  /** When the first and the last of these messages arrived. */
+  /** The arrival times of the first and the latest keep-alive message of this run. */
   readonly sinceMs: number
   heardMs: number
-  /** The time between the start of the previous run and that of this one. Infinite if there was none. */
+  /** The time from the start of the previous run to the start of this run. Infinite if no previous run is known. */
   readonly previousRunMs: number
 }
 
@@ -42,7 +42,10 @@ export class Neighbours {
   lastHeardMs(storeId: StoreId): number | undefined {
     return this.heardMs.get(storeId)
   }
-  /** `storeIds`: the other stores that have a peer of any region here. A new one counts as heard from at `nowMs`. */
+  /**
+   * Sets the neighbours to `storeIds`, the other stores that share a region with this store. A new neighbour counts as
+   * last heard at `nowMs`.
+   */
   onRegions(storeIds: ReadonlySet<StoreId>, nowMs: number): void {
     for (const id of storeIds) if (!this.heardMs.has(id)) this.heardMs.set(id, nowMs)
     for (const id of this.heardMs.keys()) {

@@ -1,6 +1,6 @@
 /**
- * The bytes of the writes that this store has accepted and not answered. Raft limits the bytes of one region; this limits those
- * of all regions, so that many clients with large values cannot fill the memory.
+ * Counts the writes that this store has accepted and not yet answered. Raft limits the uncommitted bytes of one region.
+ * This class limits the total over all regions, so that many clients with large values cannot exhaust the memory.
  */
 import { commandBytes } from "../codec/commandCodec.ts"
 import type { Answer, WriteCommand, WriteDone } from "../contract/Router.ts"

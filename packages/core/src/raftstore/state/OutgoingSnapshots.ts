@@ -1,8 +1,10 @@
 /**
- * The snapshots that this store is sending, and the peers that catch up by them. Only the store's loop changes the records.
+ * The snapshots that this store is sending, and the peers that catch up from them. Only the store's loop changes the
+ * records.
  *
- * A peer gets one snapshot at a time, and the store sends at most `snapshotSendsMax`. One link must not take all of these slots,
- * so a receiving store gets one fewer, and only one while its transfers are slow.
+ * A peer gets one snapshot at a time, and the store sends at most `snapshotSendsMax` in total. One receiving store must
+ * not occupy all of these slots. So it gets at most `snapshotSendsMax - 1` slots, and only one slot while its transfers
+ * are slow.
  */
 import {
   compareBytes,
@@ -36,7 +38,7 @@ export class OutgoingSnapshots implements SnapshotGate {
   private readonly slowStores = new Set<StoreId>()
   private readonly isWithheld: (regionId: RegionId) => boolean
 
-  /** `isWithheld`: true for a region whose damage would fail its snapshot. */
+  /** `isWithheld` returns true for a region that must send no snapshot, because it is or may be damaged. */
   constructor(
     limits: Pick<StoreConfig, "snapshotSendsMax">,
     isWithheld: (regionId: RegionId) => boolean = () => false
@@ -59,14 +61,14 @@ export class OutgoingSnapshots implements SnapshotGate {
       this.catchUpOf(regionId, toPeerId)?.isPaused !== true
     )
   }
-  /** False if the snapshot may not be sent now: Raft tries again later. */
+  /** Reserves a slot for a snapshot. Returns false if it may not be sent now: Raft then tries again later. */
   begin(regionId: RegionId, toPeerId: PeerId, region?: metapb.Region, toStoreId?: StoreId): boolean {
     if (!this.maySend(regionId, toPeerId, toStoreId)) return false
     this.sending.set(keyOf(regionId, toPeerId), { region, toStoreId, catchUp: undefined, wasCleared: false })
     return true
   }
 
-  /** The running transfers, one of which must end before the given store can get another snapshot. */
+  /** Returns the running transfers that block another snapshot to the given store. One of them must end first. */
   private blockersOf(toStoreId: StoreId | undefined): ReadonlyArray<Sending> {
     const all = [...this.sending.values()]
     if (all.length >= this.sendsMax) return all
@@ -75,7 +77,10 @@ export class OutgoingSnapshots implements SnapshotGate {
     const isSlow = this.slowStores.has(toStoreId) || same.some(({ catchUp }) => catchUp?.transfer.isSlow)
     return isSlow || same.length >= this.sendsMax - 1 ? same : []
   }
-  /** The last progress of the transfers for which a snapshot to this store waits. Undefined if it need not wait. */
+  /**
+   * Returns when the transfers that block a snapshot to this store last made progress, or undefined if nothing blocks
+   * it.
+   */
   queueProgressMs(toStoreId: StoreId): number | undefined {
     const times = this.blockersOf(toStoreId).flatMap(({ catchUp }) => catchUp?.progressMs ?? [])
     return times.length === 0 ? undefined : Math.max(...times)
@@ -105,7 +110,10 @@ export class OutgoingSnapshots implements SnapshotGate {
     else this.catchingUp.set(catchUp.regionId, others)
   }
 
-  /** The rows of `region` are about to be deleted, because their peer is destroyed or applies a snapshot. */
+  /**
+   * Flags the pending snapshots that overlap the region. Called before its rows are deleted, because its peer is
+   * destroyed or applies a snapshot.
+   */
   onClearing({ endKey, startKey }: metapb.Region): void {
     for (const one of this.sending.values()) {
       const { region } = one
@@ -113,8 +121,8 @@ export class OutgoingSnapshots implements SnapshotGate {
     }
   }
   /**
-   * True if `onClearing` may have affected rows of `sent`. After a merge, `sent` can be larger than the region passed
-   * to `begin`.
+   * True if rows of `sent` may have been deleted since `begin`. That is also assumed if a merge has made `sent` larger
+   * than the region passed to `begin`, because `onClearing` did not watch the added range.
    */
   wasCleared(sent: metapb.Region, toPeerId: PeerId): boolean {
     const one = this.sending.get(keyOf(sent.id, toPeerId))

@@ -37,20 +37,29 @@ export type DestroyCause = Extract<StoreEvent, { type: "RegionDestroyed" }>["cau
 
 export interface DestroyOrder {
   readonly cause: DestroyCause
-  /** Epoch of the region without this peer. An uninitialised peer has no epoch of its own for its tombstone. */
+  /**
+   * The region's epoch after this peer's removal. The tombstone of an uninitialised peer needs it, because such a peer
+   * has no epoch of its own.
+   */
   readonly epoch: metapb.RegionEpoch
-  /** Log position of the conf change that removed this peer, or of a later one, from a peer that applied it. */
+  /**
+   * The log position of the conf change that removed this peer, or of a later conf change, as reported by a peer that
+   * applied it.
+   */
   readonly removal?: ConfChangePosition | undefined
-  /** Set if the whole region is gone. */
+  /** The merge target, if the peer is destroyed because its whole region has merged. */
   readonly mergedInto?: metapb.Region | undefined
-  /** The target of the merge writes the tombstone and keeps or replaces the data. The loop must not destroy the peer. */
+  /**
+   * True if the merge target destroys this peer: it writes the tombstone, and keeps or replaces the data. The loop must
+   * then not destroy the peer itself.
+   */
   readonly isByTarget?: boolean
 }
 
 /** What the leader of a merge's source has asked its peers, and their answers; see command/merge/rounds.ts. */
 export interface MergeRound {
   readonly phase: "probe" | "frozen"
-  /** At the start of the round. */
+  /** The source region as it was at the start of the round. */
   readonly source: metapb.Region
   readonly target: metapb.Region
   /**
@@ -92,7 +101,10 @@ export interface Hibernation {
   slowCheckTick: number
 }
 
-/** Role and leader at the last Ready; leadership.ts compares them with Raft's present ones. */
+/**
+ * The role and leader that the peer had at its last Ready. leadership.ts compares them with Raft's state to detect
+ * changes.
+ */
 export interface SeenLeader {
   /** The term in which this peer led; 0 if it did not lead. */
   ledTerm: number
@@ -100,7 +112,7 @@ export interface SeenLeader {
   leaderTerm: number
 }
 
-/** `random`: uniform in [0, 1). */
+/** Derives Raft's configuration from the store's. `random` must be uniform in [0, 1). */
 export const raftConfigOf = (config: StoreConfig, random: () => number): Config => ({
   electionTicks: config.electionTicks,
   heartbeatTicks: config.heartbeatTicks,
@@ -118,7 +130,7 @@ export const raftConfigOf = (config: StoreConfig, random: () => number): Config 
 
 /** What the leader's next region heartbeat contains; see heartbeats.ts. */
 export interface RegionReport {
-  /** Written and read since the last heartbeat. */
+  /** The traffic since the last heartbeat. */
   bytesWritten: number
   keysWritten: number
   bytesRead: number
@@ -151,7 +163,9 @@ export class Peer {
   readonly id: PeerId
   /** The last published region. `Regions` replaces it and never changes its fields. It lists no peers while uninitialised. */
   region: metapb.Region
-  /** This peer's entry in `region.peers`. While uninitialised: the receiver in the message that created the peer. */
+  /**
+   * This peer's entry in `region.peers`. An uninitialised peer uses the receiver field of the message that created it.
+   */
   meta: metapb.Peer
   readonly storage: PeerStorage
   readonly raft: RawNode
@@ -170,7 +184,7 @@ export class Peer {
   destroyed = false
   /** Why the peer was halted; see damage.ts. */
   damaged: string | undefined
-  /** Says whether the halt can end. Meaningless without `damaged`. */
+  /** Whether the halt is permanent, or under which condition it ends. Only meaningful while `damaged` is set. */
   haltKind: HaltKind = "halt"
   /** Set while a `damaged` peer takes part in Raft; see voteWhileDamaged.ts. */
   voting: HandOvers | undefined
@@ -180,13 +194,19 @@ export class Peer {
   mismatch: ({ readonly error: EngineError } & HandOvers) | undefined
   /** The peer sends no snapshot before this time, because the last one failed on damaged data. */
   nextSnapshotMs = 0
-  /** Index of the last split or merge step that this leader proposed; `hasLease` is false while it is committed but not applied. */
+  /**
+   * The index of the last split or merge entry that this leader proposed. `hasLease` is false while that entry is
+   * committed but not applied.
+   */
   rangeChangeIndex = 0
   pendingSplit: PendingSplit | undefined
   splitCheckPending = false
   freeze: Freeze | undefined
   mergeRound: MergeRound | undefined
-  /** Senders that `region` does not list. An uninitialised peer needs their store ids to answer. At most `peerCacheMax`. */
+  /**
+   * The peers that have sent messages but are not listed in `region`, at most `peerCacheMax`. An uninitialised peer
+   * needs their store ids to answer.
+   */
   peerCache: Map<PeerId, metapb.Peer> | undefined
   /** When each other peer last sent a message to this leader. Undefined while this peer does not lead, or hibernates. */
   lastHeardMs: Map<PeerId, number> | undefined
@@ -195,12 +215,15 @@ export class Peer {
   /** Log position of the last conf change applied here. Undefined if there was none since the last start or snapshot. */
   lastConfChange: ConfChangePosition | undefined
   /**
-   * When this peer last received an append or heartbeat, led, hibernated, or asked the scheduler for its region (stalePeer.ts).
-   * `raft.leaderId` does not show that the leader is alive: learners and uninitialised peers have no election timer, so they
-   * never forget a leader.
+   * The start of the stale-peer timer (stalePeer.ts): when this peer last received an append or heartbeat, led,
+   * hibernated, or asked the scheduler for its region. `raft.leaderId` cannot show whether the leader is alive, because
+   * learners and uninitialised peers have no election timer, and so never forget a leader.
    */
   leaderHeardMs: number
-  /** While uninitialised: the highest confVer in a message to this peer. The sender counted this peer as a member then. */
+  /**
+   * The highest confVer at which this peer is known to have been a member, taken from the messages addressed to it.
+   * Tracked only while it is uninitialised.
+   */
   memberAtConfVer = 0
   staleCheckPending = false
   /** Committed entries that wait for the next pass. */
@@ -214,10 +237,13 @@ export class Peer {
   readonly report: RegionReport
   /** Estimated size of the entries in the log. */
   logBytes = 0
-  /** The applied index at the last round of log GC, and the one at which the log was last found to be small. */
+  /** The applied index at the last round of log GC, and the applied index when the log was last found to be small. */
   logGcIndex = 0
   smallLogIndex = 0
-  /** See RegionStatus. They are kept in memory only, so a new peer and one with a new snapshot start with the applied index. */
+  /**
+   * See `RegionStatus`. These indexes are not stored, so they start at the applied index when the peer is created or
+   * has applied a snapshot.
+   */
   lastWriteIndex: number
   lastDeleteRangeIndex: number
 
@@ -315,8 +341,9 @@ export class Peer {
   /**
    * True if this leader may answer a read from its applied data, without asking other peers.
    *
-   * Once it has allowed a replica read in its term, it must also have applied all committed entries. A follower can apply an
-   * entry earlier than the leader: a client that has read the new value there must not read the old one here.
+   * Once the leader has allowed a replica read in its term, it must also have applied all committed entries. The reason
+   * is that a follower can apply an entry before the leader does, and a client that has read the new value on the
+   * follower must not read the old value on the leader.
    */
   hasReadLease(nowMs: number, leaseMs: number): boolean {
     if (this.raft.readsElsewhere && this.raft.commit > this.appliedIndex) return false
@@ -353,7 +380,7 @@ export class Peer {
 
 const peerCacheMax = 16
 
-/** For `lastHeardMs`. */
+/** Builds the map for `Peer.lastHeardMs`, with a time for each other member. */
 export const heardFrom = (peer: Peer, atMs: (other: metapb.Peer) => number): Map<PeerId, number> =>
   new Map(peer.region.peers.filter(({ id }) => id !== peer.id).map((other) => [other.id, atMs(other)]))
 

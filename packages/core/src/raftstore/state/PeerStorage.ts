@@ -39,7 +39,10 @@ export interface LogStart {
   readonly hardState: HardState
   readonly lastIndex: number
   readonly lastTerm: number
-  /** Set if the log does not match the data. It must be appended before, or together with, the peer's first vote or entry. */
+  /**
+   * The reset to write if the log does not match the data. It must be written no later than the peer's first vote or
+   * entry.
+   */
   readonly reset: GroupAppend | undefined
 }
 
@@ -103,11 +106,16 @@ export class PeerStorage implements Storage {
   private readonly raftLog: LogReads
   /** Set when an entry that Raft reads is corrupt. Raft gets "unavailable", and the loop halts the peer (damage.ts). */
   damage: string | undefined
-  /** A failed read of entries, until the loop has noticed it. Raft gets "unavailable", and reads again later. */
+  /**
+   * Set when a read of entries has failed, until the loop handles it. Raft gets "unavailable", and reads again later.
+   */
   failedRead: EngineError | undefined
   /** The first index of the last read that has failed. */
   private failedIndex = 0
-  /** Replaced each time a pass is published, never changed. All 0 while the peer is uninitialised. */
+  /**
+   * The published apply state. Each pass replaces the object instead of mutating it. All 0 while the peer is
+   * uninitialised.
+   */
   applyState: ApplyState
   private last: number
   private lastEntryTerm: number
@@ -115,7 +123,7 @@ export class PeerStorage implements Storage {
   private cache: Array<Entry> = noCache
   private cacheBytes = 0
   private region: metapb.Region
-  /** Cleared when Raft reads its initial state. */
+  /** The log's state at the peer's creation. Cleared when Raft has read it in `initialState`. */
   private start: LogStart | undefined
   /** `LogStart.reset`, until the loop appends it. */
   pendingReset: GroupAppend | undefined
@@ -162,8 +170,8 @@ export class PeerStorage implements Storage {
     try {
       return this.raftLog.term(this.regionId, index) ?? "unavailable"
     } catch (error) {
-      // Do not return "unavailable", which Raft would treat as a different term. Throwing aborts Raft's step, so the
-      // error must name the peer's group.
+      // Throw instead of returning "unavailable", which Raft would treat as a different term. The exception aborts
+      // Raft's step halfway, so it must name the group, which lets the loop halt this peer.
       if (!isUnreadable(error)) throw error
       const { message, path, reason } = error
       throw new EngineError({ reason, message, path, groupId: this.regionId, isUnreadable: true, cause: error })
@@ -202,7 +210,7 @@ export class PeerStorage implements Storage {
     return { metadata: { index: appliedIndex, term: appliedTerm, confState }, data: emptyBytes }
   }
 
-  /** The entries are durable. They replace all entries from the first one's index on. */
+  /** Records entries that have become durable. They replace all earlier entries at the same or higher indexes. */
   onAppended(entries: ReadonlyArray<Entry>): void {
     if (entries.length === 0) return
     const first = entries[0]!
@@ -249,7 +257,10 @@ export class PeerStorage implements Storage {
     this.cacheBytes = 0
   }
 
-  /** Undefined if an entry is corrupt or unreadable. `damage` or `failedRead` is then set. */
+  /**
+   * Reads entries from the log. If an entry is corrupt or unreadable, sets `damage` or `failedRead` and returns
+   * undefined.
+   */
   private readLog(from: number, to: number, maxBytes: number): ReadonlyArray<Entry> | undefined {
     try {
       return this.raftLog.entries(this.regionId, from, to, maxBytes)

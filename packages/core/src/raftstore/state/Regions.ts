@@ -31,11 +31,11 @@ export class Regions {
   get peers(): ReadonlyMap<RegionId, Peer> {
     return this.byId
   }
-  /** Regions with a range. */
+  /** The number of regions that have a range here, which excludes uninitialised peers. */
   get size(): number {
     return this.ranges.size
   }
-  /** Undefined if the region has no range here. */
+  /** Returns the region, or undefined if it has no initialised peer here. */
   get(regionId: RegionId): metapb.Region | undefined {
     const peer = this.byId.get(regionId)
     return peer?.isInitialized ? peer.region : undefined
@@ -81,7 +81,10 @@ export class Regions {
     this.notify({ type: "replaced", regionId: peer.regionId, region: peer.region })
   }
 
-  /** Gives the peer a new version of its region: from a conf change, a snapshot, or a merge whose source is removed already. */
+  /**
+   * Replaces the peer's region metadata after a conf change, a snapshot or a step of a merge. The source of a committed
+   * merge must be removed first.
+   */
   change(peer: Peer, region: metapb.Region, type: "members" | "replaced" | "epoch" | "grown"): void {
     this.assertInLoop()
     this.replaceRange(peer.regionId, [region])
@@ -122,12 +125,15 @@ export class Regions {
     for (const observer of this.observers) observer.onDeletedRange?.(range, batch)
   }
 
-  /** False if an observer delays the read; it calls `askAgain` later. */
+  /** Returns false if an observer delays the replica read. That observer calls `askAgain` later. */
   allowsReplicaRead(regionId: RegionId, ts: bigint, askAgain: () => void, isGiven = false): boolean {
     return this.observers.every((observer) => observer.onReplicaRead?.(regionId, ts, askAgain, isGiven) ?? true)
   }
 
-  /** Call it before the peer is changed or removed, because the peer has the old range. */
+  /**
+   * Replaces the region's range by the ranges of `added`. Call it before the peer is changed or removed, because the
+   * old range is read from the peer.
+   */
   private replaceRange(regionId: RegionId, added: ReadonlyArray<metapb.Region>): void {
     const old = this.get(regionId)
     this.ranges.replace(old === undefined ? [] : [old], added)
@@ -140,7 +146,8 @@ export class Regions {
   }
   private setRegion(peer: Peer, region: metapb.Region, type: Exclude<RegionChange["type"], "removed">): void {
     peer.region = region
-    // A region that does not list this peer has removed it: the peer is destroyed in the same step.
+    // If the region no longer lists this peer, keep the old `meta`: the peer was removed, and is destroyed in the same
+    // step.
     peer.meta = findPeerById(region, peer.id) ?? peer.meta
     this.notify({ type, regionId: peer.regionId, region })
   }

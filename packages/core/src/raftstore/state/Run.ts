@@ -2,18 +2,19 @@ import type { metapb } from "@reefkv/wire"
 import type { Registration } from "../disk/register.ts"
 
 /**
- * This run of the store, as its heartbeats report it. The mark rises before a heartbeat if the log was written since the last
- * one. So a copy of the directory has a lower mark if it lacks a vote or an entry from before the last heartbeat.
+ * The current run of the store, as its heartbeats report it, including the directory's mark (disk/mark.ts). The mark is
+ * raised before a heartbeat if the Raft log was written since the previous heartbeat. So a copy of the directory that
+ * lacks a vote or an entry from before the last heartbeat has a lower mark than the scheduler knows.
  */
 export class Run {
-  /** The mark in this report is durable. */
+  /** The run as heartbeats report it. Its mark is always durable already. */
   report: metapb.StoreRun
   isWitnessed: boolean
   /** The store has started without its scheduler, and sends no heartbeats before it has registered: see disk/startAlone.ts. */
   isAlone = false
-  /** The log was written since the mark last rose. */
+  /** True if the log was written since the mark was last raised. */
   hasAppended = false
-  /** A heartbeat waits until this pass has written the next mark. */
+  /** True if this pass must write the next mark, because a heartbeat is waiting for it. */
   isMarkDue = false
 
   constructor({ isWitnessed, run }: Registration) {
@@ -24,13 +25,16 @@ export class Run {
   get next(): metapb.StoreRun {
     return { ...this.report, steps: this.report.steps + 1 }
   }
-  /** `next` is durable, and with it all earlier appends. */
+  /** Called when the mark `next` is durable, and with it all earlier appends. */
   onMarked(): void {
     this.report = this.next
     this.hasAppended = false
     this.isMarkDue = false
   }
-  /** True if an older copy of the directory was put back after the peer got its id. */
+  /**
+   * True if the peer may have lost votes or entries, because the directory was replaced by an older copy after the peer
+   * got its id.
+   */
   hasForgotten(peerId: number): boolean {
     return peerId < this.report.forgottenBelow
   }

@@ -1,10 +1,10 @@
 /**
- * The state of one store: its peers and regions, its mailbox, and the messages and answers that are due. The router creates it
- * before the store starts, so that requests can already be answered; `attach` adds the services.
+ * The state of one store: its peers and regions, its mailbox, and the messages and answers that are due. The router
+ * creates it before the store starts, so that requests can already be answered; `attach` adds the services.
  *
- * Only the store's loop changes it (`assertInLoop`). Other fibers add messages to the mailbox, count the bytes of writes in
- * `openWrites`, and increment `counters`, on which no decision depends, and feed `health` and `pace`. They may read published state
- * synchronously, as lease reads and the status port do.
+ * Only the store's loop changes this state (`assertInLoop`). The exceptions are that other fibers add messages to the
+ * mailbox, count writes in `openWrites`, increment `counters`, and add measurements to `health` and `pace`. Other
+ * fibers may also read published state synchronously, as lease reads and the status port do.
  */
 
 import type { EngineError, EngineService, EngineStats, RaftLogService, TruncationMark } from "@reefkv/engine"
@@ -61,7 +61,7 @@ export interface StoreServices {
   readonly storeId: StoreId
   readonly clusterId: ClusterId
   readonly engine: EngineService
-  /** The engine's name in the store's record, on which the advice in errors depends. */
+  /** The name of the engine. Error messages use it to give advice that fits the engine. */
   readonly engineKind: string
   readonly raftLog: RaftLogService
   readonly transport: TransportService
@@ -91,8 +91,8 @@ export interface Recheck extends HandOvers {
   /** The replica's region when the read failed. A split or a merge can move its keys to another replica. */
   readonly region: metapb.Region | undefined
   /**
-   * A recovery without a quorum waits for the result. A recovery refuses a halted replica, so this replica must keep
-   * running.
+   * Set if an unsafe recovery (command/recover.ts) waits for this check. The replica must then not be halted, because a
+   * recovery refuses a halted replica.
    */
   isForRecovery?: true
 }
@@ -109,7 +109,7 @@ export class StoreState {
   readonly counters: Counters = new Counters()
   /** Traced writes that the current pass has received. */
   traced: Array<WriteTrace> = []
-  /** Undefined until they are wanted: an embedded store has no metrics. */
+  /** The latency histograms. Created on first use, because an embedded store has no metrics. */
   durations: StoreDurations | undefined
   readonly answers: AnswerBox = new AnswerBox()
   readonly regions: Regions
@@ -130,13 +130,13 @@ export class StoreState {
   readSequence = 0
   nextSplitCheckMs = 0
   nextLogGcMs = 0
-  /** Intervals of log GC that have ended while `logGcDue` waited. */
+  /** The number of log GC intervals for which the truncations in `logGcDue` have been waiting. */
   logGcRounds = 0
   nextScrubMs = 0
-  /** Undefined until the first tick. */
+  /** When the next scan for a region's size is due (command/measure.ts). Undefined until the first tick. */
   nextSlowMeasureMs: number | undefined
   nextStoreHeartbeatMs = 0
-  /** Unix seconds, for the scheduler. */
+  /** The store's start time in Unix seconds, as reported to the scheduler. */
   readonly startedAtSeconds: number
   readonly incoming: IncomingSnapshots
   readonly outgoing: OutgoingSnapshots
@@ -165,7 +165,9 @@ export class StoreState {
   readonly health: Health
   readonly pace: Pace
   readonly lag: Lag = new Lag()
-  /** This pass appends to the log even if no region has anything to write. */
+  /**
+   * True if this pass must append to the log to measure the disk's latency, even if no region has anything to write.
+   */
   isDiskProbeDue = false
   lastHeartbeat: pdpb.StoreStats | undefined
   /** Set when a graceful stop has begun. */
@@ -183,7 +185,7 @@ export class StoreState {
   readonly mismatchedPeers: Set<Peer> = new Set()
   /** The number of mismatches that the engine listed when the loop last acted on them. */
   mismatchCount = 0
-  /** The key undefined stands for the store's own records. */
+  /** The pending rechecks by peer. The key `undefined` stands for the store's own records. */
   readonly rechecks: Map<Peer | undefined, Recheck> = new Map()
   /** Set from a failed check of the engine's pages until that check passes (peer/recheckPages.ts). */
   pageRecheck: (Pick<Recheck, "failures" | "dueMs"> & { readonly isFromEarlierRun?: boolean }) | undefined
@@ -193,7 +195,7 @@ export class StoreState {
   nextRecheckMs = 0
   /** True once the check after the start has ended (peer/verifyAtStart.ts). */
   isVerified = false
-  /** Why no client may write any more (peer/mismatch.ts). */
+  /** If set, client writes are refused with this message, because the engine is damaged (peer/mismatch.ts). */
   writeRefusal: string | undefined
   /** Halted peers without a damage record. The loop's next engine write contains their records. */
   readonly damageDue: Array<Peer> = []
@@ -207,11 +209,11 @@ export class StoreState {
   commitCount = 0
   /** Leaders in `commitsDue` that have applied an admin command. */
   readonly adminCommitsDue: Set<Peer> = new Set()
-  /** Open while `commitsDue` has peers. */
+  /** Lets the timer in peer/commitNotices.ts run. Open while commit indexes are waiting to be sent. */
   readonly commitTimer: Latch.Latch = Latch.makeUnsafe(false)
   /** Peers whose new entries wait for the end of the round (loop/gather.ts). */
   readonly waitingPeers: Set<Peer> = new Set()
-  /** Opened when a round has a deadline. */
+  /** Starts the timer in loop/gather.ts. Opened when a gathering round gets a deadline. */
   readonly roundTimer: Latch.Latch = Latch.makeUnsafe(false)
   /** The entries that the current pass has applied and not yet published. */
   applying: ApplyPass | undefined
@@ -225,7 +227,7 @@ export class StoreState {
   readonly recoveriesDue: Array<RecoveryDue> = []
   /** Scopes of engine snapshots whose task was rejected by its worker. */
   readonly viewsToClose: Array<Scope.Closeable> = []
-  /** In the order in which they were touched. */
+  /** The peers with work for the next pass, in the order in which they were touched. */
   private touchedPeers: Array<Peer> = []
   private outbox: Map<StoreId, Array<raft_serverpb.RaftMessage>> = new Map()
   private attached: StoreServices | undefined
@@ -257,7 +259,7 @@ export class StoreState {
   attach(services: StoreServices): void {
     if (this.attached !== undefined) throw new Error("the store was started twice")
     this.attached = services
-    // 0 stands for an unknown run.
+    // Add 1, because run id 0 stands for an unknown run.
     const firstEntryData = encodeFirstEntry(services.incarnation + 1)
     this.raftConfig = { ...raftConfigOf(this.config, services.random), firstEntryData }
   }
@@ -291,7 +293,10 @@ export class StoreState {
     return isUnchecked || peer.damaged !== undefined || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
   }
 
-  /** The keys at which regions start or end, ascending. The rows of an incoming snapshot are written before its region is published. */
+  /**
+   * Returns the keys at which regions start or end, in ascending order. The ranges of incoming snapshots are included,
+   * because their rows are written before their regions are published.
+   */
   boundaries(): ReadonlyArray<Uint8Array> {
     const incoming = this.incoming.reservations().flatMap(({ range }) => [range.start, range.end])
     const published = this.regions.boundaries()
@@ -304,7 +309,7 @@ export class StoreState {
     return size instanceof RegionSize ? size : RegionSize.estimate({ bytes: 0, keys: 0 })
   }
 
-  /** The engine's estimate. */
+  /** Returns the engine's estimate of the region's size. */
   sizeOf(region: metapb.Region): RegionSize {
     try {
       return RegionSize.estimate(this.engine.approximateSize({ start: region.startKey, end: region.endKey }))
@@ -335,7 +340,10 @@ export class StoreState {
     return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
   }
 
-  /** False for an embedded store, which therefore need not read the clock. */
+  /**
+   * True if the duration of writes is measured, for metrics or for health. False for an embedded store, which saves
+   * reading the clock.
+   */
   get timesWrites(): boolean {
     return this.durations !== undefined || this.health.hasLinks
   }

@@ -46,8 +46,8 @@ export interface AdminProposal {
 export type Proposal = WriteProposal | AdminProposal
 
 /**
- * Answers to callers, delayed until the pass has changed all its state: a caller may send its next request before its callback
- * returns.
+ * Queues the answers to callers until the pass has finished changing state. They are delayed because a caller may send
+ * its next request from inside its callback.
  */
 export class AnswerBox {
   private due: Array<() => void> = []
@@ -70,15 +70,15 @@ export class AnswerBox {
     proposal.answer = undefined
     this.due.push(() => answer(result))
   }
-  /** For reads, and for requests that were not proposed. */
+  /** Queues the answer to a read, or to a request that was not proposed. */
   add<Done>(answer: Answer<Done>, result: Done | RegionError): void {
     this.due.push(() => answer(result))
   }
-  /** For answers without a RegionError, such as those to snapshot streams. */
+  /** Queues an arbitrary callback, such as the answer to a snapshot stream. */
   call(answer: () => void): void {
     this.due.push(answer)
   }
-  /** Answers that are added during the flush wait for the next one. */
+  /** Delivers the queued answers. Answers that are added meanwhile wait for the next flush. */
   flush(): void {
     if (this.due.length === 0) return
     const due = this.due
@@ -108,13 +108,16 @@ export class ProposalQueue {
   /** Position of the oldest proposal in `items`. */
   private head = 0
   private callers = 0
-  /** When proposals of terms up to `graceTerm` are answered with UndeterminedResult, because the leadership was lost. */
+  /**
+   * The end of the grace period after a loss of leadership. Open proposals of terms up to `graceTerm` are then answered
+   * with UndeterminedResult.
+   */
   private graceEndsMs: number | undefined
   private graceTerm = 0
   /** A lower bound of all deadlines. */
   private earliestDeadlineMs = Number.POSITIVE_INFINITY
 
-  /** Number of callers, not of entries. */
+  /** The number of requests in the queue. One entry can contain several writes. */
   get size(): number {
     return this.callers
   }
@@ -134,7 +137,8 @@ export class ProposalQueue {
 
   push(proposal: Proposal): void {
     const last = this.isEmpty ? undefined : this.items[this.items.length - 1]
-    // A lower index in a higher term is possible: the next leader has overwritten the entries of the earlier term.
+    // Indexes must ascend only within a term. A later term may reuse an index, if another leader has overwritten the
+    // entries of the earlier term.
     if (
       last !== undefined &&
       (last.term > proposal.term || (last.term === proposal.term && last.index >= proposal.index))
@@ -155,8 +159,8 @@ export class ProposalQueue {
   }
 
   /**
-   * The entry (index, term) is applied. Removes and returns its proposal, or undefined if this peer did not propose it. Older
-   * proposals can no longer be committed: they are answered with StaleCommand.
+   * Removes and returns the proposal of the applied entry (index, term). Returns undefined if this peer did not propose
+   * it. Older proposals can no longer be committed, so they are answered with StaleCommand.
    */
   takeApplied(index: number, term: number, answers: AnswerBox): Proposal | undefined {
     let found: Proposal | undefined
@@ -184,7 +188,7 @@ export class ProposalQueue {
     if (this.graceEndsMs !== undefined && nowMs >= this.graceEndsMs) {
       this.graceEndsMs = undefined
       const lost = undetermined("leadership was lost while the write was under way")
-      // This peer may lead again: its newer proposals stay.
+      // Refuse only the proposals of the lost term and before, because this peer may be the leader again.
       for (let i = this.head; i < this.items.length; i++) {
         if (this.items[i]!.term <= this.graceTerm) refuse(this.items[i]!, lost, answers)
       }
@@ -209,7 +213,10 @@ export class ProposalQueue {
     this.earliestDeadlineMs = earliest
   }
 
-  /** A snapshot at `index` replaced the log. It can contain the writes up to this index or not: their outcome is unknown. */
+  /**
+   * Answers the proposals up to `index` with UndeterminedResult, after a snapshot at that index has replaced the log.
+   * It is unknown whether the snapshot contains their writes.
+   */
   onSnapshot(index: number, answers: AnswerBox): void {
     const unknown = undetermined("a snapshot replaced the log while the write was under way")
     const rest: Array<Proposal> = []

@@ -22,7 +22,7 @@ export interface PendingRead {
 interface AskedReads {
   readonly reads: ReadonlyArray<PendingRead>
   readonly askedAtTick: number
-  /** A lower read index is raised to this one. */
+  /** The minimum index that these reads wait for, even if Raft returns a lower read index. */
   readonly atLeast: number
 }
 interface IndexedReads {
@@ -60,9 +60,9 @@ export class ReadQueue {
   }
 
   /**
-   * The highest timestamp among the waiting reads; 0n if none has one. `TIMESTAMP_MAX`, which means "the newest
-   * version", is returned only if no read has another timestamp. Otherwise it would hide those timestamps, and the
-   * leader would not keep its commit timestamps above them.
+   * The highest timestamp among the waiting reads, or 0n if none has a timestamp. `TIMESTAMP_MAX`, which means "the
+   * newest version", is returned only if no read has an ordinary timestamp. It would otherwise hide the ordinary
+   * timestamps from the leader, which must keep its commit timestamps above them.
    */
   get waitingTs(): bigint {
     let highest = 0n
@@ -96,8 +96,8 @@ export class ReadQueue {
     this.waiting = noReads
   }
   /**
-   * Raft returned a read index. An unknown `sequence` belongs to a request that was repeated or whose reads were all
-   * answered.
+   * Assigns the read index that Raft returned to the reads of request `sequence`. An unknown `sequence` is ignored:
+   * that request was sent again, or all its reads were answered.
    */
   onReadState(sequence: number, index: number): void {
     const asked = this.asked?.get(sequence)
@@ -120,7 +120,10 @@ export class ReadQueue {
     return readable
   }
 
-  /** Repeats the read index requests that were sent at `tick` or before: their reads wait again. True if there are any. */
+  /**
+   * Moves reads back to `waiting` if their read index was requested at or before `tick`, so that it is requested again.
+   * Returns true if there were any.
+   */
   reaskOlderThan(tick: number): boolean {
     if (this.asked === undefined || this.asked.size === 0) return false
     let any = false
@@ -208,9 +211,10 @@ export class ReadQueue {
 const contextBytes = 28
 
 /**
- * The context of a read index request, with which the leader identifies it. It must be unique in the region: peer id, a random
- * number of this start of the store, and a sequence number. The last field is the highest timestamp of the reads, 0n for none.
- * `isGiven` is the sign of the sequence number, because older leaders ignore the timestamp in a context of another length.
+ * Encodes the context by which the leader identifies a read index request. It must be unique in the region, so it
+ * contains the peer id, the store's incarnation and a sequence number. The last field is the highest timestamp of the
+ * reads, or 0n. `isGiven` is stored as the sign of the sequence number instead of a new field, because leaders of older
+ * releases ignore the timestamp if the context has a different length.
  */
 export const encodeReadContext = (
   peerId: PeerId,
@@ -230,10 +234,12 @@ export const encodeReadContext = (
 /** The timestamp in a read index request of any peer; 0n for none. */
 export const readTsOf = (bytes: Uint8Array | undefined): bigint =>
   bytes?.length === contextBytes ? new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(20) : 0n
-/** True if that timestamp might not come from the scheduler. */
+/** True if the timestamp in a read index request might not come from the scheduler. */
 export const isGivenIn = (bytes: Uint8Array | undefined): boolean =>
   bytes?.length === contextBytes && new DataView(bytes.buffer, bytes.byteOffset).getFloat64(12) < 0
-/** Returns the sequence, or undefined if the request is of another peer, or of this one before a restart. */
+/**
+ * Returns the sequence number, or undefined if the request came from another peer, or from this peer before a restart.
+ */
 export const decodeReadContext = (bytes: Uint8Array, peerId: PeerId, incarnation: number): number | undefined => {
   if (bytes.length !== contextBytes) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
