@@ -28,33 +28,45 @@ import type { OtherStores } from "./gc/OtherStores.ts"
 import { makeStorage, type Storage } from "./Storage.ts"
 import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"
 
-/** The settings of storage that do not follow from those of the store. */
+/** The storage settings that are not derived from the store's own configuration. */
 export type StorageSettings = Partial<Omit<StorageConfig, "apiVersion" | "keyMaxBytes" | "valueMaxBytes">>
 
 export interface StoreParts<Links extends TransportService> {
   readonly config: StoreConfig
-  /** Address, labels and version. The store sets the id. */
+  /** The store's address, labels and version. The store sets the id itself. */
   readonly meta: metapb.Store
   readonly apiVersion: ApiVersion
-  /** As in StoreOptions. */
+  /** See `StoreOptions.aloneAfterMs`. */
   readonly aloneAfterMs?: number
   readonly storage?: StorageSettings | undefined
-  /** Makes the way to the other stores. It runs before the store starts, because loaded peers send messages at once. */
+  /**
+   * Creates the transport to the other stores. It runs before the store starts, because peers send messages as soon as
+   * they are loaded.
+   */
   readonly transport: Effect.Effect<Links, never, Router | StoreHandle | SchedulerClient | Scope.Scope>
-  /** Without it only deadlocks between transactions that wait on this store are found. */
+  /**
+   * Creates the cluster-wide deadlock detector. Without it, only deadlocks among transactions that wait on this store
+   * are found.
+   */
   readonly deadlocks?: Effect.Effect<DeadlockDetector, never, Scope.Scope>
-  /** For resolved timestamps and old locks. A store that is alone needs none. */
+  /**
+   * Access to the other stores, which is needed to compute resolved timestamps and to resolve old locks. A standalone
+   * store omits it.
+   */
   readonly others?: OtherStores
-  /** As in RunnerParts. */
+  /** See `RunnerParts.timestampNow`. */
   readonly timestampNow?: (() => bigint | undefined) | undefined
-  /** As in RunnerParts. */
+  /** See `RunnerParts.lastTimestamp`. */
   readonly lastTimestamp?: (() => bigint) | undefined
   readonly steps?: TransactionStepSink
-  /** Default: those of Effect's Clock. */
+  /** The clocks to use. By default they are derived from Effect's Clock. */
   readonly clocks?: StorageClocks
-  /** Makes the time for TTLs, in Unix milliseconds. It runs when the store has its id, so it may write to the engine. */
+  /**
+   * Creates the clock for TTLs, which returns Unix milliseconds. This Effect runs after the store has its id, so it may
+   * write to the engine.
+   */
   readonly time?: Effect.Effect<() => number, never, Scope.Scope>
-  /** Returns the router that all other parts use, for a caller that observes requests. */
+  /** Wraps the router that all other parts use, so that the caller can observe requests. */
   readonly wrapRouter?: (router: RouterService, handle: StoreHandle["Service"]) => RouterService
 }
 

@@ -1,9 +1,13 @@
 /**
- * Runs the read of a backup's block between its checks:
+ * Reads one block of a backup, with integrity checks before and after the read:
  *
- *   the engine's pages, once for each backup ─▶ known mismatches of the region ─▶ the read ─▶ the digests of what was read ─▶ reply
+ * 1. Check the engine's pages, once for each backup.
+ * 2. Look for digest mismatches that are already known in the region.
+ * 3. Read the block.
+ * 4. Verify the digests of the rows that were read, and reply.
  *
- * A replica with a mismatch halts, and the client reads the block from the next leader. An only copy answers `damaged`.
+ * A replica with a mismatch halts, and the client reads the block from the next leader. If the replica is the region's
+ * only copy, it answers `damaged`.
  */
 import type { ReadRequest, RegionStatus, RouterService } from "@reefkv/core"
 import type { EngineError } from "@reefkv/engine"
@@ -32,7 +36,10 @@ export interface BlockRead<Response> {
   readonly done: (response: Response) => void
 }
 
-/** After a split or a replacement of the peer, the store may have deleted the rows together with their mismatch. */
+/**
+ * Returns true if the replica has not been split, merged or replaced. Otherwise the store may have deleted the rows
+ * that were read, together with the record of their mismatch.
+ */
 const hasSameRange = (before: RegionStatus, now: RegionStatus): boolean =>
   before.peerId === now.peerId && epochOf(before.region).version === epochOf(now.region).version
 
@@ -49,7 +56,8 @@ export class BlockReads {
   run<Response>(block: BlockRead<Response>): void {
     const { backupTs, onVerdict } = block.backup
     const { pageChecks, router, rowChecks } = this.parts
-    // A comparison copies nothing, so only a mismatch in the rows that it reads stops it.
+    // A read that only compares with an earlier backup skips the checks before the read. It copies nothing, so only a
+    // mismatch in its own rows matters.
     if (backupTs === 0n) return void this.read(block, { isRepeated: false })
     const { regionId } = block.request.header
     const region = router.region(regionId)?.region
@@ -58,7 +66,8 @@ export class BlockReads {
       onVerdict(known === undefined || isCorruptPage(verdict) ? verdict : known)
       this.read(block, { isRepeated: false })
     }
-    // The client sees the error of an only copy. It must not depend on whether the background check came first.
+    // For a region's only copy, check the pages even if a mismatch is known. The client sees this error, and it must
+    // not depend on whether the background check ran first.
     if (known === undefined || router.isOnlyCopy?.(regionId) === true) pageChecks.ask(backupTs, onKnown)
     else onKnown(known)
   }
@@ -69,7 +78,7 @@ export class BlockReads {
     if (!rowChecks.canCheck) return void reads.walk(request, plan, refuse, done)
     const { regionId } = request.header
     const before = router.region(regionId)
-    // The reply is made only after the check.
+    // Build the reply only after the digests are verified.
     reads.walk(request, { ...plan, reply: () => undefined }, refuse, () => {
       const answer = (exit: Exit.Exit<EngineError | undefined>): void => {
         const now = router.region(regionId)
@@ -77,8 +86,9 @@ export class BlockReads {
         else if (exit.value !== undefined) refuse(answerToFailure(router, regionId, exit.value))
         else if (before === undefined || now === undefined || !hasSameRange(before, now) || now.damage !== undefined)
           refuse(regionError.regionNotFound(regionId))
-        // A range deletion clears a mismatch, so the check may have missed one. The second read has a check before it and one after
-        // it. More attempts would let frequent deletions starve the backup.
+        // Read again if a range was deleted meanwhile. A range deletion clears mismatches, so the check may have missed
+        // one. One repetition is enough, because that read has a check both before and after it. More attempts would
+        // let frequent deletions starve the backup.
         else if (now.lastDeleteRangeIndex !== before.lastDeleteRangeIndex && !isRepeated)
           this.read(block, { isRepeated: true })
         else done(plan.reply())

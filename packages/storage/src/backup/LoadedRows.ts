@@ -23,15 +23,21 @@ type Families = Readonly<Record<"default" | "write", Family>>
 const config = { ...defaultStorageConfig, apiVersion: "V2" } as const
 const rawPrefix = keyspacePrefix("raw", KEYSPACE_ID_DEFAULT)
 const txnPrefix = keyspacePrefix("txn", KEYSPACE_ID_DEFAULT)
-/** Rows are views of shared blocks, because a native call moves each small array into a buffer of its own. */
+/**
+ * The size of the shared buffers from which rows are allocated. Separate small arrays would be slower, because a native
+ * call first copies each of them into its own ArrayBuffer.
+ */
 const blockBytes = 256 * 1024
 
-/** All transactional keys get the same two timestamps, so a later value of a key replaces its rows and leaves no old version. */
+/**
+ * Encodes a backup's items as rows. All transactional keys get the same start and commit timestamps, so a later value
+ * of a key overwrites its rows and leaves no old version.
+ */
 export class LoadedRows {
   private readonly startSuffix: Uint8Array
   private readonly commitSuffix: Uint8Array
   private readonly longRecord: Uint8Array
-  /** The record of an empty value. Its last byte is the length of the value. */
+  /** The write record of an empty inline value, used as a template. Its last byte is the length of the value. */
   private readonly shortRecord: Uint8Array
   private block = new ArrayBuffer(0)
   private used = 0
@@ -44,7 +50,10 @@ export class LoadedRows {
     this.shortRecord = encodeWrite({ type: "put", startTs, shortValue: EMPTY })
   }
 
-  /** `mayExist`: the key may have rows with another value. */
+  /**
+   * Writes the rows of a transactional key. `mayExist` must be true if rows with an earlier value of the key may have
+   * been written.
+   */
   txn(families: Families, item: Item, mayExist: boolean): void {
     const { value } = item
     const stored = this.storedKey(txnPrefix, item)
@@ -69,7 +78,10 @@ export class LoadedRows {
     else families.default.put(key, encodeRawValue("V2", item.value, item.expiresAt))
   }
 
-  /** Throws if the store would refuse the item. A cluster can have higher limits. */
+  /**
+   * Returns the item's key in stored form. Throws if the item exceeds this store's size limits, which can be lower than
+   * those of the cluster that was backed up.
+   */
   private storedKey(prefix: Uint8Array, { key, value = EMPTY }: Item): Uint8Array {
     const full = this.joined(prefix, key)
     const refusal = checkKeySize(config, full) ?? checkValue(config, value)

@@ -1,6 +1,7 @@
 /**
- * Values in the default family, for a reader that asks for them in key order. It reads several rows ahead, because a scan
- * costs less for each row than a get, but no further than the reader needs: old versions have rows too.
+ * Fetches values from the `default` column family for a reader that asks for them in key order. It reads several rows
+ * ahead, because a scan costs less per row than a get. The read-ahead adapts to how many rows the reader uses, because
+ * many rows may belong to old versions.
  */
 import { EngineError, type ReadView } from "@reefkv/engine"
 import { compareBytes, printable } from "@reefkv/wire"
@@ -12,15 +13,15 @@ export class LongValues {
   private readonly end: Uint8Array
   private rows: Array<readonly [key: Uint8Array, value: Uint8Array]> = []
   private at = 0
-  /** Rows of the last read that were used. */
+  /** The number of rows of the last scan that the reader has used. */
   private used = 1
 
-  /** `end` of the range in the default family; empty for +∞. */
+  /** `end` is the end of the range in the `default` column family. An empty key means no upper bound. */
   constructor(end: Uint8Array) {
     this.end = end
   }
 
-  /** Throws EngineError if there is no value. */
+  /** Returns the value stored at `key`. Throws EngineError if it is missing. */
   get(view: ReadView, key: Uint8Array): Uint8Array {
     let row = this.rows[this.at]
     while (row !== undefined && compareBytes(row[0], key) < 0) row = this.rows[++this.at]

@@ -1,6 +1,6 @@
 /**
- * Lets the engine check its pages once for each backup, before the first block is read. A damaged page can lose rows without any
- * wrong checksum, and the backup would then replace an older one that has them.
+ * Has the engine check its pages once for each backup, before the first block is read. A damaged page can lose rows
+ * without any checksum error, and the incomplete backup would then replace an older backup that has those rows.
  */
 import type { EngineError, EngineService } from "@reefkv/engine"
 import { Effect, Latch } from "effect"
@@ -8,12 +8,17 @@ import type { Fork } from "../region/SlicedReads.ts"
 
 export type PageVerdict = "intact" | "pending" | EngineError
 
-/** No backup learns of the failure before this has ended. */
+/** Handles a failed check. No backup is told of the failure until this Effect has ended. */
 type OnFailed = (error: EngineError) => Effect.Effect<void>
 
-/** A request waits this long. The check of a large file takes longer than any client's timeout. */
+/**
+ * How long a request waits for the check before it gets the verdict "pending". Checking a large file takes longer than
+ * any client's timeout.
+ */
 const waitMsMax = 500
-/** So many backups are remembered. An earlier one that still runs gets another check. */
+/**
+ * The number of backups whose successful check is remembered. An older backup that is still running is checked again.
+ */
 const backupsMax = 64
 
 export class PageChecks {
@@ -23,11 +28,12 @@ export class PageChecks {
   /** The timestamps of the backups whose check has passed. */
   private passed: ReadonlyArray<bigint> = []
   /**
-   * Damage stays here, because later writes can make the page look intact without its rows. An engine with digests remembers it by
-   * itself, until it has repaired its file.
+   * The error of the last check. Corruption is remembered permanently, because later writes can make the page look
+   * intact although its rows are lost. That is unnecessary for an engine with digests, which remembers corruption
+   * itself until it has repaired its file.
    */
   private failure: EngineError | undefined
-  /** The backup of the last check. A failure that can pass says nothing about a later backup. */
+  /** The timestamp of the backup for which the last check ran. A transient failure applies only to that backup. */
   private checkedTs = 0n
   private running: Latch.Latch | undefined
 
@@ -41,7 +47,7 @@ export class PageChecks {
     this.onFailed = onFailed
   }
 
-  /** Calls `done` once, within the call or later. */
+  /** Starts the check for this backup if necessary. Calls `done` exactly once, synchronously or later. */
   ask(backupTs: bigint, done: (verdict: PageVerdict) => void): void {
     const { checkPages } = this.engine
     if (backupTs !== this.checkedTs && this.canPass()) this.failure = undefined

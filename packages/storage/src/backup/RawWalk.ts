@@ -13,7 +13,7 @@ export class RawWalk implements Walk {
   over = false
   readonly refusal = undefined
   readonly items: ItemsWriter
-  /** The key with which the next block starts; empty if this one has the rest of the range. */
+  /** The key at which the next block starts. It is empty if this block contains the rest of the range. */
   next: Uint8Array = EMPTY
   private readonly config: StorageConfig
   private readonly nowSeconds: number
@@ -39,7 +39,10 @@ export class RawWalk implements Walk {
     this.isLate = true
   }
 
-  /** A backup reads the further families of raw keys with plain scans, and relies on a later block to vouch for them. */
+  /**
+   * Returns the ranges whose digests must be verified. They include the other column families of raw keys, because a
+   * backup reads those with plain scans and relies on a later block to verify them.
+   */
   rowsRead(): ReadonlyArray<RowsRead> {
     const range = { start: this.first, end: this.cut ?? this.end }
     return ["", "lock", "write"].flatMap((name) => {

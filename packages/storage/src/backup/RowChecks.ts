@@ -1,6 +1,7 @@
 /**
- * Compares the rows that a backup has read with the engine's digests, before the backup gets them. A write that the disk has lost
- * leaves older rows with valid checksums, so the read itself does not notice it. Only a check after the read vouches for the read.
+ * Verifies the rows that a backup has read against the engine's digests, before they are sent. If the disk has lost a
+ * write, older rows with valid checksums remain, so the read itself notices nothing. The check must come after the read
+ * to prove that the read was correct.
  */
 import type { RouterService } from "@reefkv/core"
 import type { ColumnFamily, EngineError, EngineService, RaftLogService } from "@reefkv/engine"
@@ -8,7 +9,7 @@ import { verifyRows } from "@reefkv/engine/internal"
 import { type KeyRange, type metapb, type RegionId, rangesOverlap } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 
-/** A range in stored form, in which a read has looked for rows. It counts also if the read found none. */
+/** A range, in stored form, that a read has searched. It must be verified even if the read found no rows. */
 export interface RowsRead {
   readonly cf: ColumnFamily
   readonly range: KeyRange
@@ -23,24 +24,33 @@ export interface RowChecksParts {
 export class RowChecks {
   private readonly parts: RowChecksParts
   private readonly oneAtATime = Semaphore.makeUnsafe(1)
-  /** The store reads its own records only when it starts, so one later check vouches for them. */
+  /**
+   * True once the store's own records (the `raft` column family) are verified. One check is enough, because the store
+   * reads them only at its start.
+   */
   private hasCheckedRecords = false
 
   constructor(parts: RowChecksParts) {
     this.parts = parts
   }
 
-  /** False if neither the engine nor the Raft log can tell whether it has lost a write. */
+  /** True if the engine or the Raft log can detect a lost write. */
   get canCheck(): boolean {
     return (this.parts.engine.digests ?? this.parts.raftLog?.mismatches) !== undefined
   }
 
-  /** Without unreadable ranges: `verify` reads those again, so that a failed read does not fail a later backup. */
+  /**
+   * The known digest mismatches. Unreadable ranges are left out, because `verify` reads them again, so that one failed
+   * read does not fail later backups.
+   */
   private get mismatches(): ReadonlyArray<EngineError> {
     return this.parts.engine.digests?.mismatches().filter(({ isUnreadable }) => !isUnreadable) ?? []
   }
 
-  /** A known mismatch in the store's own records or in the region's log. Any row of the region may then be outdated. */
+  /**
+   * Returns a known mismatch in the store's own records or in the region's Raft log. After such a mismatch, any row of
+   * the region may be outdated.
+   */
   ofRecords(regionId: RegionId): EngineError | undefined {
     return (
       this.mismatches.find(({ cf }) => cf === "raft") ??
@@ -48,7 +58,7 @@ export class RowChecks {
     )
   }
 
-  /** Any known mismatch of the region. It reads no file. */
+  /** Returns any known mismatch that affects the region, without reading a file. */
   ofRegion({ endKey, id, startKey }: metapb.Region): EngineError | undefined {
     const isInRegion = ({ range }: EngineError) =>
       range !== undefined && rangesOverlap(range.start, range.end, startKey, endKey)
@@ -56,8 +66,9 @@ export class RowChecks {
   }
 
   /**
-   * Returns the first mismatch or unreadable range, or the error that has kept the engine from checking. All damage is reported to the store. A corrupt
-   * value is only reported, because a read that needed it would have failed.
+   * Verifies the digests of the ranges. Returns the first mismatch or unreadable range, or the error that prevented the
+   * check. All damage is reported to the store. A corrupt value is reported but not returned, because a read that
+   * needed that value would have failed.
    */
   verify(regionId: RegionId, reads: ReadonlyArray<RowsRead>): Effect.Effect<EngineError | undefined> {
     const { engine, router } = this.parts

@@ -1,11 +1,13 @@
 /**
- * Reads the state of a range at a timestamp into a block of a backup:
+ * Reads the state of a range at a timestamp into a block of a backup. It first reads the locks of the range:
  *
- *   locks of the range ─▶ one may commit before the timestamp: stop, the client removes it and asks again
- *                     ├─▶ one has committed, and the client may not remove it: the block has the value in the lock
- *                     └─▶ none: versions, until the block is full
+ * - If a lock's transaction may commit before the timestamp, the walk stops. The client resolves the lock and asks
+ *   again.
+ * - If the client knows that a lock's transaction has committed, but may not remove the lock, the block gets the lock's
+ *   value.
  *
- * With `sinceTs` the block has only keys whose newest version is later than that. Only their values are read.
+ * It then reads versions until the block is full. With `sinceTs`, the block contains only the keys whose newest version
+ * is later than `sinceTs`, and only their values are read.
  */
 import type { ReadView } from "@reefkv/engine"
 import {
@@ -29,11 +31,13 @@ import type { Walk } from "../region/Walk.ts"
 import { LongValues } from "./LongValues.ts"
 import type { RowsRead } from "./RowChecks.ts"
 
-/** Locks in one reply. */
+/** The maximum number of locks in one reply. */
 const locksMax = 256
-/** After this many versions of a key that do not matter, the scan starts again behind them. */
+/** After skipping this many irrelevant versions of one key, the scan seeks past them. */
 const skippedMax = 16
-/** A block ends after this many versions, also if it has room, so that the check of its range takes a short time. */
+/**
+ * A block ends after this many versions even if it is not full, so that verifying the digests of its range stays fast.
+ */
 const versionsMax = 131_072
 
 export interface BlockOptions {
@@ -47,9 +51,9 @@ export class VersionsWalk implements Walk {
   readonly refusal = undefined
   readonly items: ItemsWriter
   readonly locked: Array<kvrpcpb.KeyError> = []
-  /** The key with which the next block starts; empty if this one has the rest of the range. */
+  /** The key at which the next block starts. It is empty if this block contains the rest of the range. */
   next: Uint8Array = EMPTY
-  /** A version after the timestamp was found. */
+  /** True if a version newer than the read timestamp was found. */
   hasNewer = false
   private readonly read: MvccRead
   private readonly sinceTs: bigint | undefined
@@ -62,14 +66,17 @@ export class VersionsWalk implements Walk {
   private versions = 0
   private hasLongValues = false
   private readonly end: Uint8Array
-  /** Where to go on with the locks; undefined once all are read. */
+  /** The key at which the scan of locks continues, or undefined once all locks are read. */
   private locksFrom: Uint8Array | undefined
-  /** Locks of transactions that the client knows as committed, in key order. They decide instead of the versions. */
+  /**
+   * The locks of transactions that the client knows to be committed, in key order. Such a lock takes precedence over
+   * the key's versions.
+   */
   private readonly committed: Array<{ readonly stored: Uint8Array; readonly lock: LockRecord }> = []
   private committedAt = 0
-  /** The key of which versions are being read, in stored form. */
+  /** The key whose versions are being read, in stored form. */
   private key: Uint8Array | undefined
-  /** It is known what the block has of the key. */
+  /** True once the block's content for `key` is determined, so that its older versions can be skipped. */
   private isDecided = false
   private skipped = 0
   private isLate = false
@@ -96,7 +103,10 @@ export class VersionsWalk implements Walk {
     this.isLate = true
   }
 
-  /** A block of changes that has needed no long value does not depend on their family. */
+  /**
+   * Returns the ranges whose digests must be verified. An incremental block that read no long value does not depend on
+   * the `default` column family, which is then left out.
+   */
   rowsRead(): ReadonlyArray<RowsRead> {
     if (this.locked.length > 0) return []
     const range = { start: this.first, end: this.cut ?? this.end }
@@ -163,7 +173,10 @@ export class VersionsWalk implements Walk {
     return seen
   }
 
-  /** Adds the keys with committed locks up to this one, or all that are left. True if this one has such a lock. */
+  /**
+   * Adds the keys with committed locks up to and including `until`, or all remaining ones if it is undefined. Returns
+   * true if `until` itself has such a lock.
+   */
   private addCommitted(view: ReadView, until: Uint8Array | undefined): boolean {
     for (; this.committedAt < this.committed.length; this.committedAt++) {
       const { lock, stored } = this.committed[this.committedAt] as (typeof this.committed)[number]
@@ -178,7 +191,10 @@ export class VersionsWalk implements Walk {
     return false
   }
 
-  /** False: the version does not change the value, so an older one decides. */
+  /**
+   * Processes the next version of the current key. Returns false if that version does not change the value, so that an
+   * older version decides.
+   */
   private decide(
     view: ReadView,
     stored: Uint8Array,

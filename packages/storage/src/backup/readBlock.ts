@@ -1,9 +1,11 @@
 /**
- * `backuppb.Backup/ReadBlock`: a part of a range as bytes for a file of a backup. The client asks for one block after the other.
+ * `backuppb.Backup/ReadBlock` returns a part of a range, encoded for a backup file. The client requests the blocks one
+ * after another.
  *
- * An earlier backup of the range has a mark of its region. If the region has applied no writes since, there is nothing to read.
- * Otherwise the newest versions show what has changed, unless a range was deleted: that leaves no versions. Then, and if the mark is
- * of another region or epoch, the block has all keys and values.
+ * For an incremental backup, the client sends a mark: the region's id, epoch and applied index at the earlier backup.
+ * If the region has applied no writes since then, there is nothing to read. Otherwise the newest versions show what has
+ * changed. The block contains all keys and values instead if the mark is from another region or epoch, or if a range
+ * was deleted, because that leaves no versions.
  */
 import type { RegionStatus } from "@reefkv/core"
 import {
@@ -32,7 +34,7 @@ import { VersionsWalk } from "./VersionsWalk.ts"
 
 const { ReadBlockResponse, RegionMark } = backuppb
 
-/** A block ends with the first key after so many bytes. */
+/** A block ends at the first key boundary after this many bytes. */
 const blockBytes = 2 * 1024 * 1024
 
 type Request = backuppb.ReadBlockRequest
@@ -46,13 +48,14 @@ export const readBlock: Command<Request, Response> = {
   isEndedByStop: true,
   onSent: ({ items }) => releaseOwned(items),
   plan: (request, env, reservation) => {
-    // This reply is discarded: the request runs again when there is memory.
+    // If no memory is available, return a placeholder. It is discarded, and the request runs again when there is
+    // memory.
     if (reservation?.take(blockBytes) === false) return { type: "answer", reply: ReadBlockResponse.create() }
     const plan = request.isRaw ? planRaw(request, env) : planTxn(request, env)
     if (plan.type !== "walk" || reservation === undefined) return plan
     const reply = (): Response => {
       const block = plan.reply()
-      // The last value can exceed the size of a block.
+      // Reserve the excess too, because the last value can make the block larger than `blockBytes`.
       reservation.take(Math.max(0, block.items.length - blockBytes))
       return block
     }
@@ -73,7 +76,8 @@ const planTxn = (request: Request, env: Environment): Plan<Response> => {
     ts,
     askedRange(request)
   )
-  // The record of a delete can be garbage itself.
+  // An incremental block needs the delete records since `sinceTs`. Below the safe point they may have been
+  // garbage-collected.
   const hasDeletes = sinceTs >= env.txnMemory.safePoints.ofRange(askedRange(request))
   if (refusal !== undefined) return refuse(refusal)
   return orKeyError<Plan<Response>>(() => {
@@ -112,10 +116,13 @@ const planRaw = (request: Request, env: Environment): Plan<Response> => {
 
 type BlockWalk = VersionsWalk | RawWalk
 
-/** What the region's log tells about the time since an earlier backup. */
+/** What the region's Raft log indexes show about the writes since an earlier backup. */
 interface Since {
   readonly hasNoWrites: boolean
-  /** The request has a timestamp, and no range was deleted: each change since then has left a version. */
+  /**
+   * True if each change since the earlier backup has left a version: the request has a `sinceTs`, and no range was
+   * deleted.
+   */
   readonly hasAllVersions: boolean
 }
 
@@ -133,8 +140,9 @@ const blockPlan = (
   const onVerdict = (verdict: PageVerdict): void => {
     pages = verdict
   }
-  // During the check the client must ask again. It takes a key that is empty without its prefix for the end of the range, so a
-  // block that starts there has just that key.
+  // The key at which the client retries while the page check is pending. This is normally the start key. But the client
+  // treats a key that is empty after its prefix as the end of the range, so a block that starts there covers just that
+  // key, and resumes after it.
   const resumeKey = startKey.length > keyPrefixBytes ? startKey : nextKey(startKey)
   return {
     type: "walk",
@@ -146,7 +154,7 @@ const blockPlan = (
     walk: (clipped, { id }): Walk => {
       walk = undefined
       status = env.region(id)
-      // Raw keys have no versions.
+      // Pass 0n for raw keys, because they have no versions.
       since = sinceMark(mark, readTs === undefined ? 0n : sinceTs, status)
       if (typeof pages !== "string") throw pages
       if (since.hasNoWrites) return nothing

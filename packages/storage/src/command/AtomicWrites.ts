@@ -1,22 +1,29 @@
 /**
- * Commands that read keys and write what follows from them, such as compare-and-swap, and sweeps, which do so for many keys.
+ * Runs read-modify-write commands such as compare-and-swap. It also runs sweeps, which do the same for many keys in
+ * batches.
  *
- * Two rules keep them right. (1) The latch keeps out other atomic commands of this store, the term those of another leader:
- * the proposal carries the term of the read, and a store rejects it when another peer may have led since (core,
- * `requestChecks.ts`). (2) The proposal has no deadline: one that is given up may still be applied, and the next command on
- * the key would have read the value before it. So the latch is held until the outcome is known, and the reply comes as late
- * as that. A store that stops or loses leadership answers all its proposals.
+ * Two rules make these commands atomic:
  *
- * A commit whose timestamp needs the scheduler's confirmation first waits without its latches, so that a silent scheduler
- * holds up no other request. Then it runs again, and a newer read may have raised its timestamp. With steady reads that
- * would never end, so the second run keeps its latches and its timestamp for one more answer.
+ * 1. The key's latch excludes other atomic commands of this store, and the Raft term excludes those of another leader.
+ *    The proposal carries the term of the read, and a store rejects it if another peer may have led since (core,
+ *    `requestChecks.ts`).
+ * 2. The proposal has no deadline. An abandoned proposal may still be applied, and the next command on the key would
+ *    then have read a stale value. So the latch is held, and the reply delayed, until the outcome is known. A store
+ *    that stops or loses leadership answers all its proposals.
  *
- * Steady far reads would starve it in the same way, because one of them is always pending. So if the second run meets a
- * pending timestamp, it keeps its latches and makes reads of its keys wait. The scheduler's next answer decides all reads
- * that were served before. Those that are pending then have not seen the keys, so a third run ignores them.
+ * A commit whose timestamp needs the scheduler's confirmation first waits without its latches, so that an unresponsive
+ * scheduler blocks no other request. Then the commit runs again, and a newer read may have raised its timestamp. With
+ * continuous reads that would never end, so the second run keeps its latches and its timestamp while it waits for one
+ * more answer.
  *
- * Writes without latches can still come between the read and the write of an atomic command. An exclusive sweep must not lose
- * them: it reads after those that this store has received, and later ones wait for its latches.
+ * Continuous reads at far-future timestamps would starve the commit in the same way, because the timestamp of some such
+ * read is always pending (rule 6 in CommitTimestamps.ts). So if the second run meets a pending timestamp, it keeps its
+ * latches and makes reads of its keys wait. The scheduler's next answer settles the timestamps of all reads that were
+ * served before. Reads that are still pending then have not seen the keys, so a third run ignores them.
+ *
+ * Plain writes take no latches, so they can come between the read and the write of an atomic command. An exclusive
+ * sweep must not overwrite them. It therefore reads only after the writes that this store has already received, and
+ * later writes wait for its latches.
  */
 
 import {
@@ -84,13 +91,16 @@ export class AtomicWrites {
     return write.type !== "deleteRange" && this.closedKeys.has(mapKey(write.key))
   }
 
-  /** Latches the keys, reads them, and writes what the plan makes of them. */
+  /** Latches the keys, reads them, and proposes the writes that the plan computes. */
   run<Response>(
     header: RequestHeader,
     plan: LatchedPlan<Response>,
     refuse: Refuse,
     done: (response: Response) => void,
-    /** Set when the request has waited for a lock or for the scheduler before: all its waits together have one end. */
+    /**
+     * The deadline that all waits of this request share. It is set if the request has already waited for a lock or for
+     * the scheduler.
+     */
     waitEndsMs?: number
   ): void {
     const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
@@ -136,13 +146,15 @@ export class AtomicWrites {
             { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
             (result) => {
               if (commit !== undefined) this.parts.commits.end(commit)
-              // Before the latches are free. Otherwise a request that has arrived during this write would overtake those that wait.
+              // Wake the lock waiters before releasing the latches. Otherwise a request that arrived during this write
+              // would overtake them.
               if (result._tag === "Written") this.parts.lockWaits.onWritten(writes)
               release()
               if (result._tag === "Written") done(reply)
               else {
                 refuse(toErrorpb(result))
-                // The write may still be applied, and then no call says so.
+                // Wake all lock waiters of the region, because the failed write may still be applied without any
+                // notification.
                 this.parts.lockWaits.releaseRegion(header.regionId)
               }
             }
@@ -175,7 +187,10 @@ export class AtomicWrites {
     }
   }
 
-  /** Waits without latches until the scheduler has reached or decided the timestamp, and then runs the plan again. */
+  /**
+   * Waits, without latches, until the scheduler has reached the timestamp or has settled a pending one. Then runs the
+   * plan again.
+   */
   private awaitScheduler<Response>(
     header: RequestHeader,
     plan: LatchedPlan<Response>,
@@ -195,7 +210,7 @@ export class AtomicWrites {
     else schedulerWaits.add(header.regionId, ts, endsMs, waited)
   }
 
-  /** Plain writes of these keys wait until the returned function is called. */
+  /** Makes plain writes of these keys wait. Returns a function that ends the wait and releases the latches. */
   private close(names: ReadonlyArray<string>, unlatch: () => void): () => void {
     for (const name of names) this.closedKeys.add(name)
     return () => {
@@ -204,11 +219,13 @@ export class AtomicWrites {
     }
   }
 
-  /** The writes of the batches are separate proposals: an error in the middle leaves those before it. */
+  /**
+   * Runs a sweep batch by batch. Each batch is a separate proposal, so after an error the earlier batches stay applied.
+   */
   sweep<Response>(
     header: RequestHeader,
     plan: SweepPlan<Response>,
-    /** What is left; undefined at first. */
+    /** The range that remains to be swept. It is undefined in the first call. */
     left: KeyRange | undefined,
     refuse: Refuse,
     done: (response: Response) => void

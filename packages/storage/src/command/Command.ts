@@ -32,50 +32,60 @@ export interface CommandRequest {
 export interface Command<Request extends CommandRequest, Response> {
   readonly method: Method<Request, Response> & { readonly requestStream: false; readonly responseStream: false }
   /**
-   * Looks at the request alone; nothing has been read yet. Must not throw for anything a client can send. A plan whose reply can be
-   * large takes its bytes from `reservation`; see withinReplyMemory.ts.
+   * Builds the plan from the request, before anything is read. It must not throw for any input from a client. A plan
+   * whose reply can be large reserves its bytes in `reservation`; see withinReplyMemory.ts.
    */
   readonly plan: (request: Request, env: Environment, reservation?: Reservation) => Plan<Response>
-  /** Which keys the request reads and writes, also those that other requests will touch because of it. */
+  /**
+   * Returns the access rights that the request needs: the keys that it reads and writes, including keys that other
+   * requests will touch because of it.
+   */
   readonly needs: (request: Request) => Needs
-  /** What a reply has shown, for a read that finds its keys as it runs. Default: all that it needs. */
+  /**
+   * Returns the keys that a reply has disclosed, for a read whose keys are only known while it runs. The default is
+   * everything in `needs`.
+   */
   shown?(request: Request, response: Response): Pick<Needs, "keys" | "ranges">
-  /** How the reply carries a region error. */
+  /** Builds the reply for a region error. */
   readonly regionError: (error: errorpb.Error) => Response
-  /** How the reply carries an error of the request itself, which a repetition would not change. */
+  /** Builds the reply for an invalid request, which a retry would not fix. */
   readonly refused: (why: string) => Response
-  /** For commands of transactions: how an event describes the request. */
+  /** Describes a request of a transaction for step events. Only transactional commands have it. */
   readonly shape?: StepShape<Request, Response>
-  /** For a call that may take long and can be repeated: a stopping server ends it as UNAVAILABLE and does not wait for it. */
+  /**
+   * Set for a call that may take long and can be retried. A stopping server ends such a call with UNAVAILABLE instead
+   * of waiting for it.
+   */
   readonly isEndedByStop?: true
   /**
-   * For a reply in which clients take every error as final: what is left undone, or "" after a success. If the deadline has passed,
-   * a server ends the call with this text as DEADLINE_EXCEEDED, which clients repeat.
+   * Describes the work that a response left undone, or returns "" after a success. It exists for replies whose errors
+   * clients never retry. If the deadline has passed, a server sends this text as DEADLINE_EXCEEDED instead, which
+   * clients do retry.
    */
   undone?(response: Response): string
-  /** A server calls it when it has encoded the response of a unary call, and does not use it any more. */
+  /** Called when a server has encoded the response of a unary call, and no longer uses the response. */
   onSent?(response: Response): void
 }
 
 export interface Environment {
   readonly config: StorageConfig
-  /** Wall time in whole seconds since the epoch: what expiries are compared with. */
+  /** The wall-clock time in whole seconds since the epoch. Expiry times are compared with it. */
   readonly nowSeconds: () => number
   readonly txnMemory: TxnMemory
   readonly summary: BlockSummary
-  /** Learns the expiry of each value that is written. */
+  /** Tracks the expiry time of each value that is written. */
   readonly expiries: KnownExpiries
   /** The highest commit timestamp that can be calculated in a region now; 0n if none can. See CommitTimestamps.ts. */
   readonly commitTsMax: (regionId: RegionId) => bigint
-  /** See `CommitTimestamps.mayBeFar`. */
+  /** Returns true if the timestamp may be far in the future. See `CommitTimestamps.mayBeFar`. */
   readonly mayBeFar: (ts: bigint) => boolean
-  /** A new timestamp, while the scheduler's leader is in this process and has one at once. */
+  /** Returns a new timestamp if the scheduler's leader is in this process and can issue it without waiting. */
   readonly timestampNow?: (() => bigint | undefined) | undefined
-  /** As in RunnerParts. */
+  /** See `RunnerParts.lastTimestamp`. */
   readonly lastTimestamp?: (() => bigint) | undefined
-  /** True if the read would have to wait for a commit that the view does not have yet. */
+  /** Returns true if the read would have to wait for a commit that is proposed but not applied yet. */
   readonly isCommitting: (regionId: RegionId, read: ReadAt) => boolean
-  /** Undefined if this store has no replica of the region any more. */
+  /** Returns the status of the region, or undefined if this store no longer has a replica of it. */
   readonly region: (regionId: RegionId) => RegionStatus | undefined
 }
 
@@ -90,13 +100,13 @@ export type Plan<Response> =
   | AdminPlan<Response>
   | StorePlan<Response>
 
-/** The request is wrong, or there is nothing to do: no region is asked. */
+/** Replies immediately without accessing a region, because the request is invalid or there is nothing to do. */
 export interface AnswerPlan<Response> {
   readonly type: "answer"
   readonly reply: Response
 }
 
-/** Reads points of one region. `keys` in stored form; a key outside the region is answered KeyNotInRegion. */
+/** Reads single keys of one region. `keys` are in stored form. A key outside the region causes KeyNotInRegion. */
 export interface ReadPlan<Response> {
   readonly type: "read"
   readonly keys: ReadonlyArray<Uint8Array>
@@ -105,7 +115,7 @@ export interface ReadPlan<Response> {
   readonly reply: (view: ReadView) => Response
 }
 
-/** Reads within the call, in any regions whose lease the store has. */
+/** Reads synchronously, from any regions for which this store holds the leader lease. */
 export interface LeasePlan<Response> {
   readonly type: "lease"
   readonly reply: (store: LeaseReads) => Response
@@ -113,30 +123,35 @@ export interface LeasePlan<Response> {
   readonly declined: Response
 }
 
-/** Reads ranges of one region, in slices when they are long. `ranges` in stored form; an empty end is +∞. */
+/**
+ * Scans ranges of one region, in several slices if they are long. `ranges` are in stored form, and an empty end means
+ * no upper bound.
+ */
 export interface WalkPlan<Response> {
   readonly type: "walk"
   readonly ranges: ReadonlyArray<KeyRange>
   /** The timestamp of a transactional read. */
   readonly readTs?: bigint
-  /** Each range begins at its end: that bound must lie in the region instead of the start. */
+  /** True for a reverse scan. The end of each range, instead of its start, must then lie in the region. */
   readonly reverse: boolean
   /** Called once for each range, clipped to the region. */
   readonly walk: (range: KeyRange, region: metapb.Region) => Walk
-  /** A client that can wait: other requests go first. See SlicedReads.ts. */
+  /** Set for low-priority reads, which let other requests go first. See SlicedReads.ts. */
   readonly isBackground?: true
   readonly backup?: BackupRead
   /** Called once all walks are over and none of them refused. */
   readonly reply: () => Response
 }
 
-/** A walk whose rows are checked for damage, because a backup keeps them. See backup/BlockReads.ts. */
+/** The hooks of a walk for a backup, whose rows are checked for damage. See backup/BlockReads.ts. */
 export interface BackupRead {
-  /** 0n for a comparison with an earlier backup. */
+  /** The timestamp of the backup, or 0n if the read only compares the data with an earlier backup. */
   readonly backupTs: bigint
-  /** Gets the result of the checks before the read. It is called before `walk`, and not for a comparison. */
+  /**
+   * Receives the result of the checks that precede the read. It is called before `walk`, but not if `backupTs` is 0n.
+   */
   readonly onVerdict: (verdict: PageVerdict) => void
-  /** Called once the walk is over. */
+  /** Returns the ranges that were read, so that their digests can be verified. It is called after the walk. */
   readonly rowsRead: () => ReadonlyArray<RowsRead>
 }
 
@@ -150,29 +165,41 @@ export interface WritePlan<Response> {
 /** Writes that depend on what is stored, or must be serialized with such writes of the same keys. */
 export interface AtomicPlan<Response> {
   readonly type: "atomic"
-  /** In stored form: latched, and then read. Duplicates do no harm. */
+  /** The keys to latch and then read, in stored form. Duplicates are allowed. */
   readonly keys: ReadonlyArray<Uint8Array>
-  /** `ignoresPending`: no read of `keys` that was served has a pending timestamp. See AtomicWrites.ts. */
+  /**
+   * Computes the writes and the reply from the view. If `ignoresPending` is true, pending read timestamps can be
+   * ignored, because those reads have not seen `keys`. See AtomicWrites.ts.
+   */
   readonly run: (view: ReadView, bounds: RegionBounds, ignoresPending?: boolean) => Outcome<Response>
-  /** Its puts add no data: they delete, or end or prolong a transaction. So it is with every sweep. */
+  /**
+   * True if the writes are allowed on a full disk, because they only delete data, or end or prolong a transaction.
+   * Sweeps are always allowed.
+   */
   readonly isAllowedOnFullDisk?: boolean | undefined
 }
 
 export interface Outcome<Response> {
-  /** Proposed in the term of the read; empty: the reply goes out at once. */
+  /** The writes, which are proposed in the Raft term of the read. If there are none, the reply is sent at once. */
   readonly writes: ReadonlyArray<WriteCommand>
   readonly reply: Response
-  /** The writes commit, or can commit, at a timestamp that this store calculated. It is above this one. */
+  /**
+   * Set if the writes commit, or may commit, at a timestamp that this store has calculated. That commit timestamp is
+   * above this value.
+   */
   readonly commitsAfterTs?: bigint | undefined
   readonly unconfirmed?: UnconfirmedCommit<Response> | undefined
-  /** Wait for this lock, then run the plan again. `reply` is sent if the lock stays. No writes. */
+  /** A lock to wait for before the plan runs again. If the wait times out, `reply` is sent. `writes` must be empty. */
   readonly wait?: LockWait<Response>
 }
 
 /** The writes must not be proposed before the scheduler has reached `ts`: rule 5 in CommitTimestamps.ts. */
 export interface UnconfirmedCommit<Response> {
   readonly ts: bigint
-  /** `ts` is that of a read which may be far. The plan must run again after the scheduler's next answer. */
+  /**
+   * True if `ts` comes from a read that may be far in the future. The plan must then run again after the scheduler's
+   * next answer.
+   */
   readonly isPending?: boolean
   /** The reply if `ts` is too far in the future to wait for it. */
   readonly onFuture: (aheadMs: number) => Response
@@ -185,9 +212,9 @@ export interface LockWait<Response> {
   /** The transaction that waits, and those that hold the lock, by their start timestamps. */
   readonly startTs: bigint
   readonly holders: ReadonlyArray<bigint>
-  /** The transaction that waits holds no lock. */
+  /** True if the waiting transaction holds no lock. */
   readonly isFirstLock?: boolean
-  /** What the client calls its statement. A deadlock error shows it for each wait. */
+  /** The client's tag for the statement. A deadlock error shows it for each wait. */
   readonly resourceGroupTag: Uint8Array
   readonly maxMs: number
   /** Called before the request runs again, with the transactions that held the lock last. */
@@ -203,13 +230,16 @@ export interface FoundKeys {
 /** Atomic work on all keys of the region that `find` selects, one batch after the other. */
 export interface SweepPlan<Response> {
   readonly type: "sweep"
-  /** The next keys in the range, in stored form and in order, and what was not searched yet. It searches for a short time only. */
+  /**
+   * Finds the next batch of keys in the range, sorted and in stored form. It searches only briefly, and also returns
+   * the part of the range that it has not searched.
+   */
   readonly find: (view: ReadView, range: KeyRange) => FoundKeys
-  /** Between two searches, for work that can wait. */
+  /** The pause between two batches, for low-priority work. */
   readonly pauseMs?: number
   /**
-   * Writes that have no latches (WritePlan) wait for the batch too if they have one of its keys. Without it such a write can be
-   * applied between the read and the writes of `run`.
+   * If true, plain writes (WritePlan), which take no latches, also wait while a batch holds their key. Otherwise such a
+   * write can be applied between the read and the writes of `run`.
    */
   readonly isExclusive?: boolean | undefined
   /** As in AtomicPlan, for the keys of one batch. A reply other than undefined ends the sweep. */
@@ -232,9 +262,9 @@ export interface StorePlan<Response> {
 
 export interface StoreAccess {
   readonly router: RouterService
-  /** As in RequestHeader: 0 for none. */
+  /** The request's deadline on the monotonic clock, or 0 if it has none. */
   readonly deadlineMs: number
-  /** The clock of deadlines. */
+  /** The clock to which `deadlineMs` refers. */
   readonly monotonicMs: () => number
   readonly lockWaits: () => ReadonlyArray<WaitForEntry>
 }

@@ -1,24 +1,27 @@
 /**
- * Commit timestamps that this store calculates, for async commit and commits in one phase. Other commits get theirs from the
- * scheduler, after every read that is under way. A calculated one needs these rules to be as good:
+ * Keeps the commit timestamps that this store calculates, for async commit and one-phase commit, safe. Other commits
+ * take a new timestamp from the scheduler, which is above that of every read in progress. These rules give a calculated
+ * commit timestamp the same guarantees:
  *
- * 1. It is above the timestamp of every read that was served, except far ones (rule 6): `TxnMemory.maxTs`.
- * 2. From its calculation until its write is applied, reads of the same keys wait, because the view does not have it yet.
- *    Reads by other replicas wait too: they ask this leader for a read index, with their timestamp.
- * 3. A new leader does not know which reads the leader before it has served. It asks the scheduler for a timestamp: theirs were
- *    lower. Until the answer arrives, transactions of the region commit in two phases. The same holds after a merge: another
- *    store may have led the source.
- * 4. It is not in the future, where later readers would miss the commit. Rule 1 would put it there after a read in the future. So
- *    the client marks each read whose timestamp a program has passed in, and transactions that are not newer than such a read
- *    commit in two phases: `TxnMemory.givenTs`.
- * 5. A client that cannot fall back to two phases (`hasNoFallback` in txn/prewrite.ts) always gets a calculated timestamp or
- *    an error. Where rule 3 or 4 demands the fallback, its writes are held back until the scheduler has reached that
- *    timestamp: `AtomicWrites.run` and SchedulerWaits.ts.
- * 6. A timestamp that is over a minute beyond the scheduler's last one is pending, and this store asks for a new one. If it
- *    is over a minute beyond that too, it is far, and is forgotten: HighestTimestamp.ts. No clock of this store can
- *    make it forget a timestamp, because a slow clock would then break rule 1.
- * 7. In an embedded store it is above every timestamp that was issued before the prewrite. A `get` takes no timestamp there,
- *    so rule 1 would let a delayed write commit after that `get`, but below the start of a watch or of a backup's log.
+ * 1. It is above the timestamp of every read that was served (`TxnMemory.maxTs`), except for far-future reads (rule 6).
+ * 2. From its calculation until its write is applied, reads of the same keys wait, because they would miss the write.
+ *    Reads on other replicas wait too, because they send their timestamp when they ask this leader for a read index.
+ * 3. A new leader does not know which reads the previous leader has served. It asks the scheduler for a timestamp,
+ *    which is above the timestamps of those reads. Until the answer arrives, transactions of the region commit in two
+ *    phases. The same holds after a merge, because another store may have led the source region.
+ * 4. It is not in the future, where later readers would miss the commit. Rule 1 would put it there after a read in the
+ *    future. So the client marks each read whose timestamp a program has passed in, and transactions that are not newer
+ *    than such a read commit in two phases: `TxnMemory.givenTs`.
+ * 5. A client that cannot fall back to two phases (`hasNoFallback` in txn/prewrite.ts) always gets a calculated
+ *    timestamp or an error. Where rule 3 or 4 demands the fallback, that client's writes are held back until the
+ *    scheduler has reached the calculated timestamp: `AtomicWrites.run` and SchedulerWaits.ts.
+ * 6. A read timestamp that is over a minute beyond the scheduler's last timestamp is called pending, and this store
+ *    asks the scheduler for a new timestamp. If the read is over a minute beyond that too, it is called far, and is
+ *    ignored from then on: HighestTimestamp.ts. This store's own clock never decides that, because a slow clock would
+ *    then break rule 1.
+ * 7. In an embedded store, the commit timestamp is above every timestamp that was issued before the prewrite. A `get`
+ *    takes no timestamp there, so rule 1 would let a delayed write commit after that `get`, but below the start of a
+ *    watch or of a backup's log.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
@@ -32,15 +35,19 @@ import type { Fork } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import type { KeyNames } from "./KeyLatches.ts"
 
-/** A new timestamp of the scheduler, above all that it gave before. */
+/** Obtains a new timestamp from the scheduler, which is above all that it has issued before. */
 export type TakeTimestamp = Effect.Effect<bigint, unknown>
 
 /**
- * How far a calculated timestamp may be ahead of this store's clock. A client that does not follow rule 4 can read at any timestamp.
- * After a read at one of next year, commits above it would stay invisible until then, so transactions commit in two phases instead.
+ * How far a calculated timestamp may be ahead of this store's clock. Beyond that, transactions commit in two phases.
+ * The limit is needed because a client that ignores rule 4 can read at any timestamp. After a read at a timestamp in
+ * the next year, calculated commits would otherwise stay invisible until then.
  */
 const aheadMsMax = 60_000
-/** How far the clock of an earlier leader may have been ahead of the scheduler's, as for `expiryMarginSeconds`. */
+/**
+ * How far the clock of an earlier leader may have been ahead of the scheduler's clock. `expiryMarginSeconds` assumes
+ * the same skew.
+ */
 const clockSkewMsMax = 60_000
 
 /** While the scheduler does not answer, it is asked again after 50 ms, doubled up to 1 s. */
@@ -49,14 +56,14 @@ const retries = Schedule.min([Schedule.exponential("50 millis", 2), Schedule.spa
 /** A write with a calculated commit timestamp that is proposed and not applied yet. */
 export interface CommitUnderWay {
   readonly regionId: RegionId
-  /** The `mapKey` of its keys in stored form, in ascending order. They are made when the first read needs them. */
+  /** Returns the sorted `mapKey` of each written key, in stored form. The list is built when a read first needs it. */
   readonly names: () => ReadonlyArray<string>
   /** Reads after this timestamp may have to see the write. */
   readonly startTs: bigint
   readonly waiting: Array<() => void>
 }
 
-/** What a read at a timestamp looks at, in stored form. */
+/** The timestamp of a read, and the keys and ranges that it reads, in stored form. */
 export interface ReadAt {
   readonly ts: bigint
   readonly keys: ReadonlyArray<Uint8Array>
@@ -75,16 +82,22 @@ export class CommitTimestamps implements RegionObserver {
   private readonly monotonicMs: () => number
   /** The scheduler's last answer, and when it arrived. */
   private answer: { readonly ts: bigint; readonly atMs: number } | undefined
-  /** What separates the timestamp of rule 3 from the floor. */
+  /** The margin that is added to the timestamp of rule 3 to get a region's floor (see `floorOf`). */
   private readonly floorMargin: bigint
-  /** Led regions for which rule 3 is fulfilled, with their floors. */
+  /** The regions that this store leads and for which rule 3 is fulfilled, each with its floor (see `floorOf`). */
   private readonly ready = new Map<RegionId, bigint>()
-  /** Led regions that need a timestamp, and those for which it was requested. */
+  /**
+   * The regions that this store leads and that still need the timestamp of rule 3. They move to `asked` when it is
+   * requested.
+   */
   private unasked = new Set<RegionId>()
   private asked: Set<RegionId> | undefined
   /** The callers of `nextTimestamp` for which no timestamp was requested yet. */
   private unaskedCallers = new Set<(ts: bigint) => void>()
-  /** In the order of their proposals, in which they usually end. An empty list stays while its region is ready. */
+  /**
+   * The unapplied commits of each region, in proposal order, which is usually the order in which they end. An empty
+   * list is kept while its region is ready.
+   */
   private readonly underWay = new Map<RegionId, Array<CommitUnderWay>>()
   /** The last result of `max`, which changes once a second. */
   private limit = { nowSeconds: -1, ts: 0n }
@@ -108,7 +121,7 @@ export class CommitTimestamps implements RegionObserver {
     }
   }
 
-  /** Led regions in which transactions cannot use calculated timestamps yet. */
+  /** The number of regions that this store leads, but in which it cannot calculate commit timestamps yet (rule 3). */
   get unready(): number {
     return this.unasked.size + (this.asked?.size ?? 0)
   }
@@ -118,7 +131,10 @@ export class CommitTimestamps implements RegionObserver {
     return this.ready.has(regionId)
   }
 
-  /** A timestamp that is requested after this call. When it arrives, the regions that were unready at the call are ready. */
+  /**
+   * Obtains a timestamp that is requested after this call. When it arrives, rule 3 is fulfilled for all regions that
+   * were waiting at the time of the call.
+   */
   readonly nextTimestamp: Effect.Effect<bigint> = Effect.callback((resume) => {
     const callers = this.unaskedCallers
     const caller = (ts: bigint): void => resume(Effect.succeed(ts))
@@ -128,8 +144,9 @@ export class CommitTimestamps implements RegionObserver {
   })
 
   /**
-   * True if nothing may be written that depends on `ts` before the scheduler has answered. The time since its last answer
-   * is allowed for, so that a store which was idle, or cannot reach the scheduler, treats ordinary timestamps as usual.
+   * Returns true if `ts` may be far in the future (rule 6), so that no write may depend on it until the scheduler has
+   * answered. The limit advances with the time since the scheduler's last answer, so that a store that was idle, or
+   * cannot reach the scheduler, still accepts ordinary timestamps.
    */
   mayBeFar(ts: bigint): boolean {
     if (ts <= this.memory.nearMax) return false
@@ -148,14 +165,18 @@ export class CommitTimestamps implements RegionObserver {
   }
 
   /**
-   * No version that was written before this store's leadership of the region lies above the floor. Their timestamps came from the
-   * scheduler before that of rule 3, or were calculated from a read, which can have been in the future. Undefined: not known yet.
+   * Returns the region's floor: an upper bound for the timestamps of all versions written before this store became its
+   * leader. Those timestamps were either issued by the scheduler before the timestamp of rule 3, or calculated from a
+   * read, which can have been slightly in the future. Returns undefined if the floor is not known yet.
    */
   floorOf(regionId: RegionId): bigint | undefined {
     return this.ready.get(regionId)
   }
 
-  /** The keys, as `mapKey` gives them, are latched until `end` is called. */
+  /**
+   * Registers a commit for which reads of its keys must wait (rule 2). `names` are the `mapKey` of the keys, which the
+   * caller keeps latched until it calls `end`.
+   */
   begin(regionId: RegionId, names: KeyNames, startTs: bigint): CommitUnderWay {
     let sorted: ReadonlyArray<string> | undefined
     const commit: CommitUnderWay = {
@@ -170,7 +191,7 @@ export class CommitTimestamps implements RegionObserver {
     return commit
   }
 
-  /** The write is applied, or will never be. */
+  /** Wakes the reads that wait for the commit. Call this once the write is applied, or never will be. */
   end(commit: CommitUnderWay): void {
     const all = this.underWay.get(commit.regionId) ?? []
     if (all[0] === commit) all.shift()
@@ -179,13 +200,13 @@ export class CommitTimestamps implements RegionObserver {
     for (const resume of commit.waiting) resume()
   }
 
-  /** A write that the read has to wait for. */
+  /** Returns an unapplied commit that the read must wait for, if there is one. */
   blocking(regionId: RegionId, { keys, ranges, ts }: ReadAt): CommitUnderWay | undefined {
     const all = this.underWay.get(regionId)
     if (all === undefined || all.length === 0) return undefined
     const read = keys.map(mapKey)
     const scanned = ranges.map(({ end, start }) => [mapKey(start), mapKey(end)] as const)
-    // A commit in one phase can have thousands of keys, and so can a read.
+    // Use binary search, because both a one-phase commit and a read can have thousands of keys.
     const isRead = (names: ReadonlyArray<string>): boolean =>
       read.some((name) => firstFrom(names, name) === name) ||
       scanned.some(([start, end]) => {
@@ -206,7 +227,8 @@ export class CommitTimestamps implements RegionObserver {
 
   readonly onChange = (change: RegionChange): void => {
     switch (change.type) {
-      // A leader gets no keys that were read elsewhere. A new leader is handled by `onRole`.
+      // These changes give a leader no keys that another store may have served reads for. `onRole` handles a new
+      // leader.
       case "created":
       case "members":
       case "shrunk":
@@ -238,11 +260,15 @@ export class CommitTimestamps implements RegionObserver {
     this.ready.delete(regionId)
     if (this.underWay.get(regionId)?.length === 0) this.underWay.delete(regionId)
     this.unasked.delete(regionId)
-    // A timestamp that was requested in an earlier leadership may be too low for the present one.
+    // Do not count a request in flight, because a timestamp that was requested during an earlier leadership may be too
+    // low.
     this.asked?.delete(regionId)
   }
 
-  /** One request serves all regions and callers that wait for it. Those that come later need a later one. */
+  /**
+   * Requests one timestamp for all regions and callers that are waiting now. Any that arrive later need another
+   * request.
+   */
   private ask(): void {
     const regions = this.unasked
     this.unasked = new Set()

@@ -1,17 +1,17 @@
 /**
- * One queue per key for commands that must not overlap: compare-and-swap, and writes that ask to be ordered with it. A
- * command enters the queues of all its keys in one step and runs when it is first in each, so that two commands can never
- * wait for each other, and each key is served first come, first served.
+ * Serializes commands that must not overlap on a key: compare-and-swap, and writes that ask to be ordered with it. Each
+ * key has a FIFO queue. A command enters the queues of all its keys in one step, and runs when it is first in each, so
+ * two commands can never deadlock.
  *
- * Synchronous and in memory: latches are worth nothing beyond this store, whose leadership of the key's region the
- * command checks itself.
+ * The latches are synchronous and exist only in this store's memory. They do not exclude other stores, so each command
+ * also checks that this store leads the key's region.
  */
 import { Histogram } from "@reefkv/core"
 import { ChurnMap } from "@reefkv/wire/internal"
 
 interface Waiter {
   keys: ReadonlyArray<string>
-  /** Queues in which it is not first yet. */
+  /** The number of queues in which this command is not first yet. */
   behind: number
   queuedMs: number
   readonly run: (release: () => void) => void
@@ -25,11 +25,14 @@ export class KeyLatches {
   private readonly waitersMax: number
   private readonly runnable: Array<Waiter> = []
   private draining = false
-  /** A command that holds its keys without queues, because it is the only one. While it is set, `queues` is empty. */
+  /**
+   * The only running command, while no other command needs latches. Its keys are not entered into `queues`, which is
+   * then empty.
+   */
   private sole: { readonly waiter: Waiter; readonly names: () => ReadonlyArray<string> } | undefined
   /** The clock is read only for commands that wait. */
   private readonly monotonicMs: () => number
-  /** How long each command has waited; 0 for most. In TiKV's buckets: 0.5 ms to 4 minutes. */
+  /** How long each command has waited, which is 0 for most. The buckets are TiKV's, from 0.5 ms to 4 minutes. */
   readonly waits: Histogram = new Histogram({ firstMs: 0.5, buckets: 20 })
 
   constructor(waitersMax: number, monotonicMs: () => number) {
@@ -37,18 +40,19 @@ export class KeyLatches {
     this.monotonicMs = monotonicMs
   }
 
-  /** Keys with a holder; for metrics and tests. */
+  /** The number of latched keys, for metrics and tests. */
   get size(): number {
     this.queueSole()
     return this.queues.size
   }
 
   /**
-   * Runs `run` once it holds all of `keys` (duplicates do no harm): at once, or from a later `release`. It holds them
-   * until it calls `release`, once. False: one of the queues is full, and `run` will never be called.
+   * Calls `run` once the command holds all keys in `names`, either at once or during a later release. Duplicate keys
+   * are allowed. The command holds the keys until it calls `release`, which it must do exactly once. Returns false, and
+   * never calls `run`, if one of the queues is full.
    *
-   * `hasWaited`: the command has been first before, and has then waited for a lock. With a single key it goes right behind the holder.
-   * With several keys that could close a circle of waits.
+   * `hasWaited` means that the command held its latches before, and gave them up to wait for a lock. If it has a single
+   * key, it is queued directly behind the current holder. With several keys, skipping the queue could cause a deadlock.
    */
   acquire(names: KeyNames, run: (release: () => void) => void, { hasWaited = false } = {}): boolean {
     if (typeof names === "function" && this.sole === undefined && this.queues.size === 0) {
@@ -88,7 +92,8 @@ export class KeyLatches {
     for (const key of waiter.keys) this.queues.set(key, [waiter])
   }
 
-  // A released waiter may release its own latches before it returns: a loop here keeps a long queue off the stack.
+  // Runs waiters in a loop instead of recursively. A waiter may release its latches synchronously, so a long queue
+  // would overflow the stack.
   private start(waiter: Waiter): void {
     this.runnable.push(waiter)
     if (this.draining) return

@@ -1,4 +1,6 @@
-/** Reads that end within the call, in any regions whose lease this store has. Reads.ts has those that can wait. */
+/**
+ * Synchronous reads from any regions for which this store holds the leader lease. Reads that can wait are in Reads.ts.
+ */
 import type { RouterService } from "@reefkv/core"
 import { EngineError, type ReadView } from "@reefkv/engine"
 import { compareEnds, type KeyRange, keyInRange, type metapb, TIMESTAMP_MAX, WireError } from "@reefkv/wire"
@@ -30,7 +32,10 @@ export class LeaseReads {
     this.parts = parts
   }
 
-  /** Undefined if the engine has failed. The read that the client sends next reports that, with its region (readFailure.ts). */
+  /**
+   * Runs a read. Returns undefined if the engine fails. The client then sends an ordinary read, which reports the
+   * failure for its region (readFailure.ts).
+   */
   run<Response>(read: (store: LeaseReads) => Response, isGiven: boolean): Response | undefined {
     this.isGiven = isGiven
     try {
@@ -41,12 +46,15 @@ export class LeaseReads {
     }
   }
 
-  /** A new timestamp, if the scheduler is in this process and has one at once. */
+  /** Returns a new timestamp if the scheduler is in this process and can issue it without waiting. */
   timestamp(): bigint | undefined {
     return this.parts.timestampNow?.()
   }
 
-  /** How many of the first keys can be read at `ts` now. There is no view if none can. */
+  /**
+   * Returns how many of the leading keys can be read at `ts` without waiting, and the view to read them from. The view
+   * is undefined if the count is 0.
+   */
   readable(keys: ReadonlyArray<MvccKey>, ts: bigint): { readonly count: number; readonly view: ReadView | undefined } {
     const { commits, router, txnMemory } = this.parts
     txnMemory.onRead(ts, this.isGiven)
@@ -62,14 +70,17 @@ export class LeaseReads {
         stored.push(keys[at]!.stored)
       if (commits.blocking(id, { ts, keys: stored, ranges: [] }) !== undefined) break
       router.onKeysRead(id, stored.length, ts === TIMESTAMP_MAX ? undefined : stored)
-      // All regions of a store are in one engine.
+      // One view serves all keys, because all regions of a store share one engine.
       view = leased.view
       count += stored.length
     }
     return { count, view }
   }
 
-  /** True if each range lies in one region, and its walk has ended within a slice. */
+  /**
+   * Scans the ranges synchronously. Returns true if each range lies in one region and was completed within
+   * `sliceEntries` entries.
+   */
   walk({ ranges, walk }: Walks, ts: bigint): boolean {
     const { commits, router, sliceEntries, txnMemory } = this.parts
     txnMemory.onRead(ts, this.isGiven)
