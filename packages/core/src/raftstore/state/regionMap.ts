@@ -14,7 +14,7 @@ import {
   regionContains
 } from "@reefkv/wire"
 
-/** Drops the empty keys and the repeated ones from ascending keys. */
+/** Removes empty keys and duplicates from a sorted list of keys. */
 export const distinctKeys = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>
   keys.filter((key, i) => key.length > 0 && (i === 0 || !equalBytes(key, keys[i - 1]!)))
 
@@ -65,8 +65,8 @@ export class RegionMap {
   }
 
   /**
-   * `removed` are values of this map. Throws if a region of `added` overlaps one that stays: two peers of this store would write
-   * the same keys.
+   * Removes and adds regions. `removed` must be the very objects that are in this map. Throws if an added region
+   * overlaps a remaining region, because two peers of this store would then write the same keys.
    */
   replace(removed: ReadonlyArray<metapb.Region>, added: ReadonlyArray<metapb.Region>): void {
     this.cachedBoundaries = undefined
@@ -85,7 +85,7 @@ export class RegionMap {
     if (overlap.length > 0) {
       throw new Error(`${formatRegion(region)} overlaps ${formatRegion(overlap[0]!)} on the same store`)
     }
-    // Readers keep references to this value.
+    // Make the region immutable, because readers keep references to it.
     freezeRegion(region)
     this.byStart.splice(this.lastAtOrBefore(region.startKey) + 1, 0, region)
   }

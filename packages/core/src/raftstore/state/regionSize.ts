@@ -42,16 +42,16 @@ export class RegionSize {
     this.measured = !estimated
   }
 
-  /** For an uninitialised peer, which has no data. */
+  /** The size of an uninitialised peer, which has no data. */
   static empty(): RegionSize {
     return new RegionSize(0, 0, false)
   }
-  /** From the engine's estimate, after a restart, a split or a snapshot. */
+  /** A size based on the engine's estimate. Used after a restart, a split or a snapshot. */
   static estimate(estimate: RangeEstimate): RegionSize {
     return new RegionSize(estimate.bytes, estimate.keys, true)
   }
 
-  /** After a merge. A scan that is under way must not change the result, so it is a new object. */
+  /** The size of a merged region. It is a new object, so that a running scan of the old range cannot overwrite it. */
   static sum(a: RegionSize, b: RegionSize): RegionSize {
     const size = new RegionSize(a.bytes + b.bytes, a.keys + b.keys, true)
     size.deletedKeys = a.deletedKeys + b.deletedKeys
@@ -60,7 +60,7 @@ export class RegionSize {
 
   onWrite(command: WriteCommand): void {
     if (command.type !== "put") {
-      // A range may have contained all keys.
+      // Count a range delete as if it had deleted all keys, because the true number is unknown.
       this.deletedKeys += command.type === "delete" ? 1 : Math.max(1, this.keys)
       return
     }
@@ -76,7 +76,7 @@ export class RegionSize {
   onMeasured(exact: RangeEstimate, since: SizeMark): void {
     const laterBytes = this.grownBytes - since.grownBytes
     const laterKeys = this.grownKeys - since.grownKeys
-    // `since` is older than the last scan.
+    // Ignore a scan that started before the last recorded scan.
     if (laterBytes < 0 || laterKeys < 0) return
     this.bytes = exact.bytes + laterBytes
     this.keys = exact.keys + laterKeys
@@ -91,7 +91,10 @@ export class RegionSize {
   expectSplit(untilMs: number): void {
     this.splitExpectedMs = untilMs
   }
-  /** A requested split will be rejected, because its epoch is now outdated: the next check scans the region again. */
+  /**
+   * Called when the region's epoch changes. A requested split will now be rejected, so the next split check scans the
+   * region again.
+   */
   onMembersChanged(nowMs: number): void {
     if (this.splitExpectedMs !== Number.POSITIVE_INFINITY) this.splitExpectedMs = nowMs
   }
@@ -111,9 +114,9 @@ export class RegionSize {
   }
 
   /**
-   * True if the estimate is above a limit, and a scan can find something new: enough was written since the last one, or the
-   * split that it requested was not applied. Without this condition a region that cannot be split, because all its data belongs
-   * to one user key, would be scanned at every check.
+   * True if the estimate is above a limit and a scan could find something new: enough was written since the last scan,
+   * or the split that the last scan requested was not applied. Without the second condition, a region that cannot be
+   * split would be scanned at every check. That happens if all its data belongs to one user key.
    */
   needsSplitCheck(limits: SplitLimits, nowMs: number): boolean {
     if (this.bytes <= limits.regionMaxBytes && this.keys <= limits.regionMaxKeys) return false

@@ -48,5 +48,5 @@ export type StoreMessage =
 /** A request that can wait for the end of a leader transfer: see command/heldRequests.ts. */
 export type HeldRequest = Extract<StoreMessage, { readonly type: "write" | "read" }>
 
-/** Counted against the mailbox's bound. */
+/** The weight with which a message counts against the mailbox's bound. */
 export const weightOf = (message: StoreMessage): number => (message.type === "raft" ? message.messages.length : 1)

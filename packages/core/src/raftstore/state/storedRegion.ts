@@ -1,6 +1,6 @@
 /**
- * A region and its log as a store's files have them. For a stopped store, whose files are opened without its loop, and
- * for the status port of a running one. Everything here only reads.
+ * Reads regions and their logs directly from a store's files, without changing them. Used for a stopped store, which
+ * has no loop, and for the status port of a running store.
  */
 import { EngineError, type EngineService, type RaftLogService } from "@reefkv/engine"
 import { findPeer, type metapb, type RegionId } from "@reefkv/wire"
@@ -78,7 +78,7 @@ const statusOf = (
     role: damaged !== undefined ? "damaged" : isApplying ? "applying snapshot" : "stopped",
     term: hardState.term,
     appliedIndex,
-    // The commit index is not written with each entry. What was applied is committed.
+    // The stored commit index can lag, because it is not written with each entry. Every applied entry is committed too.
     commitIndex: Math.max(hardState.commit, appliedIndex),
     lastIndex: log?.lastIndex ?? 0,
     lastTerm: log?.lastTerm ?? 0,

@@ -1,9 +1,9 @@
 /**
- * Merges the three data families of a range into one ascending sequence of keys with their sizes, for split checks.
- * Holds at most one slice of keys per family.
+ * Merges the data column families of a range into one ascending sequence of keys with their sizes, for split checks.
+ * Holds at most one slice of keys per family in memory.
  *
- * With `skip` it reads only samples of a large family. The entries between two samples are reported as one item with
- * the last of their keys. Each of them is assumed to have the mean size of the previous sample.
+ * With `skip`, a large family is only sampled. The entries between two samples are reported as one item under the last
+ * of their keys. Each skipped entry is assumed to have the mean size of the previous sample.
  */
 
 import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
@@ -13,7 +13,8 @@ import { shortScanEntries } from "./scanPause.ts"
 
 const sampleEntries = 64
 /**
- * The limits on what is skipped after a sample. The byte limit bounds how far a split key can be from the exact one.
+ * The maximum number and size of the entries skipped after a sample. The byte limit bounds the error of a split key's
+ * position.
  */
 const skippedKeysMax = 15 * sampleEntries
 const skippedBytesMax = 1024 * 1024
@@ -40,7 +41,7 @@ export class MergedScan {
   private readonly sliceEntries: number
   private readonly skip: Skip | undefined
   private readonly cursors: ReadonlyArray<FamilyCursor>
-  /** False: all sizes are exact. */
+  /** True if any entries were skipped, so that the sizes are estimates. */
   hasSkipped = false
 
   constructor(view: ReadView, range: KeyRange, sliceEntries: number, skip?: Skip, dataFamilies = commonFamilies) {
@@ -51,7 +52,7 @@ export class MergedScan {
     this.cursors = dataFamilies.map((cf) => ({ cf, from: range.start, entries: [], at: 0, read: 0 }))
   }
 
-  /** Visits about one slice of entries. False after the last one. Throws EngineError. */
+  /** Visits about one slice of entries. Returns false when the range is exhausted. Throws EngineError. */
   slice(visit: (key: Uint8Array, bytes: number, keys: number) => void): boolean {
     for (const cursor of this.cursors) if (cursor.at === cursor.entries.length) this.refill(cursor)
     for (;;) {

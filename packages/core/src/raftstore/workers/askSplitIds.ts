@@ -2,7 +2,7 @@ import type { metapb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 
-/** The schedulers of all releases give the ids for this many regions in one request. */
+/** The number of regions for which one request asks for ids. The schedulers of all releases accept this many. */
 const regionsPerRequestMax = 1_000
 
 /** Requests the ids for `count` new regions. If a request fails, the ids of the earlier ones stay unused. */

@@ -13,7 +13,10 @@ import { commonFamilies, type DataFamily } from "../contract/DataFamily.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { scanPause } from "./scanPause.ts"
 
-/** Hashes are compared only if their methods are equal. Any change to the result of `RegionHash` needs a new number. */
+/**
+ * The version of the hash algorithm. Only hashes of the same version are compared, so any change to the result of
+ * `RegionHash` needs a new number.
+ */
 export const hashMethod = 1
 /** A periodic check releases its engine snapshot after this time, with or without a hash. */
 export const periodicHashMsMax = 30_000
@@ -22,7 +25,10 @@ const hashBytes = 20
 /** A slice of large values ends after this many bytes. */
 const sliceBytesMax = 1024 * 1024
 const slicePauseMs = 1
-/** A slice can take very long if the process is paused meanwhile. That time does not count as a cost of the hash. */
+/**
+ * The most time that one slice adds to `busyMs`. A slice that takes longer was probably interrupted by a pause of the
+ * process.
+ */
 const sliceMsMax = 1_000
 
 export interface HashTask {
@@ -32,7 +38,7 @@ export interface HashTask {
   readonly scope: Scope.Closeable
   /** False once a newer check has replaced this one, or the replica is gone. */
   readonly isWanted: () => boolean
-  /** On the monotonic clock. Undefined for a check that an operator waits for. */
+  /** When to abandon the hash, on the monotonic clock. Undefined for a manual check, which has no deadline here. */
   readonly deadlineMs: number | undefined
 }
 export interface HashResult {
@@ -43,8 +49,9 @@ export interface HashResult {
 }
 
 /**
- * Measures the hash, and abandons it when it is late or no longer wanted. A periodic hash pauses for requests in the
- * first half of its time.
+ * Computes a region's hash, and measures the thread time that it takes. Abandons the hash after the deadline, or if it
+ * is no longer wanted. During the first half of its time limit, a periodic hash pauses between slices to let requests
+ * run.
  */
 export const runHashTask = Effect.fnUntraced(function* (
   { deadlineMs = Number.POSITIVE_INFINITY, isWanted, region, view }: Omit<HashTask, "scope">,
@@ -79,8 +86,9 @@ export const hashRegion = (
   )
 
 /**
- * CRC-32 over families, lengths, keys, values and the region (4 bytes), number of entries (8) and their bytes (8), big-endian.
- * Does not depend on the engine or on `sliceEntries`.
+ * Computes a region's hash slice by slice. The hash has three big-endian fields: a CRC-32 of the families, lengths,
+ * keys, values and region metadata (4 bytes), the number of entries (8 bytes), and their total size (8 bytes). It does
+ * not depend on the engine or on `sliceEntries`.
  */
 class RegionHash {
   entries = 0

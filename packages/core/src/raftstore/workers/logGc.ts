@@ -50,10 +50,14 @@ export const chooseCompactIndex = (state: LogGcState, limits: LogGcLimits): numb
   } else if (index - firstIndex + 1 < limits.logGcThreshold) return undefined
   return index >= firstIndex ? index : undefined
 }
-/** At this multiple of a limit, entries after a snapshot that is being sent are truncated too. */
+/**
+ * When the log reaches this multiple of a limit, even the entries that a peer needs after its snapshot are truncated.
+ */
 const forcedOverLimits = 2
 
-/** A region without new entries keeps at most about this much of its log, however few entries that is. */
+/**
+ * The log of a region without new entries is truncated if it is larger than this, even if it has only a few entries.
+ */
 export const quietLogBytes = 16 * 1024
 
 /**
@@ -77,8 +81,8 @@ export const compactLogs = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, EngineError> {
   if (tasks.length === 0) return
   yield* engine.sync
-  // During the sync the region may have been destroyed, compacted further, or reset by a snapshot: check the log again. The
-  // store's loop must not run between this check and the compaction, hence no scheduler yield.
+  // Check each log again, because during the sync its region may have been destroyed, compacted further, or reset by a
+  // snapshot. Yielding is disabled, so that the store's loop cannot run between this check and the compaction.
   yield* readEngine(() =>
     tasks.flatMap(({ regionId, mark }) => {
       const group = raftLog.group(regionId)

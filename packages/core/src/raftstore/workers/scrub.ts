@@ -19,24 +19,36 @@ export interface ScrubTask {
   readonly region: metapb.Region | undefined
   /** Reads all records of the store, not only the region's. */
   readonly allRecords: boolean
-  /** Also compares the rows with their digests. The result does not list the mismatches, because the engine does. */
+  /**
+   * Also compares the rows with their digests. Mismatches are not part of the result, because the engine keeps a list
+   * of them.
+   */
   readonly verifies?: boolean
-  /** The check after a failed read. It takes no pauses, and fails unless it has compared all rows, if it `verifies`. */
+  /**
+   * True for the check after a failed read, which takes no pauses. With `verifies`, it fails unless it could compare
+   * all rows.
+   */
   readonly isRecheck?: boolean
 }
 
 /** Bytes of the log that are read before other fibers run. */
 const logPageBytes = 256 * 1024
-/** The share of the thread's time that the scan of a large region takes. No client waits for it. */
+/**
+ * The fraction of the thread's time that the scrub of a large region may take. It is small because no client waits for
+ * a scrub.
+ */
 const timeShare = 0.02
 const pauseMsMin = 50
-/** A slice can take very long if the process is paused meanwhile. */
+/**
+ * Caps the pause, which grows with the duration of a slice. A slice can seem very long if the process was suspended.
+ */
 const pauseMsMax = 1_000
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 
 /**
- * Returns an error for each corrupt key, and one for a corrupt log. The scan continues after a corrupt key: the key stays until
- * its peer is replaced, and must not hide other damage. Any other failure ends the scan. Each slice reads the newest state.
+ * Runs one scrub task. Returns an error for each corrupt key, and one for a corrupt log. The scan continues after a
+ * corrupt key, because that key stays until its peer is replaced and must not hide other damage. Any other failure ends
+ * the scan. Each slice reads the newest state instead of a snapshot.
  */
 export const scrub = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -111,7 +123,7 @@ export const isWhollyReadable = Effect.fnUntraced(function* (
   checks: ReadonlyArray<FileCheck> = ["digests", "scan", "pages"]
 ): Effect.fn.Return<boolean, EngineError> {
   if (checks.includes("digests") && (yield* verifyRows(engine)).length > 0) return false
-  // Only a scan reads the rows of an engine without digests.
+  // An engine without digests needs a scan instead, because `verifyRows` has read none of its rows.
   if (checks.includes("scan") || (checks.includes("digests") && engine.digests === undefined)) {
     for (const region of [undefined, ...regions]) {
       const task = { region, allRecords: region === undefined, isRecheck: true, verifies: false }

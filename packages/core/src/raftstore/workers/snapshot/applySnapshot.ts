@@ -1,19 +1,22 @@
 /**
- * Replaces a region's data by a staged snapshot, after Raft has accepted it. Until this is finished the peer serves no requests
- * and applies no entries.
+ * Replaces a region's data by a staged snapshot, after Raft has accepted it. Until this is finished the peer serves no
+ * requests and applies no entries.
  *
- * 1. Write region state `Applying` with the new region. From here to step 4 the data is neither the old state nor the new one.
+ * 1. Write region state `Applying` with the new region. From here to step 4 the data is neither the old nor the new
+ *    state.
  * 2. Delete the data of the old and the new range, in slices.
- * 3. Write the staged chunks, one batch each. Then compare the chunks with their digests, before step 4 deletes the evidence.
+ * 3. Write the staged chunks, one batch each. Then verify the staged chunks against their digests, while they still
+ *    exist.
  * 4. In one synced batch: region state `Normal`, apply state at the snapshot's index, deletion of the staged chunks.
  *
  * The loop then resets the region's log, and only after that acknowledges the snapshot.
  *
- * - After a crash before step 4, the store finds `Applying` and repeats all steps from the staged chunks. It does not know the
- *   old range any more. Data there that was not deleted yet belongs to no region now, so the start deletes it (`load`).
+ * - After a crash before step 4, the store finds `Applying` and repeats all steps from the staged chunks. The old range
+ *   is unknown by then. Any data left in it belongs to no region, so the store deletes it at startup (`load`).
  * - After a crash after step 4, the apply state is ahead of the log, and the store resets the log when it starts.
- * - Dropping the log loses no committed entry. Those up to the snapshot's index are in the snapshot. A later one cannot be
- *   committed: the log would then also contain the snapshot's last entry, and Raft accepts no snapshot whose last entry it has.
+ * - Dropping the log loses no committed entry. The entries up to the snapshot's index are in the snapshot. If the log
+ *   had a later committed entry, it would also contain the snapshot's last entry, and Raft would not have accepted the
+ *   snapshot.
  */
 
 import { type ColumnFamily, type EngineError, type EngineService, type KeyRange, WriteBatch } from "@reefkv/engine"
@@ -44,13 +47,17 @@ export interface ApplySnapshotOptions {
    */
   readonly alsoClear: ReadonlyArray<KeyRange>
   /**
-   * The tombstone of a merge source whose keys the snapshot contains. It must be written with step 1. If written earlier, a crash
-   * would leave no source, and a target that may still apply CommitMerge. If written later, two peers would have the same keys.
+   * The tombstone of a merge source whose keys the snapshot contains. It must be written in the batch of step 1. If it
+   * were written earlier, a crash could leave a target that must still apply CommitMerge, but has no source. If it were
+   * written later, two peers would own the same keys.
    */
   readonly source?: Tombstone | undefined
 }
 
-/** Returns the new apply state. After a SnapshotFormatError, a staged chunk is corrupt or missing, and the peer must halt. */
+/**
+ * Applies the snapshot, and returns the new apply state. A SnapshotFormatError means that a staged chunk is corrupt or
+ * missing, and the peer must halt.
+ */
 export const applySnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
   staged: StagedSnapshot,
@@ -88,7 +95,10 @@ export const applySnapshot = Effect.fnUntraced(function* (
   return applyState
 })
 
-/** The replacement cannot be undone, so a read that keeps failing stops the store. Its next start repeats all steps. */
+/**
+ * Retries a failed read with backoff. If the read keeps failing, the error stops the store, because a half-applied
+ * snapshot cannot be undone. The next start repeats all steps.
+ */
 const retryUnreadable = <A>(read: Effect.Effect<A, EngineError>, attempt = 1): Effect.Effect<A, EngineError> =>
   Effect.catch(read, (error) =>
     isFailedRead(error) && attempt < failedChecksMax
@@ -152,7 +162,10 @@ export const clearRange = Effect.fnUntraced(function* (
   }
 })
 
-/** The n-th key of the range, or undefined if it has fewer keys. Keys that cannot be read are deleted in one piece. */
+/**
+ * Returns the n-th key of the range, or undefined if it has fewer keys. A failed read also returns undefined, so that
+ * the caller deletes the rest of the range at once.
+ */
 const nthKey = (
   engine: EngineService,
   cf: ColumnFamily,

@@ -64,7 +64,7 @@ export interface Manifest extends MergeRecords {
   readonly estimatedBytes: number
   /** See `RegionObserver.deletedRangeIn`. */
   readonly deletedRange?: raft_serverpb.DeletedRange | undefined
-  /** Undefined from releases up to 0.10. */
+  /** The region's lineage. Snapshots from releases up to 0.10 have none. */
   readonly lineage?: raft_serverpb.Lineage | undefined
 }
 
@@ -123,7 +123,7 @@ export interface FamilyTotals {
   entries: number
   bytes: number
 }
-/** In the order of the store's data families. */
+/** The totals of each data column family, in the order of the store's families. */
 export type Totals = ReadonlyArray<FamilyTotals>
 export const emptyTotals = (families = commonFamilies): Totals => families.map(() => ({ entries: 0, bytes: 0 }))
 export const totalBytes = (totals: Totals): number => totals.reduce((sum, family) => sum + family.bytes, 0)

@@ -1,15 +1,16 @@
 /**
- * Makes a region's snapshot outside the store's loop. The chunks are streamed while the data is scanned, so that the region is
- * never copied as a whole.
+ * Generates a region's snapshot outside the store's loop. The chunks are streamed while the data is scanned, so that
+ * the region is never copied as a whole.
  *
- * Region, applied index, applied term and data are read from one engine snapshot. They fit together, because the store's loop
- * writes them in one atomic batch.
+ * Region, applied index, applied term and data are read from one engine snapshot. They are consistent, because the
+ * store's loop writes them in one atomic batch.
  *
- * The rows are compared with their digests between the last data chunk and the end chunk. No receiver, of any release, applies a
- * snapshot without its end chunk.
+ * The rows are compared with their digests between the last data chunk and the end chunk. That is early enough, because
+ * no release applies a snapshot without its end chunk.
  *
- * Both stores and the scheduler see progress only in bytes. So a slow scan sends chunks that are not full, and a slow comparison
- * sends data chunks without entries, which every release accepts. Each follows a finished step, so a hung sender still times out.
+ * The sender, the receiver and the scheduler measure progress only by transferred bytes. So a slow scan sends partly
+ * filled chunks, and a slow comparison sends empty data chunks, which every release accepts. Such a chunk is only sent
+ * after a finished step of work, so a hung sender still times out.
  */
 
 import type { EngineError, EngineService, ReadView } from "@reefkv/engine"
@@ -26,7 +27,10 @@ import { readApplyState, readLastSource, readRegionState } from "../../disk/reco
 import { ChunkBuilder, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
 import { regionCheck } from "./verify.ts"
 
-/** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot, or has received one. */
+/**
+ * This store has no complete data of the region: its peer was destroyed, is waiting for a snapshot, or has applied one
+ * meanwhile.
+ */
 export class SnapshotGenerateError extends Data.TaggedError("SnapshotGenerateError")<{
   readonly regionId: number
   readonly message: string
@@ -34,9 +38,12 @@ export class SnapshotGenerateError extends Data.TaggedError("SnapshotGenerateErr
 
 export interface GeneratedSnapshot {
   readonly region: metapb.Region
-  /** For the Raft message: `data` is the manifest. Its index can be above that of the snapshot that Raft asked for. */
+  /**
+   * The snapshot for the Raft message, with the manifest as `data`. Its index can be higher than the index that Raft
+   * asked for.
+   */
   readonly snapshot: Snapshot
-  /** Can be consumed once, while the scope is open. */
+  /** The snapshot's chunks. The stream can be consumed once, while the scope is open. */
   readonly chunks: Stream.Stream<Uint8Array, EngineError | SnapshotGenerateError>
   /** Takes one element of `chunks`. Returns undefined after the last one, also when the scope is closed. */
   readonly nextChunk: Effect.Effect<Uint8Array | undefined, EngineError | SnapshotGenerateError>
@@ -45,14 +52,15 @@ export interface GeneratedSnapshot {
   readonly sent: Totals
 }
 
-/** Returns a function that says whether the chunk must be sent now, however little it holds. */
+/** Starts the timer of one chunk. The returned function is true once the chunk must be sent, even if it is not full. */
 type StartChunk = () => () => boolean
 
 export type GenerateLimits = Pick<StoreConfig, "snapshotChunkBytes" | "scanSliceEntries">
 
 /**
- * `wasCleared` returns true if the region's rows may have been deleted with their replica since the snapshot was
- * started. Such a deletion hides a mismatch. `startChunk` is called when the work on a chunk begins.
+ * Takes an engine snapshot of the region, and prepares its manifest and chunks. `wasCleared` must return true if the
+ * region's rows may have been deleted since the snapshot was started. The snapshot then fails, because such a deletion
+ * would hide a digest mismatch. `startChunk` is called when the work on a chunk begins.
  */
 export const generateSnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -100,7 +108,7 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
 })
 
-/** One step of the comparison. Returns true after the last one. */
+/** One step of comparing the rows with their digests. Returns true after the last step. */
 type Verify = Effect.Effect<boolean, EngineError | SnapshotGenerateError>
 
 /** Scans the data families of a region into chunks, and yields between slices. */

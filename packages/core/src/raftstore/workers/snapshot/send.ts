@@ -11,7 +11,10 @@ import { StallTimer } from "./StallTimer.ts"
 import { firstSpoolId, Spool, type SpoolError } from "./spool.ts"
 import { SnapshotAbandoned, type Transfer } from "./Transfer.ts"
 
-/** A chunk is sent after this much work on it. The time is short, because the receiver has a timeout of its own. */
+/**
+ * A chunk is sent after this much time was spent on it, even if it is not full. The time is short so that the
+ * receiver's timeout does not expire.
+ */
 const chunkWorkMsMax = 1_000
 
 export interface SendSnapshotTask {
@@ -26,7 +29,10 @@ export interface SendSnapshotTask {
 
 export type SendSnapshotError = SpoolError | TransportError
 
-/** The sender of one store. It returns the size of the keys and values that it has sent. */
+/**
+ * Creates a store's function for sending snapshots. That function returns the size of the keys and values that it has
+ * sent.
+ */
 export const snapshotSender = (config: StoreConfig, engine: EngineService, transport: TransportService) => {
   let nextSpoolId = firstSpoolId
   return Effect.fnUntraced(function* (

@@ -26,7 +26,7 @@ const copies = 2
 export type SpoolError = EngineError | SnapshotGenerateError | SnapshotAbandoned
 
 export interface SpoolOptions {
-  /** No other running transfer of the store has this id. */
+  /** The pseudo region id under which the chunks are stored. It must be unique among the store's running transfers. */
   readonly id: RegionId
   readonly diskReserveBytes: number
   /** Releases the engine snapshot. */
@@ -53,12 +53,15 @@ export class Spool {
   get chunks(): Stream.Stream<Uint8Array, SpoolError> {
     const spooledOr = (otherwise: Effect.Effect<Uint8Array | undefined, SpoolError>) =>
       Effect.suspend(() => (this.read < this.written ? this.readSpooled() : otherwise))
-    // The spool may get a chunk while the reader waits for the permit.
+    // Check the spool again after taking the permit, because a chunk may have been spooled meanwhile.
     const next = spooledOr(this.scanning.withPermit(spooledOr(this.scan())))
     return Stream.unfold(undefined, () => Effect.map(next, (chunk) => chunk && ([chunk, undefined] as const)))
   }
 
-  /** Runs beside the transfer. Returns when the engine snapshot is released. */
+  /**
+   * Copies the remaining chunks to the spool once the transfer is slow, and then releases the engine snapshot. Runs
+   * concurrently with the transfer.
+   */
   readonly fill: Effect.Effect<void, SpoolError> = Effect.gen({ self: this }, function* () {
     for (let waitedMs = 0; waitedMs < unspooledMsMax; waitedMs += slowTransferMs) {
       yield* Effect.sleep(slowTransferMs)
@@ -72,7 +75,7 @@ export class Spool {
     })
   })
 
-  /** If the deletion fails, the next start of the store deletes the chunks. */
+  /** Deletes the spooled chunks. If that fails, the next start of the store deletes them. */
   readonly drop: Effect.Effect<void> = Effect.suspend(() =>
     this.written === 0 ? Effect.void : Effect.ignore(dropStaged(this.engine, this.options.id))
   )
@@ -94,7 +97,10 @@ export class Spool {
     return true
   })
 
-  /** Damage to the spool says nothing about the region, so it is not reported as an EngineError. */
+  /**
+   * Reads the next spooled chunk. A failure is not reported as an EngineError, because damage to the spool says nothing
+   * about the region.
+   */
   private readSpooled(): Effect.Effect<Uint8Array, SnapshotAbandoned> {
     const key = stagedChunkKey(this.options.id, this.read++)
     const unreadable = (why: string) => new SnapshotAbandoned({ message: `a spooled chunk cannot be read: ${why}` })
