@@ -17,10 +17,13 @@ import { within } from "../keys/cursors.ts"
 import { checkedText, textsWith } from "../keys/rowKeys.ts"
 import type { Search } from "./Search.ts"
 
-/** A value for an index on one field, an array of values for one on several. */
+/**
+ * The bounds of a search. Each is a single value for an index on one field, or an array of values for an index on
+ * several fields.
+ */
 type Bounds = Partial<Record<"from" | "prefix" | "startsWith" | "to", unknown>>
 
-/** Checks the arguments of `by`, which has a value, and of `listBy`. */
+/** Validates the arguments of `by` (a value) or `listBy` (bounds), and returns the search. */
 export const searchOf = (
   definition: AnyCollection,
   fields: IndexFields,
@@ -43,7 +46,7 @@ const searchIn = (
 /** Checks the arguments of `getBy`. */
 export const uniqueSearchOf = (definition: AnyCollection, fields: IndexFields, value: unknown): Search => {
   const name = nameAmong(definition, fields, "unique index")
-  // Several rows can lack a field, also in a unique index.
+  // `getBy` needs a non-null value for each field, because even in a unique index several rows can lack a field.
   if (!hasEachField(name, value)) {
     const needed = fieldsOf(name).length === 1 ? "a value for" : "an array with a value for each field of"
     throw errorIn(definition.name, `getBy needs ${needed} ${plainNameOf(name)}`)
@@ -74,7 +77,9 @@ const nameAmong = (definition: AnyCollection, fields: IndexFields, kind: "index"
   throw errorIn(definition.name, `there is no ${kind} on ${isNamed ? quoted(name) : name}; ${advice}`)
 }
 
-/** The name of an index on several fields is a JSON array, which has its own quotes. */
+/**
+ * Quotes an index name for a message. The name of an index on several fields is a JSON array, which is already quoted.
+ */
 const quoted = (name: string): string => (name.startsWith('["') ? name : shown(name))
 
 const rangesOf = (
@@ -92,7 +97,7 @@ const rangesOf = (
     if (values.length > 0 && (values[0] === undefined || values[0] === null)) {
       const rows = `rows without ${fieldsOf(name)[0]}`
       if (!optionsOfIndex(name).nulls) throw errorIn(collection, `${rows} are not in its index`)
-      // A variable that was never set must not find these rows.
+      // Require an explicit null, so that a variable that was never set does not find the rows without a value.
       if (values[0] === undefined) throw errorIn(collection, `the value is undefined; search for null to find ${rows}`)
     }
     if (bound !== undefined) bounds[bound] = [...values]
@@ -115,13 +120,14 @@ const rangesOf = (
     start: from === undefined ? prefixed.start : startOf(from, "from"),
     end: to === undefined ? prefixed.end : startOf(to, "to")
   })
-  // As in SQL, null is not below any value. Otherwise the deletion of all rows before a date would include those without one.
+  // Exclude nulls from a range with an upper bound, because as in SQL, null is not less than any value. Otherwise
+  // deleting all rows before a date would also delete the rows without a date.
   const holes: Array<Range> = []
   const { from: lower = [], to: upper = [] } = bounds
   for (let at = optionsOfIndex(name).nulls ? 0 : 1; at < upper.length; at++) {
     if (lower[at] === null || upper[at] === null || upper[at] === undefined) continue
     const nulls = tuplesWith(entryStart(collection, name, [...upper.slice(0, at), null]))
-    // A range that begins at lower values of the earlier fields has these nulls in its middle.
+    // If the range starts at lower values of the earlier fields, the nulls lie in its middle and become a hole.
     if (Buffer.compare(all.start, entryStart(collection, name, upper.slice(0, at))) < 0) holes.push(nulls)
     else all = within(all, { start: nulls.end, end: all.end })
   }

@@ -1,4 +1,4 @@
-/** Skips and lists the keys of rows, or the entries of an index, without reading the rows. countKeys.ts finds the expired ones. */
+/** Skips and lists row keys or index entries, without reading the rows. countKeys.ts finds the keys of expired rows. */
 import type { Entry } from "@reefkv/client/facade"
 import type { Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
@@ -7,10 +7,13 @@ import { isIn } from "../keys/LowestSortKeys.ts"
 import { type CountReader, directFor, expiredKeys, type KeysToCount } from "./countKeys.ts"
 import type { Pages } from "./Query.ts"
 
-/** Each round makes up for the expired rows that the one before has passed. The caller skips the remainder by reading rows. */
+/**
+ * The most rounds of `skipKeys`. Each round skips as many further keys as the previous round has passed expired rows.
+ * After the last round, the caller skips the remainder by reading rows.
+ */
 const roundsMax = 16
 
-/** Passes up to `keys.limit` rows that have not expired. Undefined if only the rows can tell which these are. */
+/** Skips up to `keys.limit` live rows. Returns undefined if the live rows cannot be identified without reading them. */
 export const skipKeys = async (
   reader: CountReader,
   keys: KeysToCount
@@ -31,12 +34,16 @@ export const skipKeys = async (
   }
 }
 
-/** Works like `expiredKeys`, before the keys were counted. */
+/** Works like `expiredKeys`, for a caller that has not counted the keys yet. */
 export const expiredAhead = (reader: CountReader, keys: KeysToCount): Promise<ReadonlyArray<Uint8Array> | undefined> =>
-  // A live query must not depend on a whole collection because of a guess.
+  // The limit is only a guess at the count. A live query passes 0, so that a guess cannot make it depend on the whole
+  // collection.
   expiredKeys(reader, keys, reader.live === undefined ? keys.limit : 0)
 
-/** At least the first `keys.limit` keys that have not expired, each made into an item. Only those of an index come with a value. */
+/**
+ * Yields at least the first `keys.limit` keys of live rows, converted by `itemsOf`. Index entries are read with their
+ * values, and row keys without.
+ */
 export const aliveKeys = async <Item>(
   reader: CountReader,
   keys: KeysToCount,

@@ -1,4 +1,7 @@
-/** The check of deleted rows. It probes one range for each row and reference, and relies on finding no living child. */
+/**
+ * Checks that deleted rows have no children. It probes one key range per row and reference, and makes the commit depend
+ * on that range having no live child.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { recordedView } from "@reefkv/client/internal"
 import {
@@ -25,7 +28,10 @@ type Deleted = ReadonlyMap<string, Uint8Array>
 
 /** The most probes that run at the same time. */
 const probesMax = 32
-/** A probe and its repetition at the commit get as much time as the write of this many keys. */
+/**
+ * Each probe, together with its repetition at the commit, extends the transaction's timeout as much as writing this
+ * many keys would.
+ */
 const keysPerProbe = 4
 
 export const checkChildren = async (
@@ -36,7 +42,8 @@ export const checkChildren = async (
 ): Promise<void> => {
   const parents = [...deleted.values()]
   const incoming = await incomingReferences(target, links, parents[0] as Uint8Array)
-  // The index must stay whole until the commit, whose check finds the entries that the snapshot lacks.
+  // Commit only while each child's index is known to stay complete, because the check at the commit uses the index to
+  // find children that were added after the snapshot.
   for (const { limit } of incoming) txn.limitCommit(limit)
   txn.allowTimeFor(keysPerProbe * parents.length * incoming.length, 0)
   const probes = parents.flatMap((packed) => incoming.map((from) => ({ packed, from })))
@@ -48,7 +55,8 @@ export const checkChildren = async (
         const child = await firstChild(view, from, packed, deleted)
         if (child !== undefined) throw refusalBetween(from.child, hasChildren(target, packed, from, child))
       })
-      // No probe may outlive the view, and the error must not depend on which answer arrives first.
+      // Wait for all probes, so that none outlives the view, and so that the error does not depend on which answer
+      // arrives first.
       for (const one of await Promise.allSettled(running)) if (one.status === "rejected") throw one.reason
     }
   } finally {
@@ -56,7 +64,10 @@ export const checkChildren = async (
   }
 }
 
-/** Rejects if one of them cannot be checked. `packed` is the row that such an error names. */
+/**
+ * Returns the references that point to this collection. Rejects if any of them cannot be checked. `packed` is the key
+ * of the row that the error names.
+ */
 const incomingReferences = async (
   { collection, keyTypes }: Target,
   links: Links,
@@ -78,7 +89,10 @@ const incomingReferences = async (
   return all
 }
 
-/** Returns the child's stored key. It reads more than one entry only to pass children that are expired or deleted. */
+/**
+ * Returns the stored key of the parent's first live child, if there is one. Reads more than one entry only to skip
+ * children that are expired or deleted.
+ */
 const firstChild = async (
   view: Reader,
   { child, index }: IncomingReference,

@@ -1,4 +1,7 @@
-/** The check of rows that gain parents. It relies only on their presence, so an update of a parent is no conflict. */
+/**
+ * Checks that the parents of new or changed rows exist. The commit depends only on the existence of each parent, so a
+ * concurrent update of a parent causes no conflict.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { recordRead, relyOnPresence, unrecordedView } from "@reefkv/client/internal"
 import { describeKey, type KeyPart, problemOf, shown, unpackKey } from "@reefkv/format/internal"
@@ -25,7 +28,7 @@ export const checkParents = async (txn: KvTransaction, target: Target, links: Li
       for (const [i, link] of page.entries()) {
         if (canBeParent(parents[i])) relyOnPresence(txn, link.key)
         else {
-          // A serializable transaction may catch the error and act on it.
+          // Record the read, because a serializable transaction may catch the error and act on it.
           recordRead(txn, link.key, parents[i])
           const fault = parents[i] === undefined ? "does not exist" : "has a ttl"
           throw refusalBetween(link.reference.parent, missingParent(target, link, fault))

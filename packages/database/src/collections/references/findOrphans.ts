@@ -1,4 +1,4 @@
-/** Lists the rows that lack a parent. It needs only the stored shape. */
+/** Lists the rows whose parent is missing. This needs only the collection's stored shape, and not its definition. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { type KeyPart, rowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
 import { read, smallReadMax } from "../../common/read.ts"
@@ -9,24 +9,27 @@ import { canBeParent, parentLinksOf } from "./parentLinks.ts"
 export interface Orphan {
   /** The key of the row. */
   readonly key: ReadonlyArray<KeyPart>
-  /** The name of the collection that it refers to. */
+  /** The name of the collection that the row refers to. */
   readonly parent: string
-  /** The key that it refers to. No row has that key, or the row has a TTL. */
+  /** The key that the row refers to. Either no parent has that key, or the parent has a TTL. */
   readonly parentKey: ReadonlyArray<unknown>
 }
 
 export interface ReferenceReport {
   /** The number of rows that were checked. */
   readonly rows: number
-  /** How many times a row names a parent that is missing. */
+  /** The number of references to missing parents. */
   readonly missing: number
-  /** The first 1,000 of those cases, in key order. */
+  /** The first 1,000 references to missing parents, in the order of the rows' keys. */
   readonly orphans: ReadonlyArray<Orphan>
 }
 
 const orphansMax = 1_000
 
-/** Does not wait for a shape lease. A collection without a shape has no rows. */
+/**
+ * Checks all rows of the collection in the snapshot. The shape is read directly, without waiting for a shape lease. A
+ * collection without a stored shape has no rows.
+ */
 export const findOrphans = (snapshot: KvSnapshot, collection: string, signal?: AbortSignal): Promise<ReferenceReport> =>
   held(snapshot, async () => {
     const report = { rows: 0, missing: 0, orphans: [] as Array<Orphan> }

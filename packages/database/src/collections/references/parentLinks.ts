@@ -1,4 +1,4 @@
-/** The parents that a stored row names. */
+/** Extracts the references to parent rows from a stored row. */
 import {
   decodeRow,
   decodeValue,
@@ -20,7 +20,7 @@ export interface ParentLink {
   readonly packed: Uint8Array
   /** The values of the reference's fields. */
   readonly parts: ReadonlyArray<unknown>
-  /** The parent's stored key. If no row can have these parts, it is a key that never has a value. */
+  /** The parent's stored key. If `parts` is not a valid key, this is a key that never has a value. */
   readonly key: Uint8Array
 }
 
@@ -28,7 +28,10 @@ export interface ParentLink {
 export const canBeParent = (bytes: Uint8Array | undefined): boolean =>
   bytes !== undefined && decodeRow(bytes).expiresMs === Number.POSITIVE_INFINITY
 
-/** As in SQL, a null or absent field names no parent. A caller that has decoded the row passes its value. */
+/**
+ * Returns a link for each parent that the row refers to. As in SQL, a null or absent field refers to no parent. A
+ * caller that has already decoded the row can pass its value as `decoded`.
+ */
 export const parentLinksOf = (
   references: ReadonlyArray<StoredReference>,
   keyTypes: ReadonlyArray<string>,
@@ -47,7 +50,10 @@ export const parentLinksOf = (
   return links
 }
 
-/** A path through an array has a value for each element. */
+/**
+ * Returns all combinations of the fields' values. There can be several, because a path through an array has one value
+ * per element.
+ */
 const combinationsOf = (value: unknown, fields: ReadonlyArray<string>): Array<Array<unknown>> => {
   let all: Array<Array<unknown>> = [[]]
   for (const field of fields) {

@@ -1,11 +1,14 @@
-/** Keeps the keys and sort values of the first rows in a sort order, of any number of rows that arrive in another order. */
+/**
+ * A top-N selection: receives any number of rows in any order, and keeps the keys and sort values of the rows that sort
+ * first.
+ */
 import { Heap } from "./Heap.ts"
 import { compareBytes, detached, keptBytesMax, type Part, sizeOf } from "./order.ts"
 import { compareByTerms, type Term } from "./terms.ts"
 
-/** A place in a sort order. */
+/** A position in a sort order. */
 export interface Position {
-  /** One for each term. */
+  /** The sort values, one for each sort term. */
   parts: ReadonlyArray<Part>
   /** The stored key. */
   key: Uint8Array
@@ -29,10 +32,13 @@ export class FirstRows {
   private readonly terms: ReadonlyArray<Term>
   private readonly wanted: number
   private readonly heap: Heap<Kept>
-  /** The rows that were added since `detach`. They still refer to the page that they came from. */
+  /** The rows that were added since the last `detach`. Their bytes are still views of the page that they came from. */
   private recent: Array<Kept> = []
   private bytes = 0
-  /** The first row that was dropped for lack of memory. Smaller rows can still push it out of the answer. */
+  /**
+   * The lowest row that was dropped because of the memory limit. The result is still complete if enough lower rows
+   * arrive later.
+   */
   private cutOff: Kept | undefined
 
   /** `wanted` is at least 1, and can be infinite. */
@@ -46,12 +52,12 @@ export class FirstRows {
     return this.heap.size
   }
 
-  /** True if the wanted rows of those that have arrived exceed `keptBytesMax`. */
+  /** True if a row of the result is missing, because the first `wanted` rows so far exceed `keptBytesMax`. */
   get isIncomplete(): boolean {
     return this.cutOff !== undefined && this.heap.size < this.wanted
   }
 
-  /** The caller may reuse `position`. */
+  /** Adds a row if it sorts among the first rows. The caller may reuse the `position` object afterwards. */
   add(position: Position, rowBytes: number): void {
     const { heap } = this
     const isFull = heap.size === this.wanted
@@ -68,7 +74,10 @@ export class FirstRows {
     }
   }
 
-  /** Call it after each page. Copying only then saves the copies of the rows that later ones of the page have replaced. */
+  /**
+   * Copies the bytes of the recently added rows, so that their page can be freed. Must be called after each page.
+   * Copying at this point, and not in `add`, avoids copying rows that later rows of the same page replace.
+   */
   detach(): void {
     for (const kept of this.recent) {
       if (kept.isDropped) continue
@@ -78,7 +87,10 @@ export class FirstRows {
     this.recent = []
   }
 
-  /** Call it once, at the end. */
+  /**
+   * Returns the kept rows in order, without the first `offset` rows. May be called only once, after all rows were
+   * added.
+   */
   sorted(offset: number): Promise<ReadonlyArray<Kept>> {
     return this.heap.drain(offset)
   }

@@ -1,7 +1,7 @@
 /** A binary heap with the greatest item on top. Unlike `Array.sort`, it can let the event loop run while it sorts. */
 import { TimeSlices } from "../../common/TimeSlices.ts"
 
-/** Taking an item from a large heap is as much work as this many rows. */
+/** The cost of a `pop` in a time slice: popping from a large heap takes as long as processing this many rows. */
 const rowsPerPop = 4
 
 export class Heap<Item> {
@@ -29,12 +29,13 @@ export class Heap<Item> {
     return last === undefined || this.items.length === 0 ? last : this.replaceTop(last)
   }
 
-  /** Returns the old top. The heap must not be empty. */
+  /** Replaces the top with `item`, and returns the old top. The heap must not be empty. */
   replaceTop(item: Item): Item {
     const { items } = this
     const top = items[0] as Item
     let at = 0
-    // Most items belong near a leaf, so moving the gap there first saves half of the comparisons.
+    // Move the hole down to a leaf, and then sift the item up. Most items belong near a leaf, so this saves half of the
+    // comparisons.
     for (let child = 1; child < items.length; child = 2 * at + 1) {
       if (child + 1 < items.length && this.compare(items[child + 1] as Item, items[child] as Item) > 0) child += 1
       items[at] = items[child] as Item

@@ -16,7 +16,7 @@ export interface Column {
   readonly on: string | ((value: unknown, key: unknown) => unknown)
   /** Names the column in errors, such as `sort by "priority"`. */
   readonly label: string
-  /** Gives the value of a row that has no top-level field named `on`. */
+  /** If `on` can be a path, the path that supplies the value when a row has no top-level field named `on`. */
   readonly path?: ValuePath | undefined
 }
 
@@ -24,15 +24,15 @@ const notSynchronous = (collection: string, label: string) =>
   errorIn(collection, `${label} must be synchronous, but it returned a promise`)
 
 /**
- * Checks `on`. `place` names the argument, and `call` is what precedes the name of a field in errors. Only rows have a
- * `schema`, and so paths; groups have neither.
+ * Validates `on` and returns its column. In errors, `place` names the argument, and `call` precedes the name of a
+ * field. `schema` is given for columns of rows, and enables paths. Columns of groups have no schema and no paths.
  */
 export const columnOf = (collection: string, on: unknown, place: string, call: string, schema?: Schema): Column => {
   if (typeof on === "string") return { on, label: `${call} ${shown(on)}`, path: schema && valuePathOf(schema, on) }
   if (typeof on !== "function")
     throw errorIn(collection, `${place} must be a field name or a function, got ${shown(on)}`)
   const label = `the function of ${place}`
-  // The mistake must also show while the list is empty.
+  // Refuse an async function at once, so that the mistake also shows while the list is empty.
   if (Reflect.get(on, Symbol.toStringTag) === "AsyncFunction") throw notSynchronous(collection, label)
   return { on: on as Column["on"], label }
 }
@@ -54,26 +54,29 @@ export const valueIn = (
   }
   if (typeof result !== "object" || typeof (result as Partial<PromiseLike<unknown>> | null)?.then !== "function")
     return result
-  // The refusal replaces a rejection, which would end the process as an unhandled one.
+  // Handle a possible rejection of the returned promise, because an unhandled rejection would end the process.
   void Promise.allSettled([result])
   throw notSynchronous(collection, label)
 }
 
-/** It serves one call. After each row, `values` has the value of each column, and then of the parent of each path. */
+/**
+ * Extracts the column values from rows, one row at a time, within a single call. After each row, `values` holds the
+ * value of each column, followed by the top-level field of each path.
+ */
 export class ColumnReader {
   readonly values: Array<unknown>
   private readonly shapes: Shapes
   private readonly definition: AnyCollection
   private readonly columns: ReadonlyArray<Column>
   private readonly keyStart: number
-  /** Undefined if a column is a function, which needs the whole row. */
+  /** Decodes only the needed fields of a row. Undefined if a column is a function, which needs the whole row. */
   private readonly pick: FieldPicker | undefined
   private readonly mayAddFields: boolean
   /** The positions of the columns that are required fields. */
   private readonly required: Array<number> = []
   /** The positions of the columns that are paths. */
   private readonly nested: Array<number> = []
-  /** The columns, and then the parents of their paths. */
+  /** The fields to decode: the columns, followed by the top-level field of each path. */
   private readonly decoded: Array<Column>
   private rowsDecoded = 0
 
@@ -123,19 +126,19 @@ export class ColumnReader {
     return undefined
   }
 
-  /** What is compared for each column. */
+  /** Returns the comparable value of each column of the current row. */
   parts(key: Uint8Array): ReadonlyArray<Part> {
     return this.columns.map((_, at) => this.partAt(at, key))
   }
 
-  /** What is compared for the column at this position. */
+  /** Returns the comparable value of the column at this position. Throws if the value cannot be ordered. */
   partAt(at: number, key: Uint8Array): Part {
     const part = partOf(this.values[at])
     if (part === undefined) throw this.errorAt(key, `${this.columns[at]!.label}: ${whyUnordered(this.values[at])}`)
     return part
   }
 
-  /** Null and a missing value count as 0. */
+  /** Returns the value of a column as a number to sum. Null and a missing value count as 0. */
   numberAt(at: number, key: Uint8Array): number {
     const value = this.values[at] ?? 0
     if (typeof value === "number") return value
@@ -151,8 +154,12 @@ export class ColumnReader {
   }
 
   /**
-   * For a row that needs no migration. A read changes such a row only by adding absent fields (see withDefaults.ts), so a field
-   * that is stored has its final value. Defaults inside of it matter only to a path, whose own name is then an absent field.
+   * Fast path for a row that needs no migration: decodes only the needed fields. Returns false if the whole row must be
+   * read, because a field is absent and may have a default.
+   *
+   * A read changes such a row only by adding absent fields (see withDefaults.ts), so a stored field already has its
+   * final value. Defaults inside a stored field matter only to a path. A path never takes the fast path then, because
+   * its literal name is an absent field.
    */
   private tryPick(encoded: Uint8Array): boolean {
     const { pick, values } = this
@@ -188,7 +195,8 @@ export class ColumnReader {
 
   private fill(value: unknown, stored: Uint8Array): void {
     const { decoded, definition, shapes, values } = this
-    // This comes first, because a function of the program may change the value, or throw for lack of the field.
+    // Check for missing fields first, because a callback of the program may change the value, or throw because a field
+    // is missing.
     if (isSampled(this.rowsDecoded++)) shapes.missing.check(definition, value, stored)
     const key = this.pick === undefined ? unpackKey(stored, definition.keyTypes, this.keyStart) : undefined
     for (let i = 0; i < decoded.length; i++) values[i] = valueIn(definition.name, decoded[i]!, value, key)

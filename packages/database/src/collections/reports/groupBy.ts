@@ -1,4 +1,4 @@
-/** `groupBy` of a list. It keeps the fields and the running results of each group, and no rows. */
+/** Implements `groupBy` of a list. It keeps only the fields and the running aggregates of each group, and no rows. */
 import { checkOptions } from "@reefkv/client/internal"
 import { kindOf, shown } from "@reefkv/format"
 import { CollectionError, errorIn } from "../../common/errors.ts"
@@ -27,7 +27,7 @@ const kinds = ["sum", "min", "max"] as const
 
 interface Aggregate extends Column {
   readonly kind: (typeof kinds)[number]
-  /** That of the result. */
+  /** The name of the aggregate in the result. */
   readonly name: string
 }
 
@@ -40,7 +40,7 @@ interface Extreme {
 interface Group {
   readonly fields: ReadonlyArray<unknown>
   count: number
-  /** One for each aggregate. */
+  /** The running result of each aggregate. */
   readonly results: ReadonlyArray<Sum | Extreme>
 }
 
@@ -76,7 +76,7 @@ const checkDistinct = (collection: string, names: ReadonlyArray<string>): void =
   throw errorIn(collection, `groupBy: the name ${shown(twice)} is used twice. ${advice}`)
 }
 
-/** Checks the arguments. */
+/** Validates the arguments of `groupBy`, and returns the function that groups the rows. */
 export const grouping = (
   shapes: Shapes,
   definition: AnyCollection,
@@ -101,16 +101,16 @@ export const grouping = (
 
 class Groups {
   private readonly collection: string
-  /** Its columns are the aggregates, and then the function that returns the fields. */
+  /** Reads the column of each aggregate, followed by the result of the `by` function. */
   private readonly reader: ColumnReader
   private readonly aggregates: ReadonlyArray<Aggregate>
   private readonly terms: ReadonlyArray<Term>
   private readonly groups = new Map<unknown, Group>()
-  /** The names of the fields, as the first row has given them. */
+  /** The names of the grouping fields, as `by` has returned them for the first row. */
   private names: ReadonlyArray<string> = []
   /** The names of all properties of a result. */
   private resultNames: ReadonlyArray<string> = []
-  /** The fields of the current row. */
+  /** The values of the grouping fields of the current row. */
   private readonly parts: Array<Part> = []
   private bytes = 0
 
@@ -155,7 +155,7 @@ class Groups {
       const yielding = slices.before(4 + this.resultNames.length)
       if (yielding !== undefined) await yielding
       const values = [...fields, count, ...results.map((one) => (one instanceof Sum ? one.total : one.value))]
-      // An assignment to `__proto__` would set the prototype.
+      // Use `Object.fromEntries`, because assigning a result named `__proto__` would set the prototype.
       const result = Object.fromEntries(this.resultNames.map((name, i) => [name, values[i]]))
       const parts = terms.map((term) => {
         const value = valueIn(collection, term, result, undefined)

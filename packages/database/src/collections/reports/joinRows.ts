@@ -1,4 +1,4 @@
-/** `join` of a table. */
+/** Implements `join` of a table. */
 import { checkOptions } from "@reefkv/client/internal"
 import { fieldOf, type KeyPart, problemOf, shown } from "@reefkv/format/internal"
 import { CollectionError, errorIn } from "../../common/errors.ts"
@@ -9,7 +9,7 @@ import { idOf, typeNameOf } from "./order.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
-/** Undefined if a part is null or missing. */
+/** Returns the key that the row holds in `fields`, or undefined if a part of it is null or missing. */
 const keyIn = (definition: AnyCollection, fields: ReadonlyArray<string>, row: unknown, at: number): Key | undefined => {
   const { keyTypes, name: collection } = definition
   if (!isFields(row)) {
@@ -28,7 +28,10 @@ const keyIn = (definition: AnyCollection, fields: ReadonlyArray<string>, row: un
   return key.includes(null) ? undefined : (key as Key)
 }
 
-/** It calls `getMany` before its first `await`, so that it has its place among the calls of a transaction. */
+/**
+ * Joins the rows. `getMany` is called before the first `await`, so that the read keeps its position among the calls of
+ * a transaction.
+ */
 export const joinRows = async (
   definition: AnyCollection,
   getMany: (keys: ReadonlyArray<Key>) => Promise<ReadonlyArray<unknown>>,
@@ -64,7 +67,8 @@ export const joinRows = async (
   for (const [at, place] of places.entries()) {
     const yielding = slices.before(1)
     if (yielding !== undefined) await yielding
-    // Unlike an assignment, a computed name makes an own property of `__proto__`.
+    // Use a computed property name, which creates an own property even if `as` is `__proto__`. An assignment would set
+    // the prototype.
     joined.push({ ...rows[at], [as]: place === undefined ? undefined : values[place] })
   }
   return joined

@@ -1,13 +1,13 @@
-/** The order and the equality of index values, for values in memory. */
+/** Compares values in memory, with the same order and equality as an index. */
 import { type KeyPart, kindOf, problemOf } from "@reefkv/format"
 import { isBytes } from "@reefkv/wire"
 
-/** What is compared in place of a value. A date becomes its milliseconds, and a missing value becomes null. */
+/** The comparable form of a value. A date becomes its milliseconds, and a missing value becomes null. */
 export type Part = KeyPart | null
 
-/** Returns undefined if the value has no order. */
+/** Returns the comparable form of a value, or undefined if the value cannot be ordered. */
 export const partOf = (value: unknown): Part | undefined => {
-  // Adding 0 makes 0 of -0.
+  // Adding 0 turns -0 into 0.
   if (typeof value === "number") return Number.isNaN(value) ? undefined : value + 0
   if (typeof value === "string") return value.isWellFormed() ? value : undefined
   if (value === undefined || value === null) return null
@@ -21,7 +21,7 @@ const isDate = (value: unknown): value is Date =>
 export const typeNameOf = (value: unknown): string =>
   value === null ? "null" : typeof value === "object" ? kindOf(value) : typeof value
 
-/** For a value of which `partOf` has returned undefined. */
+/** Explains why a value cannot be ordered. Call it only if `partOf` has returned undefined for the value. */
 export const whyUnordered = (value: unknown): string => {
   if (isDate(value)) return "an invalid date has no order"
   if (typeof value === "number" || typeof value === "string" || typeof value === "bigint") return `${problemOf(value)}`
@@ -36,14 +36,14 @@ export const rankOf = (part: Part): number => {
   return ranks[typeof part as "string" | "bigint" | "number" | "boolean"]
 }
 
-/** For short keys a loop is faster than `Buffer.compare`. */
+/** Compares bytes lexicographically. For short keys, a loop is faster than `Buffer.compare`. */
 export const compareBytes = (a: Uint8Array, b: Uint8Array): number => {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
   return a.length - b.length
 }
 
-/** By code point. The operator `<` compares UTF-16 units, and so puts an emoji before U+FFFF. */
+/** Compares strings by code point. The operator `<` compares UTF-16 units, and so would put an emoji before U+FFFF. */
 const compareStrings = (a: string, b: string): number => {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) if (a.charCodeAt(i) !== b.charCodeAt(i)) return a.codePointAt(i)! - b.codePointAt(i)!
@@ -63,10 +63,10 @@ export const compareParts = (a: Part, b: Part): number => {
 const textOfBytes = (bytes: Uint8Array): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1")
 
-/** A key for a Map. Two lists of the same length get the same one if their parts are equal. */
+/** Returns a Map key for a list of parts. Two lists of the same length get the same key if their parts are equal. */
 export const idOf = (parts: ReadonlyArray<Part>): unknown => {
   const only = parts[0]
-  // No string part has a lone surrogate, so none can be taken for bytes.
+  // Bytes are prefixed with a lone surrogate. No string part contains one, so a string cannot get the same id as bytes.
   if (parts.length === 1) return typeof only === "object" && only !== null ? `\ud800${textOfBytes(only)}` : only
   let id = ""
   for (const part of parts) {
@@ -76,22 +76,22 @@ export const idOf = (parts: ReadonlyArray<Part>): unknown => {
   return id
 }
 
-/** A copy that keeps nothing else in memory. A string or an array of bytes can be a view of a whole row. */
+/** Returns a copy that keeps no other memory alive. The original string or byte array can be a view of a whole row. */
 export const detached = <Value>(value: Value): Value => {
   if (typeof value === "string") return Buffer.from(value).toString() as Value
   if (typeof value !== "object" || value === null) return value
-  // The `slice` of a Buffer would be another view.
+  // Use the `slice` of Uint8Array, because the `slice` of a Buffer returns a view instead of a copy.
   if (isBytes(value)) return Uint8Array.prototype.slice.call(value) as Value
   return isDate(value) ? (new Date(value.getTime()) as Value) : value
 }
 
-/** What a part counts for in the bound on memory. */
+/** Returns the approximate size of a part in bytes, for the limit `keptBytesMax`. */
 export const sizeOf = (part: Part): number => {
   if (typeof part === "string") return part.length
   return typeof part === "object" && part !== null ? part.length : 8
 }
 
-/** The most rows that a sort keeps, and the most groups. */
+/** The most rows that a sort keeps in memory, and the most groups of a `groupBy`. */
 export const keptMax = 100_000
-/** The same for the size of their keys and values. */
+/** The most bytes of keys and values that a sort or a `groupBy` keeps in memory. */
 export const keptBytesMax = 64 * 2 ** 20

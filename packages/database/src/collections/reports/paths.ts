@@ -12,7 +12,11 @@ export interface ValuePath {
   readonly steps: ReadonlyArray<string>
 }
 
-/** A transform may turn "x.y" into a nested value, so its input counts only if it has that field beside `x`. */
+/**
+ * Returns whether the schema declares a top-level field whose literal name is the path, such as "x.y". A transform may
+ * turn such an input field into a nested value, so a field of its input counts only if the input also has the field
+ * `x`.
+ */
 const declares = (outputs: Outputs, path: ValuePath, isInput = false): boolean =>
   outputs().some((one) =>
     one.type === "object"
@@ -20,7 +24,10 @@ const declares = (outputs: Outputs, path: ValuePath, isInput = false): boolean =
       : one.type === "unknown" && one.input !== undefined && declares(one.input, path, true)
   )
 
-/** Undefined for a plain name, for a path with `[]`, and for a top-level field that the schema declares. */
+/**
+ * Parses a name as a path. Returns undefined for a plain name, for a path with `[]`, and for the literal name of a
+ * top-level field that the schema declares.
+ */
 export const valuePathOf = (schema: Schema, name: string): ValuePath | undefined => {
   const steps = name.includes(".") && !hasElements(name) ? stepsOf(name) : undefined
   if (steps === undefined) return undefined

@@ -8,7 +8,10 @@ import type { Position } from "./FirstRows.ts"
 import { type Part, partOf, rankOf, ranks } from "./order.ts"
 import type { Term } from "./terms.ts"
 
-/** A function counts only by its place and direction, because its text can change with each build of the program. */
+/**
+ * Returns the scope to which the cursors of a sorted list are bound. A sort function is identified only by its position
+ * and direction, because its source text can change with each build of the program.
+ */
 export const sortedScope = (collection: string, { kind, starts }: Scope, terms: ReadonlyArray<Term>): Scope => {
   const described = terms.map(({ on, reverse }) => [typeof on === "string" ? on : null, reverse])
   const sort = new TextEncoder().encode(JSON.stringify([collection, kind, described]))
@@ -18,7 +21,9 @@ export const sortedScope = (collection: string, { kind, starts }: Scope, terms: 
 export const packPosition = (collection: string, { key, parts }: Position): Uint8Array =>
   packKey([...parts.flatMap((part) => [rankOf(part), part ?? 0]), key.subarray(rowsOf(collection).length)])
 
-/** Undefined unless `packPosition` can return these bytes for this number of terms. */
+/**
+ * Decodes a position. Returns undefined if the bytes are not a valid result of `packPosition` for this number of terms.
+ */
 export const unpackPosition = (definition: AnyCollection, terms: number, bytes: Uint8Array): Position | undefined => {
   const parts: Array<Part> = []
   let packed: KeyPart | undefined
@@ -26,14 +31,14 @@ export const unpackPosition = (definition: AnyCollection, terms: number, bytes: 
     const items = unpackKey(bytes, [])
     for (let i = 0; i < terms; i++) {
       const [rank, item] = [items[2 * i], items[2 * i + 1]]
-      // A tuple returns a small bigint as a number.
+      // Restore the bigint type, because the tuple decoder returns a small bigint as a number.
       const part = partOf(rank === ranks.null ? null : rank === ranks.bigint ? BigInt(item as number) : item)
       if (part === undefined) return undefined
       parts.push(part)
     }
     packed = items[2 * terms]
   } catch {
-    // The bytes are no tuple, or one of other types.
+    // The bytes are not a valid tuple, or its parts have the wrong types.
     return undefined
   }
   if (!isBytes(packed) || !isKeyOf(definition, packed)) return undefined

@@ -1,4 +1,4 @@
-/** `sum` of a list. */
+/** Implements `sum` of a list. */
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import type { Shapes } from "../shapes/shapes.ts"
@@ -17,7 +17,7 @@ export class Sum {
   }
 
   get total(): number {
-    // The error of an infinite sum is NaN.
+    // Leave out the compensation if the sum is infinite, because `error` is then NaN.
     return Number.isFinite(this.rounded) ? this.rounded + this.error : this.rounded
   }
 }
@@ -25,7 +25,7 @@ export class Sum {
 /** Computes an answer from the rows of a list. */
 export type Report<Answer> = (rows: Pages<Listed>) => Promise<Answer>
 
-/** Checks the argument. */
+/** Validates the argument of `sum`, and returns the function that sums the rows. */
 export const summing = (shapes: Shapes, definition: AnyCollection, on: unknown): Report<number> => {
   const reader = new ColumnReader(shapes, definition, [
     columnOf(definition.name, on, "sum", "sum of", definition.schema)

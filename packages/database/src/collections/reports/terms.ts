@@ -10,7 +10,10 @@ export interface Term extends Column {
   readonly reverse: boolean
 }
 
-/** The most terms of a sort, and the most sums, minimums or maximums of a group. They can come from a request. */
+/**
+ * The most terms of a sort, and the most sums, minimums or maximums of a group. A limit is needed because these options
+ * can come from a request.
+ */
 export const columnsMax = 64
 
 const termOf = ({ label, on, path }: Column, reverse: boolean): Term => ({ on, label, path, reverse })
@@ -30,7 +33,10 @@ export const termsOf = (collection: string, sort: unknown, schema?: Schema): Rea
   })
 }
 
-/** Compares a part for each term. Further parts ascend. */
+/**
+ * Compares two lists of sort values, in the direction of each term. Values beyond the last term are compared in
+ * ascending order.
+ */
 export const compareByTerms = (terms: ReadonlyArray<Term>, a: ReadonlyArray<Part>, b: ReadonlyArray<Part>): number => {
   for (let i = 0; i < a.length; i++) {
     const order = compareParts(a[i] as Part, b[i] as Part)

@@ -1,28 +1,34 @@
 /**
- * The keys and values of one call with many rows, copied into blocks. In V8 each array of bytes takes about 200 bytes
- * besides its content, and the garbage collector copies it twice if it lives long.
+ * Holds the keys and values of a call with many rows in a few large blocks, instead of one byte array each. In V8 each
+ * byte array has about 200 bytes of overhead, and the garbage collector copies a long-lived array twice.
  */
 
 /** Blocks double up to this size, so a call with few rows allocates little. A longer row has a block of its own. */
 const blockBytesMax = 256 * 1024
-/** The numbers of each row in `offsets`: its block, the start of its key, the start of its value, and its end. */
+/** How many numbers each row has in `offsets`: its block, the start of its key, the start of its value, and its end. */
 const fields = 4
 
-/** What checkDropped.ts compares a row with. A row without unknown parts has no origin. */
+/**
+ * The values with which checkDropped.ts compares a new row, to find dropped fields. A row has an origin only if it has
+ * parts that the schema does not know.
+ */
 export interface Origin {
-  /** A copy of the program's value. If it is undefined, the row's own value has the same fields. */
+  /** A copy of the value that the program has passed. Undefined if the new row has the same fields as that value. */
   readonly given?: unknown
   /** The stored value in its newest form, if the write has read it. */
   readonly replaced?: unknown
-  /** The call has `fresh: true`, by which the program gives up the unknown fields. */
+  /** True if the call has `fresh: true`, with which the program agrees to drop the unknown fields. */
   readonly isFresh?: boolean
 }
 
 export interface PackedRow {
   readonly packed: Uint8Array
-  /** It is empty if the row has no new value. */
+  /** The encoded new value. Empty if the row has no new value. */
   readonly encoded: Uint8Array
-  /** Makes the new value from the stored one, if it depends on that. `finalRows` calls it. */
+  /**
+   * Computes the new value from the stored value. Set only if the new value depends on the stored value. Called by
+   * `finalRows`.
+   */
   readonly withBase?: ((stored: unknown) => Promise<Uint8Array>) | undefined
   /** The input that `withBase` retains, if the schema can read undeclared fields. It may be far larger than the row. */
   readonly wholeInput?: unknown
@@ -33,7 +39,7 @@ export class PackedRows {
   readonly length: number
   keyBytes = 0
   valueBytes = 0
-  /** By the index of the row. */
+  /** The `withBase` of the rows that have one, by row index. */
   readonly withBases = new Map<number, PackedRow["withBase"]>()
   readonly origins = new Map<number, Origin>()
   private readonly offsets: Uint32Array
@@ -55,7 +61,7 @@ export class PackedRows {
     return all
   }
 
-  /** Set each row once, in any order. */
+  /** Stores the row at `index`. Each row must be set once, in any order. */
   set(index: number, packed: Uint8Array, encoded?: Uint8Array): void {
     const valueBytes = encoded?.length ?? 0
     const block = this.blockFor(packed.length + valueBytes)
@@ -99,7 +105,7 @@ export class PackedRows {
     const last = this.blocks.at(-1)
     if (last !== undefined && this.used + bytes <= last.length) return last
     const size = Math.min(blockBytesMax, 2 * (last?.length ?? bytes))
-    // Whole rows of this size fill the block, so rows of equal size leave nothing unused.
+    // Make the block a multiple of this row's size, so that rows of equal size leave no space unused.
     const block = new Uint8Array(bytes * Math.max(1, Math.floor(size / bytes)))
     this.blocks.push(block)
     this.used = 0

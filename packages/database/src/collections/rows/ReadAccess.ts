@@ -1,4 +1,7 @@
-/** Where a table reads. A call that needs several requests makes them all on one unchanging view. */
+/**
+ * Gives a table access to the data that it reads. A call that needs several requests makes them all on one unchanging
+ * view.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
 import type { CallOrder } from "../../common/CallOrder.ts"
@@ -11,16 +14,22 @@ type View = KvSnapshot & { release?(): void }
 export interface ReadAccess {
   readonly shapes: Shapes
   readonly reader: ReadSource
-  /** True if `reader` can lack the newest rows until a write has ended. Undefined in a transaction, which runs again instead. */
+  /**
+   * Returns true if `reader` may lack the newest rows until a write has completed, as on a standby. Undefined in a
+   * transaction, which is retried instead.
+   */
   readonly mayBeStale?: () => boolean
-  /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
+  /**
+   * Returns a view with the writes of all earlier calls, and without the writes of later calls. `view` and `calls` are
+   * set only in a transaction.
+   */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
-  /** Only a transaction and a live query have it. */
+  /** Varies the plans of `find` between runs. Set only in a transaction or a live query. */
   readonly plans?: PlanRotation | undefined
-  /** The share of their usual size that the batches of `load` have. Default 1. */
+  /** The factor by which the batches of `load` are smaller than usual. The default is 1. */
   readonly batchShare?: number
-  /** That of the whole transaction. */
+  /** The meter of the whole transaction. */
   readonly meter?: CallMeter | undefined
 }
 
@@ -44,8 +53,8 @@ export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot)
 }
 
 /**
- * Yields the first `limit` items, and calls `onAll` if there are no more. The view is taken when the first page is requested, and
- * its versions are held until the end.
+ * Yields the first `limit` items, and calls `onAll` if there are no more. The view is taken when the first page is
+ * requested, and is protected from garbage collection until the iteration ends.
  */
 export const pagesInView = async function* <Item>(
   access: ReadAccess,

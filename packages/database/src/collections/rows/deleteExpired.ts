@@ -1,4 +1,4 @@
-/** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
+/** Deletes rows and counters that have expired. Reads no longer return them, but they still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
 import type { Background } from "../../common/Background.ts"
@@ -11,7 +11,7 @@ import { findRow, writeRow } from "./writeRow.ts"
 
 const collectionOf = (entry: Uint8Array): string => collectionIn(unpackKey(entry, []))
 
-/** Deletes the rows that have expired since `fromMs`. Returns the time up to which it has done so. */
+/** Deletes the rows that have expired since `fromMs`. Returns the time up to which all due rows were processed. */
 export const deleteExpired = (
   store: ByteStore,
   shapes: Shapes,
@@ -33,13 +33,16 @@ export const deleteExpired = (
   return deleteDue(store, { between: expiriesBetween, ownerOf: collectionOf, remove }, fromMs, isEnded)
 }
 
-/** Tests lower it, so that the deletion meets their other calls. */
+/** The interval between cleanups. Tests lower it, so that the cleanup runs concurrently with their other calls. */
 export const expiryTiming = { intervalMs: 30_000 }
-/** Many programs end before the first interval. */
+/** The delay before the first cleanup. It is short because many programs exit before the first interval ends. */
 const firstMs = 200
-/** If the rows of an embedded store were not looked at yet, its close does so for about this long. */
+/** If an embedded store is closed before its first cleanup, the cleanup runs for about this long during the close. */
 const atCloseMs = 20
-/** An entry is written with the start of its transaction, which can commit later. */
+/**
+ * How far each cleanup reaches back before the end of the previous one. An expiry time is computed from the start of
+ * its transaction, so a slow transaction can commit an entry that is already in the past.
+ */
 const overlapMs = 60_000
 
 export const deleteAtIntervals = async (
@@ -60,7 +63,7 @@ export const deleteAtIntervals = async (
     deleteFrom,
     doneMs: 0
   })
-  // Each has its own progress, so that the failure of one does not hold up the other.
+  // Rows and counters each track their own progress, so that a failure of one sweep does not delay the other.
   const sweeps = [
     sweepOf("deleting expired rows", expiriesBetween, (fromMs, isEnded) =>
       deleteExpired(store, shapes, fromMs, isEnded)
@@ -88,7 +91,7 @@ export const deleteAtIntervals = async (
     }
   }
   for (let pauseMs = firstMs; ; pauseMs = expiryTiming.intervalMs) {
-    // Programs that start together should not do the same work at the same time.
+    // Add jitter, so that programs that start together do not run the same cleanup at the same time.
     await clock.pause(pauseMs * (0.5 + Math.random()), signal)
     if (signal.aborted) break
     await run(() => signal.aborted)

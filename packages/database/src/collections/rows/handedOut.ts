@@ -1,4 +1,7 @@
-/** Makes the value of a row for the program. Where a later write may need it, its objects carry their base. */
+/**
+ * Builds the value of a row that is returned to the program. If a later write may need to know which parts are
+ * unchanged, the value's objects are linked to their base, which is their state as it was read.
+ */
 import { decodeValue, type Row } from "@reefkv/format"
 import { attachBases } from "../../schemas/bases.ts"
 import { needsBase } from "../../schemas/quickChecks.ts"
@@ -7,7 +10,10 @@ import type { AnyCollection } from "../shapes/shapes.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
 import { readValue } from "./readValue.ts"
 
-/** Works like `readValue`, and reports missing fields. A list passes the `position` of the row. */
+/**
+ * Works like `readValue`, and also reports missing fields. A list passes the row's `position`, so that only a sample of
+ * its rows is checked.
+ */
 export const handedOut = (
   { shapes }: Pick<ReadAccess, "shapes">,
   definition: AnyCollection,
@@ -31,7 +37,10 @@ const checked = (
   return withBases(definition, value)
 }
 
-/** What an update returns counts as read. It is decoded anew, because `value` can hold objects that the program uses as input. */
+/**
+ * Returns the result of an update, which is treated like a value that was read. If it needs bases, it is decoded again,
+ * because `value` can contain objects that the program still uses as input.
+ */
 export const updatedValue = (definition: AnyCollection, encoded: Uint8Array, value: unknown): unknown =>
   definition.onWrite !== undefined || needsBase(definition.schema, value)
     ? withBases(definition, decodeValue(encoded))

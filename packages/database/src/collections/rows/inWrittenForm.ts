@@ -1,4 +1,7 @@
-/** Brings new rows into the form that the collection is written in, which is an older one until `db.upgrade`. */
+/**
+ * Converts new rows to the schema version in which the collection is currently written. Until `db.upgrade`, that can be
+ * an older version than the definition's.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, type Row, unpackKey } from "@reefkv/format"
 import { olderForm } from "../../schemas/olderForm.ts"
@@ -6,7 +9,10 @@ import { encoded } from "../../schemas/validated.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
 import { checkUniqueAcrossVersions, type NewRow } from "./uniqueAcrossVersions.ts"
 
-/** Only needed while `hasSeveralForms`. `previous` is the row that an update replaces. Throws CollectionError, and writes no row. */
+/**
+ * Converts the rows and checks their unique fields, but does not write them. Needed only while `hasSeveralForms` is
+ * true. `previous` is the row that an update replaces. Throws CollectionError.
+ */
 export const inWrittenForm = async (
   txn: KvTransaction,
   definition: AnyCollection,

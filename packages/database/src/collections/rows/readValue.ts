@@ -8,7 +8,10 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import { declaredFieldsOf } from "../definitions/indexEntries.ts"
 import type { UnstoredValues } from "../shapes/UnstoredValues.ts"
 
-/** `key` is the stored key of the row, for errors. Returns a promise only if the schema is asynchronous. */
+/**
+ * Decodes a row, and applies migrations and defaults. `key` is the row's stored key, for error messages. Returns a
+ * promise only if the schema is asynchronous.
+ */
 export const readValue = (
   definition: AnyCollection,
   row: Row,
@@ -35,7 +38,10 @@ const reported = (
     isAsStored(definition, row, added) ? value : andThen(unstored.onRead(definition, row.version, added), () => value)
   )
 
-/** The same without a warning, for a caller that stores the result or does not hand it to the program. */
+/**
+ * Like `readValue`, but never warns about values that are not stored. Used by callers that store the result, or do not
+ * return it to the program.
+ */
 export const valueToStore = (
   definition: AnyCollection,
   { encoded, version }: Row,
@@ -54,7 +60,9 @@ const lacksAny = (stored: unknown, fields: ReadonlyArray<string>): boolean => {
   return false
 }
 
-/** The indexed fields that a transform may add. A row without one of them is not complete. */
+/**
+ * The indexed fields that a transform may compute. If a stored row lacks one of these fields, the read must compute it.
+ */
 const computedOf = memoized(({ index, schema, unique }: AnyCollection) =>
   declaredFieldsOf([...unique, ...index]).filter((field) => {
     const parent = stepsOf(field)?.slice(0, -1) ?? []

@@ -1,8 +1,10 @@
 /**
- * Keeps a unique field unique while rows are stored in a form from before a migration that may change the field. Index entries are made
- * of the stored form, where the field can have another name, or be missing.
+ * Enforces unique fields while rows are stored in a schema version from before a migration that may change the field.
+ * The usual check does not suffice then, because index entries are built from the stored form, in which the field can
+ * have another name or be missing.
  *
- * If a stored unique index holds the same values in that form, as after a renaming, it decides. Otherwise all rows are read.
+ * If a stored unique index holds the same values in the old form, as after a rename, that index is checked. Otherwise
+ * all rows are scanned.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
@@ -30,7 +32,7 @@ import { findRow, takenError } from "./writeRow.ts"
 
 export interface NewRow {
   readonly packed: Uint8Array
-  /** In the newest form, as is `before`. */
+  /** The new value. Like `before`, it is in the newest schema version. */
   readonly encoded: Uint8Array
   /** The value that an update replaces. */
   readonly before?: unknown
@@ -44,7 +46,10 @@ export const hasSeveralForms = (definition: AnyCollection, shape: Shape): boolea
 const writeUnchanged = (txn: KvTransaction, key: Uint8Array, value: Uint8Array | undefined): void =>
   value === undefined ? txn.delete(key) : txn.put(key, value)
 
-/** Throws CollectionError if another row has the value of a unique field. Call it before the rows are written. */
+/**
+ * Throws CollectionError if another row has the same value in a unique field. Must be called before the rows are
+ * written.
+ */
 export const checkUniqueAcrossVersions = async (
   txn: KvTransaction,
   definition: AnyCollection,
@@ -61,7 +66,7 @@ export const checkUniqueAcrossVersions = async (
   const entriesIn = (field: string, value: unknown, packed: Uint8Array) =>
     entriesOf(collection, { field, isUnique: true, isLiteral: isLiteralInShape(stored, field) }, value, packed)
   const valuesIn = (name: string, value: unknown, packed: Uint8Array) => {
-    // Null is never taken, so no row is read because of it.
+    // Leave out nulls. A null never violates uniqueness, so it must not cause any row to be read.
     const field = indexNameWith(fieldsOf(name), { ...optionsOfIndex(name), nulls: false })
     return entriesIn(field, value, packed).map((entry) => entry.subarray(indexOf(collection, field).length))
   }
@@ -70,15 +75,19 @@ export const checkUniqueAcrossVersions = async (
     if (!need.unique || need.migrations <= oldest || isDroppedIn(stored, need)) continue
     const { field } = need
     const taken = (packed: Uint8Array, holder: Uint8Array) => takenError(shape.target, field, packed, holder)
-    // An index of another field of the definition can have the same value by chance.
-    // So can an index that compares strings in another way.
+    // Decides whether a stored index can stand in for this field. An index of another declared field cannot, although
+    // it may have the same value by chance. Neither can an index with a different `ignoreCase`.
     const isCandidate = (name: string) =>
       optionsOfIndex(name).ignoreCase === optionsOfIndex(field).ignoreCase &&
       needs.every((other) => other === need || other.field !== declaredNameOf(name))
     const whole = stored.unique.filter(isCandidate)
-    // An upgrade fills its unique indexes before the first row of the newest form is written.
+    // The unique indexes that a running upgrade adds. They are usable for the newer versions, because an upgrade fills
+    // them before the first row in the newest form is written.
     const ofUpgrade = stored.adding.flatMap((one) => (one.unique && isCandidate(one.field) ? one.field : []))
-    /** Whether stored indexes answer for the rows of each version. */
+    /**
+     * Checks the value against a stored unique index for each version. Returns false if some version has no suitable
+     * index.
+     */
     const isDecided = async (packed: Uint8Array, value: unknown, values: ReadonlyArray<Uint8Array>) => {
       for (let version = oldest; version <= newest; version++) {
         const candidates = version > stored.migrations ? [...whole, ...ofUpgrade] : whole
@@ -91,7 +100,8 @@ export const checkUniqueAcrossVersions = async (
         const holders = await txn.getMany([...entries])
         for (const [i, entry] of entries.entries()) {
           const holder = holders[i]
-          // Two processes that write different forms of one value must have a conflict, so each writes both entries.
+          // Rewrite the entry of each other version too, so that two processes that write the same value in different
+          // forms conflict.
           if (version !== shape.version) writeUnchanged(txn, entry, holder)
           if (holder === undefined || written.has(mapKey(holder))) continue
           if ((await findRow(txn, collection, holder))?.isExpired === false) throw taken(packed, holder)
@@ -102,7 +112,10 @@ export const checkUniqueAcrossVersions = async (
     const isSameField = (name: string, form: unknown, packed: Uint8Array) =>
       declaredNameOf(name) === field && valuesIn(name, form, packed).length > 0
 
-    /** The rows by the values that must be looked for. */
+    /**
+     * The values that no index could check, each with the key of its new row. They are searched for in a scan of all
+     * rows.
+     */
     const open = new Map<string, Uint8Array>()
     for (const { before, encoded, packed } of rows) {
       const value = decodeValue(encoded)
@@ -115,7 +128,8 @@ export const checkUniqueAcrossVersions = async (
       }
     }
     if (open.size === 0) continue
-    // Two transactions that read all rows do not see each other's, so one of them must have a conflict.
+    // Write a shared key, so that two transactions that both scan all rows conflict. Neither scan would see the other
+    // transaction's new rows.
     txn.delete(uniqueCheckKey(collection))
     const prefix = rowsOf(collection)
     for await (const page of scanRows(txn, tuplesWith(prefix), undefined)) {
