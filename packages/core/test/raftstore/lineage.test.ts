@@ -9,6 +9,7 @@ import {
   beforeMerge,
   emptyLineage,
   judgePosition,
+  mayHideCommits,
   readLineage
 } from "../../src/raftstore/disk/lineage.ts"
 
@@ -68,4 +69,32 @@ test("a merge keeps the source's last range, and reports no loss for the segment
   const merged = afterNewVersion(beforeMerge(led, afterNewVersion(source, region(2, 5)), 6), region(1, 6))
   const verdicts = [3, 4, 5].map((version) => judgePosition(merged, { ...seen, regionId: 2, version }))
   expect(verdicts).toEqual(["unknown", "kept", "unknown"])
+})
+
+/** The lineage after a term of `runId` with this many entries, including the first. */
+const afterTerm = (lineage, runId: number, entries: number) => {
+  const { index, regionId, term, version } = lineage.segments.at(-1)
+  const elected = afterElection(lineage, term + 1, index + 1, runId)
+  return readLineage(viewOf(elected), region(regionId, version), applied(term + 1, index + entries))
+}
+const atSeen = readLineage(viewOf(led), region(1, 1), applied(6, 25))
+const other = afterTerm(readLineage(viewOf(undefined), region(2, 4), applied(5, 5)), 88, 9)
+const mergedInto = (target, source, frozen) =>
+  afterNewVersion(beforeMerge(target, afterNewVersion(source, frozen), 9), region(target.segments[0].regionId, 9))
+
+test.each([
+  ["the same process", afterTerm(afterTerm(atSeen, 77, 5), 77, 5), false, false],
+  ["elections without writes", afterTerm(afterTerm(atSeen, 88, 1), 99, 1), false, false],
+  ["a write of the present leader", afterTerm(atSeen, 88, 2), true, false],
+  ["a write of an earlier leader", afterTerm(afterTerm(atSeen, 88, 2), 99, 1), true, true],
+  ["a write of an older release", afterTerm(afterTerm(atSeen, 0, 2), 99, 1), true, true],
+  ["a split, and an election in the child", afterTerm(afterNewVersion(atSeen, region(3, 2)), 88, 1), false, false],
+  ["a split, and a write in the child", afterTerm(afterNewVersion(atSeen, region(3, 2)), 88, 2), true, false],
+  ["a split by another process", afterNewVersion(afterTerm(atSeen, 88, 2), region(1, 2)), true, true],
+  ["a merge of a region with other writers", mergedInto(atSeen, other, region(2, 5)), false, false],
+  ["a merge into a region of another process", mergedInto(other, atSeen, region(1, 2)), true, false],
+  ["a write before a merge", mergedInto(other, afterTerm(atSeen, 99, 2), region(1, 2)), true, true]
+])("commits below the checkpoint after %s", (_, lineage, ifLedAtCheckpoint, otherwise) => {
+  expect(judgePosition(lineage, seen)).toBe("kept")
+  expect([true, false].map((led) => mayHideCommits(lineage, seen, led))).toEqual([ifLedAtCheckpoint, otherwise])
 })

@@ -1,8 +1,9 @@
 /** What feeds are told after restarts, and after a return to an older copy: docs/feed-history.md. */
-import { expect, test } from "bun:test"
+import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { Trace, World } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
 import { segmentsMax } from "../../../core/src/raftstore/disk/lineage.ts"
+import { InitialScans } from "../../../storage/src/feed/InitialScans.ts"
 import { Run } from "../../src/Run.ts"
 import { FeedFollower } from "../../src/workloads/FeedFollower.ts"
 import { calmOptions } from "../../src/workloads/scenarios/calm.ts"
@@ -12,6 +13,8 @@ import { Transacting, writeAll } from "../../src/workloads/scenarios/transaction
 
 // Fixed seed: the plots decide the order of all events that matter.
 const seed = 1
+
+afterEach(() => mock.restore())
 
 const start = (stores: number) => {
   const options = calmOptions(seed, { stores, store: { logGcThreshold: 2, logGcCountLimit: 5 } })
@@ -123,6 +126,35 @@ test.each([
     s.restartAll()
   })
   expectLoss()
+})
+
+test.each([
+  ["and restarts", true],
+  ["and keeps running", false]
+])("a copy that commits below the feed's checkpoint %s is unknown", (_, restarts) => {
+  const { s, t, copy, follower, unseen, write } = start(1)
+  // The copy runs first, but the feed returns with the checkpoint that the original would have reached meanwhile.
+  unseen(() => {
+    copy()()
+    write("hidden")
+    const checkpoint = t.do("a timestamp", (client) => client.snapshot().timestamp)
+    const { attach } = InitialScans.prototype
+    spyOn(InitialScans.prototype, "attach").mockImplementation(function (registration) {
+      return attach.call(this, Object.assign(registration, { sinceTs: checkpoint }))
+    })
+    if (restarts) s.restartAll()
+  })
+  s.until("the feed is in doubt", () => follower.feed.hasLostStore())
+  expect([follower.watched.failure, follower.fed.failure]).toEqual([undefined, undefined])
+})
+
+test("a restarted store that has committed only above the feed's checkpoint has kept its history", () => {
+  const { s, unseen, verdict, write } = start(1)
+  unseen(() => {
+    s.restartAll()
+    write("b")
+  })
+  expect(verdict()).toBe("kept")
 })
 
 test("an older copy from before a split has lost the commits of the child", () => {

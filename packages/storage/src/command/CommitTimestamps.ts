@@ -173,6 +173,12 @@ export class CommitTimestamps implements RegionObserver {
     return this.ready.get(regionId)
   }
 
+  /** True if this leadership's timestamp of rule 3 is at or below `ts`. One that has not arrived will be above `ts`. */
+  ledAt(regionId: RegionId, ts: bigint): boolean {
+    const floor = this.ready.get(regionId)
+    return floor !== undefined && floor - this.floorMargin <= ts
+  }
+
   /**
    * Registers a commit for which reads of its keys must wait (rule 2). `names` are the `mapKey` of the keys, which the
    * caller keeps latched until it calls `end`.

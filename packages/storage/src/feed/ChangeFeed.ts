@@ -60,6 +60,8 @@ export interface ChangeFeedParts {
   readonly rowChecks: RowChecks
   readonly resolved: ResolvedTimestamps
   readonly timestamp: TakeTimestamp
+  /** See `CommitTimestamps.ledAt`. */
+  readonly ledAt: (regionId: RegionId, ts: bigint) => boolean
   readonly monotonicMs: () => number
   readonly fork: Fork
 }

@@ -34,6 +34,8 @@ export interface InitialScansParts {
   readonly engine: EngineService
   readonly rowChecks: RowChecks
   readonly fork: Fork
+  /** See `CommitTimestamps.ledAt`. */
+  readonly ledAt: (regionId: RegionId, ts: bigint) => boolean
   readonly deletedRanges: DeletedRanges
   readonly recentCommits: RecentCommits | undefined
   readonly resolver: FeedResolver
@@ -154,13 +156,13 @@ export class InitialScans {
 
   /** From now on the registration gets the region's writes. The snapshot has all before them. */
   private attach(registration: Registration): Attached | errorpb.Error {
-    const { regionId, seen, version } = registration
+    const { regionId, seen, sinceTs, version } = registration
     const status = this.parts.router.region(regionId)
     if (status === undefined) return regionError.regionNotFound(regionId)
     if (status.role !== "leader") return regionError.notLeader(regionId)
     if (epochOf(status.region).version !== version) return regionError.epochNotMatch([status.region])
     const history = seen && this.parts.router.history?.(regionId)
-    const verdicts = history && seen?.map(history.judge)
+    const verdicts = history && seen?.map((one) => history.judge(one, this.parts.ledAt(regionId, sinceTs)))
     if (verdicts?.includes("lost")) this.parts.end(registration, () => cdcpb.Error.create({ historyLost: true }))
     // The client, or the storage, can also have closed meanwhile.
     if (isOver(registration) || !this.snapshots.has(registration)) return regionError.regionNotFound(regionId)

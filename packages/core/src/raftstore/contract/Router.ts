@@ -218,9 +218,10 @@ export type HistoryVerdict = "kept" | "lost" | "unknown"
 export interface RegionHistory {
   /**
    * Checks whether the region's data includes all writes up to `seen`, a log position that some leader reported earlier
-   * for keys that are now in this region.
+   * for keys that are now in this region, and no later commit that the feed would miss. `ledAtCheckpoint` is true if
+   * the present leadership began before the feed's checkpoint.
    */
-  readonly judge: (seen: metapb.LogPosition) => HistoryVerdict
+  readonly judge: (seen: metapb.LogPosition, ledAtCheckpoint: boolean) => HistoryVerdict
   /**
    * Returns a log position that covers all writes that readers can see. Valid while the region keeps its leader and
    * version.

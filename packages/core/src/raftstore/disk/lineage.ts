@@ -131,3 +131,22 @@ export const judgePosition = ({ mergedVersion, segments }: Lineage, seen: metapb
   const reachesBack = segments.some((one) => one.version >= mergedVersion && compare(one, seen) <= 0)
   return reachesBack ? "lost" : "unknown"
 }
+
+/** Whether a segment can have a write. A term's first entry has none, and a split's child begins without entries. */
+const mayHaveWrites = (segment: metapb.LogPosition, before: metapb.LogPosition | undefined): boolean => {
+  if (before?.regionId !== segment.regionId) return segment.index > initialApplyState.appliedIndex
+  return before.index === wholeSegment || segment.index > before.index + 1
+}
+
+/**
+ * Whether another process can have committed below the feed's checkpoint after a kept position. That process may have
+ * run on a copy of the directory, while the original still advanced the checkpoint. The newest segment is safe if its
+ * leadership began after the checkpoint.
+ */
+export const mayHideCommits = (lineage: Lineage, seen: metapb.LogPosition, ledAtCheckpoint: boolean): boolean =>
+  lineage.segments.some((one, i, all) => {
+    // Before a merge, the other region had other keys.
+    const hasSameKeys = one.regionId === seen.regionId || one.version >= lineage.mergedVersion
+    if (!hasSameKeys || compare(one, seen) <= 0 || one.runId === seen.runId) return false
+    return (ledAtCheckpoint || i < all.length - 1) && mayHaveWrites(one, all[i - 1])
+  })

@@ -1,5 +1,5 @@
 import type { RegionHistory } from "../contract/Router.ts"
-import { judgePosition, newestOf, readLineage } from "../disk/lineage.ts"
+import { judgePosition, mayHideCommits, newestOf, readLineage } from "../disk/lineage.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
@@ -9,7 +9,10 @@ export const historyOf = (store: StoreState, peer: Peer | undefined): RegionHist
   const lineage = readLineage(store.engine.latest, peer.region, peer)
   const segment = newestOf(lineage)
   return {
-    judge: (seen) => judgePosition(lineage, seen),
+    judge: (seen, ledAtCheckpoint) => {
+      const verdict = judgePosition(lineage, seen)
+      return verdict === "kept" && mayHideCommits(lineage, seen, ledAtCheckpoint) ? "unknown" : verdict
+    },
     // Use `lastWriteIndex`, not the applied index: readers can see a write before the applied index is published.
     position: () => (segment.runId === 0 ? undefined : { ...segment, index: peer.lastWriteIndex })
   }
