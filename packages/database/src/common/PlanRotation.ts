@@ -32,6 +32,11 @@ export const transactionPolicies: ReadonlyArray<PlanPolicy> = [
  */
 export const livePolicies: ReadonlyArray<PlanPolicy> = ["cheapest", "first"]
 
+/** What a run on the cheapest plan costs, in rows: the trial of the first plan, the estimates, and the second plan. */
+const cheapRunRows = 512
+/** Enough for one run on the largest source that the policy `first` keeps. */
+const creditMax = 10_000
+
 export interface PlanChoice {
   /** Names the index that would serve the conditions of both sources. */
   advice?: string | undefined
@@ -47,11 +52,41 @@ export class PlanRotation {
   avoidsChange: boolean | undefined
   private readonly policies: ReadonlyArray<PlanPolicy>
   private position = 0
+  /**
+   * The rows that the policy `first` may read beyond the cost of cheap runs. A live query earns them with wasted runs,
+   * so a large source never costs it more than those runs did. A transaction has no such limit.
+   */
+  private credit: number
+  /** Whether a `find` has kept its first source in this run. */
+  private hasPaid = false
   /** The collections in which a `find` could choose between several sources, by name. */
   private choices: Map<string, PlanChoice> | undefined
 
-  constructor(policies: ReadonlyArray<PlanPolicy>) {
+  constructor(policies: ReadonlyArray<PlanPolicy>, credit = Number.POSITIVE_INFINITY) {
     this.policies = policies
+    this.credit = credit
+  }
+
+  /** The policy `first` can pay for a source with fewer rows. */
+  get affordableRows(): number {
+    return this.credit + cheapRunRows
+  }
+
+  pay(rows: number): void {
+    this.credit = Math.max(0, this.credit - Math.max(0, rows - cheapRunRows))
+    this.hasPaid = true
+  }
+
+  /** A live query's run has repeated the last result. `isAvoidable`: another plan might not have read the change. */
+  onWastedRun(isAvoidable: boolean): void {
+    if (isAvoidable) this.credit = Math.min(this.credit + cheapRunRows, creditMax)
+    this.hasPaid = false
+  }
+
+  /** A live query that has not paid for `first` leaves that policy, or each run would count the large source again. */
+  onNewResult(): void {
+    if (!this.hasPaid) this.position = 0
+    this.hasPaid = false
   }
 
   get policy(): PlanPolicy {

@@ -37,7 +37,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private readonly query: Query<A>
   private readonly ending = new AbortController()
   private readonly inOrder = makeSequence()
-  private readonly plans = new PlanRotation(livePolicies)
+  private readonly plans = new PlanRotation(livePolicies, 0)
   private isStale = true
   /** A change since the last run, in a collection in which the policy of that run has decided the reads. */
   private cause: { readonly policy: PlanPolicy; readonly key: Uint8Array | undefined } | undefined
@@ -104,9 +104,11 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
         plans.onRunEnd()
         this.follow(dependencies)
         if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) {
+          plans.onWastedRun(cause !== undefined)
           if (cause?.policy === plans.policy) plans.advance(cause.key)
           return undefined
         }
+        plans.onNewResult()
         // The encoder returns a part of a large buffer.
         this.last = new Uint8Array(encoded)
         return { done: false, value }

@@ -2,7 +2,7 @@
  * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
  * uses size estimates and the `PlanPolicy` of the current run.
  */
-import type { PlanChoice, PlanPolicy } from "../../common/PlanRotation.ts"
+import type { PlanChoice, PlanPolicy, PlanRotation } from "../../common/PlanRotation.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
@@ -26,6 +26,8 @@ export class Replanner {
   private readonly first: Plan
   private readonly policy: PlanPolicy | undefined
   private readonly choice: PlanChoice | undefined
+  /** A `find` can ask `allows` several times, but pays for its first source only once. */
+  private keepsFirst: Promise<boolean> | undefined
 
   constructor(reader: SourceReader, terms: ReadonlyArray<Term>, first: Plan, input: PlanInput) {
     const { definition, plans } = reader
@@ -63,14 +65,23 @@ export class Replanner {
 
   /** Whether this run may change to a cheaper plan. */
   async allows(plan: Plan): Promise<boolean> {
-    const { choice, first, input, reader } = this
+    const { choice, input, reader } = this
     if (this.isPartOfFirst(plan)) return true
     if (choice !== undefined) choice.advice ??= adviceFor(reader.definition, input.sources, this.terms).advice
     const { plans } = reader
     if (plans === undefined || this.policy !== "first") return true
     const avoidsChange = this.readsBeyondPage(plan) || !(await this.isInFirst(plans.changedKey))
     plans.avoidsChange ||= avoidsChange
-    return !avoidsChange || (await reader.count({ source: first.source, limit: keptRowsMax })) >= keptRowsMax
+    if (!avoidsChange) return true
+    this.keepsFirst ??= this.payForFirst(plans)
+    return !(await this.keepsFirst)
+  }
+
+  private async payForFirst(plans: PlanRotation): Promise<boolean> {
+    const limit = Math.min(keptRowsMax, plans.affordableRows)
+    const rows = await this.reader.count({ source: this.first.source, limit })
+    if (rows < limit) plans.pay(rows)
+    return rows < limit
   }
 
   /** Whether the first source is known to have the row of this stored key. */
