@@ -49,6 +49,11 @@ export interface OverlapCheck {
   checkNew(waitMsMax: number): Effect.Effect<void, ArchiveError>
   /** Reads the archive's saved verdict, or else tests the server and saves the verdict. */
   readonly checkExisting: Effect.Effect<void>
+  /**
+   * Deletes the objects that interrupted checks have left, if they are at least `ageMs` old. A younger object may belong
+   * to a running check of another process, which would take a second successful upload for a fault of the server.
+   */
+  readonly removeLeftovers?: ((ageMs: number) => Effect.Effect<void, ArchiveError>) | undefined
   /** The total time of the checks' uploads, which can fill a slow line. A running check does not count yet. */
   readonly uploadMs: number
   /** The text for the user, after a finding. */

@@ -6,15 +6,17 @@
  * saved in the archive, unencrypted, so that it outlasts restarts and changes of the key.
  */
 import { randomUUID } from "node:crypto"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Stream } from "effect"
 import { ArchiveError, type OverlapCheck } from "../Archive.ts"
 import { joinChunks } from "../chunks.ts"
 import type { Bucket } from "./Bucket.ts"
 import { deleteObject } from "./deleteObject.ts"
 import { download } from "./download.ts"
+import { listModifiedTimes } from "./lists.ts"
 import { putRequest } from "./upload.ts"
 
 const verdictName = ".probe-overlap"
+const uploadPrefix = `${verdictName}-`
 const uploads = 4
 /** Large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
 const uploadBytes = 500_000
@@ -67,6 +69,14 @@ export class OverlapProbe implements OverlapCheck {
     this.isSaved = true
   }).pipe(Effect.catch(logFailure))
 
+  /** The clean-up of an interrupted probe can time out, or overtake an upload. A killed process has none. */
+  readonly removeLeftovers = Effect.fnUntraced({ self: this }, function* (ageMs: number) {
+    const latestMs = (yield* Clock.currentTimeMillis) - ageMs
+    yield* Stream.runForEach(listModifiedTimes(this.bucket, uploadPrefix), ({ modifiedMs, name }) =>
+      modifiedMs <= latestMs ? deleteObject(this.bucket, name) : Effect.void
+    )
+  })
+
   warning(): string | undefined {
     if (this.verdict !== "failed") return undefined
     return `${this.bucket.settings.name} ${finding}. The backup continues, but a takeover by another writer can damage it. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
@@ -115,7 +125,7 @@ export class OverlapProbe implements OverlapCheck {
   private readonly sendRound = Effect.fnUntraced({ self: this }, function* () {
     const { bucket } = this
     // With a shared name, the clean-up of another process could free it between two uploads.
-    const name = `${verdictName}-${randomUUID()}`
+    const name = uploadPrefix + randomUUID()
     const counts = { created: 0, refused: 0, throttled: 0 }
     const send = Effect.fnUntraced({ self: this }, function* (body: Uint8Array) {
       const request = putRequest(bucket, name, body)

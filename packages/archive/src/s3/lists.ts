@@ -80,6 +80,21 @@ export const listObjects = (
   })).pipe(Stream.mapEffect(objectsIn), Stream.flattenIterable, Stream.take(limit))
 }
 
+/** Unlike `listObjects`, this includes hidden objects. `modifiedMs` is NaN if the server does not report the time. */
+export const listModifiedTimes = (bucket: Bucket, prefix: string) => {
+  const root = bucket.settings.prefix
+  const query = { "list-type": "2", prefix: root + prefix }
+  const objectsIn = (page: XmlElement) =>
+    childrenOf(page, "Contents").flatMap((entry) => {
+      const key = keyIn(page, entry, "Key")
+      const modifiedMs = Date.parse(textOf(entry, "LastModified") ?? "")
+      return key.startsWith(query.prefix) ? [{ name: key.slice(root.length), modifiedMs }] : []
+    })
+  return pagesOf(bucket, `list ${prefix}`, "ListBucketResult", query, (page) => ({
+    "continuation-token": textOf(page, "NextContinuationToken")
+  })).pipe(Stream.map(objectsIn), Stream.flattenIterable)
+}
+
 export interface UnfinishedUpload {
   readonly name: string
   readonly uploadId: string

@@ -236,3 +236,22 @@ describe("a message", () => {
     expect(message).not.toContain("hunter2")
   })
 })
+
+test("only old objects of interrupted checks are removed", async () => {
+  const entry = (name: string, date: string) =>
+    `<Contents><Key>shop/${name}</Key><LastModified>${date}</LastModified></Contents>`
+  const old = "2020-01-01T00:00:00.000Z"
+  const entries = [
+    entry(".probe-overlap", old),
+    entry(".probe-overlap-old", old),
+    entry(".probe-overlap-undated", ""),
+    entry(".probe-overlap-young", new Date().toISOString()),
+    entry("log/1", old)
+  ]
+  using s3 = await scriptedS3(answer(200, `<ListBucketResult>${entries.join("")}</ListBucketResult>`), answer(204))
+  await s3.run(s3.archive.overlapCheck.removeLeftovers(3_600_000))
+  expect(s3.requests).toMatchObject([
+    { method: "GET", query: { prefix: "shop/.probe-overlap-" } },
+    { method: "DELETE", path: "/bucket/shop/.probe-overlap-old" }
+  ])
+})

@@ -51,6 +51,7 @@ export const checkServer = Effect.fnUntraced(function* (
         overlapCheck.checkNew(0)
       ),
     checkExisting: overlapCheck.checkExisting,
+    removeLeftovers: overlapCheck.removeLeftovers,
     get uploadMs() {
       return overlapCheck.uploadMs
     },

@@ -45,6 +45,8 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   readonly intervalMs?: number | undefined
   /** Flushes come from clients and nodes with their own timeouts, so the check of the server gives way almost at once. */
   readonly hasRemoteFlushes?: boolean
+  /** Each commit waits for an upload, so the check of the server gets only as much time as beside a flush. */
+  readonly isDurable?: boolean
   readonly onNotice: (notice: BackupNotice) => void
 }
 
@@ -96,6 +98,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     () => isWorking(running?.status()),
     (message) => options.onNotice({ type: "warning", isWarning: true, message })
   )
+  if (options.isDurable) yield* Effect.forkScoped(server.stopAfter(checkBesideFlushMsMax))
 
   const report = (): BackupReport => {
     const status = running?.status()

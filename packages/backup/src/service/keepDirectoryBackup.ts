@@ -157,7 +157,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     })
     // Another `open` of this thread may have `restoreIfEmpty`, and its writes wait for a policy.
     yield* gate.control(handover ?? { admit: () => undefined, mayAcknowledge: () => true })
-    const started = yield* keepBackup({ ...options, handover, source: "option", writer })
+    const started = yield* keepBackup({ ...options, handover, isDurable, source: "option", writer })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() =>
         withFiles(() => saver.save({ ...started.report(), state: "stopped", ...end }, { isUrgent: true }))

@@ -108,4 +108,7 @@ export const sweep = Effect.fnUntraced(function* (
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )
+  yield* Effect.catch(archive.overlapCheck?.removeLeftovers?.(unfinishedMs) ?? Effect.void, ({ message }) =>
+    Effect.logWarning(`the backup could not remove the objects of an interrupted check of the server: ${message}`)
+  )
 })

@@ -95,6 +95,44 @@ for (const call of ["finish", "flush"])
     })
   )
 
+test.each([true, false])("a check that fills the line ends without a flush if commits are durable: %p", (isDurable) =>
+  inWorld(function* ({ archive, store }) {
+    let isChecking = false
+    const check = Effect.suspend(() => {
+      isChecking = true
+      return Effect.never
+    })
+    const checkExisting = Effect.ensuring(
+      check,
+      Effect.sync(() => (isChecking = false))
+    )
+    yield* keepBackup({
+      archive: { ...archive, overlapCheck: { checkNew: () => Effect.void, checkExisting, warning() {} } },
+      ...{ connect: Effect.succeed(store.endpoint), keepMs: dayMs, isDurable },
+      ...{ source: "option", writer: "test", onNotice() {} }
+    })
+    yield* Effect.sleep(1_500)
+    expect(isChecking).toBe(true)
+    yield* Effect.sleep(1_500)
+    expect(isChecking).toBe(!isDurable)
+  })()
+)
+
+test(
+  "a running backup removes the objects of interrupted checks",
+  inWorld(function* ({ archive, store }) {
+    const ages: Array<number> = []
+    const removeLeftovers = (ageMs) => Effect.sync(() => ages.push(ageMs))
+    const overlapCheck = { checkNew: () => Effect.void, checkExisting: Effect.void, removeLeftovers, warning() {} }
+    yield* keepBackup({
+      ...{ archive: { ...archive, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+      ...{ source: "option", writer: "test", onNotice() {} }
+    })
+    yield* Effect.sleep(10_000)
+    expect(new Set(ages)).toEqual(new Set([dayMs]))
+  })
+)
+
 test(
   "the check of a new archive on a slow line does not count against the time of the first flush",
   inWorld(function* ({ archive, store }) {
