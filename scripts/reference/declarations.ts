@@ -105,6 +105,9 @@ export const exportsOf = (source: Source): ReadonlyArray<string> => {
 export const resolve = (source: Source, name: string): ReadonlyArray<Declaration> => {
   const { body } = source.module
   const own = body.flatMap((item) => declaredBy(source, item)).filter((one) => one.name === name)
+  // Callers cannot use the signature of an overloaded function's implementation, which comes last.
+  const functions = own.filter(({ node }) => node.type === "FunctionDeclaration")
+  if (functions.length > 1) return own.filter((one) => one !== functions.at(-1))
   if (own.length > 0) return own
   const follow = (specifier: string | undefined, there: string): ReadonlyArray<Declaration> => {
     const target = specifier === undefined ? source : imported(source, specifier)

@@ -4,14 +4,30 @@ import { shown } from "@reefkv/format"
 import type { SearchWordsOptions } from "./types.ts"
 
 /**
- * Turns text that someone has typed into an FTS5 query for the rows that contain all of its words. No character acts as
- * an operator. Text without any word matches no row. A number as `options` is ignored, for `texts.map(searchWords)`.
+ * Whoever calls `searchWords` as a callback passes a second argument of its own, such as an index, a key, or zod's
+ * context. An object of booleans counts as options even without `prefix`, so that a misspelled option is reported.
  */
-export const searchWords = (text: string, options?: SearchWordsOptions | number): string => {
+const isOptions = (value: unknown): value is SearchWordsOptions => {
+  if (typeof value !== "object" || value === null) return false
+  if ("prefix" in value) return true
+  return (
+    Object.getPrototypeOf(value) === Object.prototype && Object.values(value).every((one) => typeof one === "boolean")
+  )
+}
+
+/**
+ * Turns text that someone has typed into an FTS5 query for the rows that contain all of its words. No character acts as
+ * an operator. Text without any word matches no row. The function also works as a callback, as in
+ * `texts.map(searchWords)` or `z.string().transform(searchWords)`.
+ */
+export function searchWords(text: string): string
+/** The same, with options. A number as `options` is ignored. */
+export function searchWords(text: string, options?: SearchWordsOptions | number): string
+export function searchWords(text: string, options?: unknown): string {
   if (typeof text !== "string") throw errorIn("searchWords", `the text must be a string, got ${shown(text)}`)
-  const given = typeof options === "number" ? {} : (options ?? {})
+  const given = isOptions(options) ? options : {}
   checkOptions("searchWords", given, ["prefix"])
-  const { prefix = false }: SearchWordsOptions = given
+  const { prefix = false } = given
   if (typeof prefix !== "boolean") throw errorIn("searchWords", `prefix must be a boolean, got ${shown(prefix)}`)
   // FTS5 splits each quoted string as it splits the rows, and skips a string without words. A NUL would end the query.
   const words = new Set(text.replaceAll("\0", " ").split(/[\s"]+/))

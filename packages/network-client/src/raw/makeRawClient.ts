@@ -46,7 +46,11 @@ import { scan } from "./scans.ts"
 import { whyNoTtlRead, withTtls } from "./withTtls.ts"
 import { writeBatch } from "./writeBatch.ts"
 
-export const rawClientOver = (routing: Routing, whyNoWrites?: WriteHow["whyRefused"]): RawClientService => {
+export function rawClientOver(routing: Routing): RawClientService
+export function rawClientOver(routing: Routing, whyNoWrites?: WriteHow["whyRefused"]): RawClientService
+export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]): RawClientService {
+  // As a callback, such as that of `map`, this function gets an index or a key as its second argument.
+  const whyNoWrites = typeof guard === "function" ? guard : undefined
   const { codec, pd, runner, settings, stats } = routing
   const timeout = (options: CallOptions | undefined): number => timeoutOf(options, settings.timeoutMs)
   const deadline = (options: CallOptions | undefined): number => runner.nowMs() + timeout(options)

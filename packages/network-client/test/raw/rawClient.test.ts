@@ -1,9 +1,10 @@
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { RawChecksum } from "@reefkv/wire"
 import { Effect, type Scope, Stream } from "effect"
 import { makeNetworkClient, type NetworkClientOptions } from "../../src/clients/networkClient.ts"
 import { toText } from "../../src/contract/Bytes.ts"
 import { KvError } from "../../src/contract/KvError.ts"
+import * as rawClients from "../../src/raw/makeRawClient.ts"
 import type { RawClientService } from "../../src/raw/RawClient.ts"
 import { withoutStalls } from "../clock.ts"
 import { bytes, type FakeCluster, makeFakeCluster } from "../FakeCluster.ts"
@@ -328,3 +329,14 @@ test("a key that occurs several times in batchPut is sent once, with its last va
       expect([yield* client.get("a"), cluster.counted("rawBatchPut")]).toEqual([bytes("v1499"), 1])
     })
   ))
+
+test("rawClientOver is a callback of map", async () => {
+  using made = spyOn(rawClients, "rawClientOver")
+  await withClient(() =>
+    Effect.gen(function* () {
+      const [client] = [made.mock.calls[0][0]].map(rawClients.rawClientOver)
+      yield* client.put("a", "1")
+      expect(yield* client.get("a")).toEqual(bytes("1"))
+    })
+  )
+})
