@@ -34,31 +34,45 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Fail, and create nothing, if the directory has no store. */
   readonly mustExist?: boolean | undefined
   /**
-   * How long old versions of transactional data are kept for snapshots, in milliseconds. Default 10 minutes, or the longer time that the
-   * directory was last opened with.
+   * How long old versions of transactional data are kept for snapshots, in milliseconds. The default is 10 minutes. If
+   * the directory was last opened with a longer time, that time is the default.
    */
   readonly historyMs?: number
-  /** The memory of the whole process, such as `"256MiB"`. Caches and batches are sized for it. Default: the container's limit. */
+  /**
+   * The memory available to the whole process, such as `"256MiB"`. Caches and batches are sized to fit. Default: the
+   * container's limit.
+   */
   readonly memory?: string | number | undefined
   /** Called when damaged data is found. Calls that need it fail; other parts of a large store can still be read. */
   readonly onDamage?: (message: string) => void
-  /** Called when the machine's clock was set forward or back. Default: a warning of the process. */
+  /** Called when the machine's clock was set forward or back. By default, the message goes to `process.emitWarning`. */
   readonly onClockWarning?: (message: string) => void
 }
 
-/** What only an embedded store has, beside its clients. */
+/** The controls that an embedded store offers in addition to its clients. */
 export interface EmbeddedStore {
-  /** The first one has the raw keys, the last one the transactions. */
+  /**
+   * The stores in the directory. The first has the raw keys and the last has the transactions; usually there is only
+   * one.
+   */
   readonly parts: ReadonlyArray<StorePart>
-  /** No old version is deleted until the scope closes. */
+  /** Pauses garbage collection: no old version is deleted until the scope closes. */
   readonly holdHistory: Effect.Effect<void, never, Scope.Scope>
-  /** Moves the time of timestamps and TTLs ahead. False if another process or thread owns the directory. */
+  /**
+   * Advances the clock for timestamps and TTLs by `ms`. Returns false if another process or thread owns the directory.
+   */
   readonly advanceClock: (ms: number) => boolean
-  /** False while another process or thread owns the directory. An owner stays the owner. */
+  /**
+   * True if this process owns the directory, false while another process or thread does. An owner never loses the
+   * ownership.
+   */
   readonly isOwner?: () => boolean
-  /** Undefined if this process does not own the directory. */
+  /** Returns the store's backup slot, or undefined if this process does not own the directory. */
   readonly backupSlot?: () => BackupSlot | undefined
-  /** For background work that must not write while the store is idle. Undefined if this process does not own the directory. */
+  /**
+   * Reads the store's time without writing, for background work that must leave an idle store idle. Returns undefined
+   * if this process does not own the directory.
+   */
   readonly peekTime?: () => PeekedTime | undefined
 }
 
@@ -66,13 +80,13 @@ export interface GateAccess {
   readonly gate: WriteGate
   /** See `Tso.startLimitMs`. Undefined if this process did not own the directory when it opened the client. */
   readonly startLimitMs: number | undefined
-  /** In the owner of the directory, the writes of these clients do not pass the gate. */
+  /** Clients whose writes bypass the gate, if this process owns the directory. Otherwise they are ordinary clients. */
   readonly ungatedClients: Effect.Effect<Clients, KvError, Scope.Scope>
 }
 
 const gates = new WeakMap<EmbeddedStore, GateAccess>()
 
-/** It is no member of the store, because that type is offered to users. */
+/** Returns the store's write gate. The gate is not a member of `EmbeddedStore`, because that type is public. */
 export const gateOf = (embedded: EmbeddedStore): GateAccess => {
   const found = gates.get(embedded)
   if (found === undefined) throw new Error("this store was not opened by makeEmbeddedClient")
@@ -86,7 +100,10 @@ export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<Embe
     Effect.provideService(openClient(options, options.historyMs), Memory, plan)
   )
 
-/** For a tool that looks into the directory of a program. It deletes no old version, and the directory does not remember that. */
+/**
+ * Opens a client for a tool that inspects another program's directory. It deletes no old versions, and this unlimited
+ * history is not saved as the directory's setting.
+ */
 export const makeToolClient = (directory: string): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
   Effect.flatMap(engineOfDirectory(join(directory, "store")), (engine = "sqlite") =>
     openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined)
@@ -97,7 +114,7 @@ const openClient = Effect.fnUntraced(function* (
   givenHistoryMs: number | undefined
 ): Effect.fn.Return<EmbeddedClient, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
-  // GC runs in the background, where its errors are ignored.
+  // Validate `historyMs` now, because GC runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
     return yield* invalidArgument(`historyMs must be a non-negative integer, got ${shown(historyMs)}`)
   }
@@ -119,7 +136,8 @@ const openClient = Effect.fnUntraced(function* (
     directory && engine.durable
       ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)
       : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
-  // A program that uses Effect keeps its loggers, but the default one must not write the store's warnings to stdout.
+  // Send the default logger to stderr, so that the store's warnings do not end up in the program's stdout. Custom
+  // Effect loggers are not affected.
   const { access, gate, onHistory, parts } = yield* Effect.provideService(opening, References.LogToStderr, true)
   const changeHolds = (by: number) =>
     Effect.sync(() => {

@@ -1,4 +1,7 @@
-/** Verifies, copies and compares all that an engine and its Raft log hold, through their interfaces and in bounded batches. */
+/**
+ * Verifies, copies and compares the whole contents of an engine and its Raft log. It uses only their interfaces, and
+ * works in bounded batches.
+ */
 import { peekIdent, readStoredStore } from "@reefkv/core"
 import {
   allFamilies,
@@ -22,7 +25,7 @@ const batchItems = 4_096
 
 export interface Contents {
   readonly engine: EngineService
-  /** The scheduler of an embedded database has none. */
+  /** The Raft log. Undefined for the scheduler of an embedded database, which has none. */
   readonly raftLog: RaftLogService | undefined
   /** Turns a failure of these files into an error that names them. */
   readonly explain: (cause: unknown) => KvError
@@ -89,7 +92,9 @@ const batchesOf = (contents: Contents): Effect.Effect<ReadonlyArray<Item>, KvErr
   return Effect.andThen(Effect.sleep(1), Effect.try({ try: read, catch: contents.explain }))
 }
 
-/** Gets the number of rows and log entries that are done, and an estimate of their total. */
+/**
+ * A progress callback. It receives the number of rows and log entries that are done, and an estimate of their total.
+ */
 export type OnItems = (done: number, total: number) => void
 
 const estimateItems = ({ engine, explain, raftLog }: Contents) =>
@@ -101,7 +106,10 @@ const estimateItems = ({ engine, explain, raftLog }: Contents) =>
 export const identOf = ({ engine, explain }: Contents) =>
   Effect.mapError(peekIdent({ getConstant: (cf, key) => engine.latest.get(cf, key) }), explain)
 
-/** Finds the damage that reads do not notice. The checksums of rows and entries are checked when they are read. */
+/**
+ * Fails if the contents have damage that ordinary reads do not notice: bad pages or digest mismatches. The checksums of
+ * rows and entries need no extra check, because every read verifies them.
+ */
 export const verifyContents = Effect.fnUntraced(function* ({ engine, explain, raftLog }: Contents) {
   yield* Effect.mapError(engine.checkPages ?? Effect.void, explain)
   const ofRows = yield* Effect.mapError(verifyRows(engine), explain)
@@ -109,7 +117,10 @@ export const verifyContents = Effect.fnUntraced(function* ({ engine, explain, ra
   if (damage !== undefined) return yield* explain(damage)
 })
 
-/** As in a running store, digests end where regions do, so that a later mismatch affects one region only. */
+/**
+ * Aligns the target's digest ranges with the region boundaries, as in a running store, so that a later mismatch affects
+ * only one region.
+ */
 const alignDigests = ({ engine, raftLog }: Contents, { digests }: EngineService): void => {
   if (digests === undefined || raftLog === undefined) return
   const keys = (readStoredStore(engine, raftLog)?.regions ?? [])
@@ -126,7 +137,9 @@ export interface Counts {
   entries: number
 }
 
-/** `to` is empty, and has a Raft log if `from` has one. The copy is durable on return. */
+/**
+ * Copies all rows and log entries, and syncs the copy. `to` must be empty, and must have a Raft log if `from` has one.
+ */
 export const copyContents = Effect.fnUntraced(function* (from: Contents, to: Contents, onItems: OnItems) {
   if ((yield* identOf(from))?.apiVersion === "DUAL" && to.engine.hasRawFamilies !== true) {
     const message = `the store has API version dual, which needs an engine with raw families, and ${to.engine.kind} has none`
@@ -147,7 +160,7 @@ export const copyContents = Effect.fnUntraced(function* (from: Contents, to: Con
         appends.push({ groupId: item.groupId, entries: [], reset: item.log.truncated, state: item.log.state })
         counts.groups++
       } else {
-        // Entries follow their group, which an earlier batch may have created.
+        // If the batch starts with entries, an earlier batch has created their group. Continue that group.
         if (appends.length === 0) appends.push({ groupId: item.groupId, entries: [] })
         appends.at(-1)?.entries.push(item.entry)
         counts.entries++
@@ -178,7 +191,7 @@ const isSame = (a: Item, b: Item | undefined): boolean => {
   return hasSameMark && x.lastIndex === y.lastIndex && x.lastTerm === y.lastTerm && sameBytes(x.state, y.state)
 }
 
-/** Returns where the two first differ, or undefined if they are equal. */
+/** Returns the column family or Raft log in which the two contents first differ, or undefined if they are equal. */
 export const findDifference = Effect.fnUntraced(function* (one: Contents, other: Contents, onItems: OnItems) {
   const total = yield* estimateItems(one)
   const next = Effect.all([batchesOf(one), batchesOf(other)])

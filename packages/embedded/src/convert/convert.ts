@@ -1,15 +1,18 @@
 /**
- * Converts a stopped data directory to another engine. Source and target have the same identity, so at no moment may a part of the
- * source and a part of the target both be openable. The source's engines stay locked during these steps, and each step is durable
- * before the next begins:
+ * Converts a stopped data directory to another engine. Source and target have the same store and cluster ids, so a part
+ * (layout.ts) of the source and a part of the target must never both be openable. Marker files control that: a part
+ * that is marked "unfinished" or "retired" cannot be opened, and publishing a part removes its mark. The source's
+ * engines stay locked during these steps, and each step is durable before the next begins:
  *
- *   verify the source ─▶ mark the target unfinished ─▶ copy ─▶ reopen and compare ─▶ retire all of the source ─▶ publish the target
+ *   verify the source ─▶ mark the target unfinished ─▶ copy ─▶ reopen and compare
+ *     ─▶ retire all parts of the source ─▶ publish the target
  *
- * After an interruption, a source whose parts are all retired has a complete copy, which the next run publishes. Otherwise no part of
- * the target was ever openable, and a part of the source may have run since, so the next run starts over.
+ * If all parts of the source are retired after an interruption, the copy is complete, and the next run publishes it.
+ * Otherwise the next run starts over: no part of the target was ever openable, and a part of the source may have run
+ * since.
  *
- * An undo takes the last two steps backwards. A store makes each vote and each write durable before it acts on it, so a target that
- * still equals the source has done nothing, whichever release has started it.
+ * An undo reverses the last two steps, but only if the target still equals the source. That is safe even if the target
+ * was started, because a store of any release makes each vote and each write durable before it acts on it.
  */
 import { randomUUID } from "node:crypto"
 import { existsSync, lstatSync, statSync } from "node:fs"
@@ -40,12 +43,14 @@ export interface Step {
   readonly action: "verify" | "mark" | "copy" | "compare" | "retire" | "publish" | "reinstate"
   /** The folder in the directory, or "" for the directory itself. */
   readonly part: string
-  /** Rows and log entries, after each batch of "copy" and "compare". `total` is an estimate. */
+  /**
+   * The progress in rows and log entries, reported after each batch of "copy" and "compare". `total` is an estimate.
+   */
   readonly items?: { readonly done: number; readonly total: number }
 }
 
 export interface ConvertOptions {
-  /** Absolute paths. */
+  /** The absolute paths of the source and the target directory. */
   readonly source: string
   readonly target: string
   /** Called before each step, and after each batch. */
@@ -55,14 +60,14 @@ export interface ConvertOptions {
 export interface Conversion {
   /** The kind of the target's engine. */
   readonly engine: string
-  /** Empty if an earlier run has made the copy. */
+  /** What was copied for each part. Empty if an earlier run had already made the copy. */
   readonly copied: ReadonlyArray<Counts & { readonly part: string }>
 }
 
 /** The markers of both directories. */
 interface Markers {
   readonly parts: ReadonlyArray<Part>
-  /** Those at the top of the target and in its folders. Undefined if the target is absent or empty. */
+  /** The markers at the top of the target and in its folders. Undefined if the target is absent or empty. */
   readonly copies: ReadonlyArray<Part> | undefined
 }
 
@@ -82,7 +87,7 @@ const readMarkers = ({ source, target }: ConvertOptions) =>
     for (const directory of [source, target]) {
       refuseForeignLinks(directory, (name) => /^(scheduler|store(-\d+)?|transactions)$/.test(name))
     }
-    // An empty marker is what a crash leaves of a new mark.
+    // Ignore empty markers, which a crash leaves behind while a new mark is written.
     const copies = ["", ...partFolders(target)].flatMap((name) => readPart(target, name) ?? [])
     return { parts, copies: copies.filter(({ kind }) => kind !== "") }
   })
@@ -114,7 +119,10 @@ const change = (options: ConvertOptions, action: Step["action"], part: string, w
     return changeFiles(`cannot ${action} ${join(directory, part)}`, work)
   })
 
-/** The top comes first: its mark also refuses a node or an embedded database while the parts' folders do not exist. */
+/**
+ * Marks the target and its parts as unfinished. The top directory is marked first, so that a node or an embedded
+ * database refuses to start there even before the parts' folders exist.
+ */
 const markTarget = Effect.fnUntraced(function* (
   options: ConvertOptions,
   copies: ReadonlyArray<Pick<Part, "kind" | "name">>,
@@ -163,14 +171,20 @@ const copyPart = Effect.fnUntraced(function* (options: ConvertOptions, part: Sou
   return { part: part.name, ...(yield* copyContents(part, yield* openCopy(options, part, factory), onItems)) }
 }, Effect.scoped)
 
-/** An embedded database keeps its scheduler in SQLite on every engine. One whose first start as a node was given up has a log too. */
+/**
+ * True for the scheduler of an embedded database, which uses SQLite whatever the store's engine is. It is recognised by
+ * its missing ident instead of a missing Raft log, because an abandoned first start as a node leaves a log behind.
+ */
 const staysOnSqlite = Effect.fnUntraced(function* (source: string, part: SourcePart) {
   if (basename(part.name) !== "scheduler" || part.kind !== "sqlite") return false
   if (existsSync(join(source, nodeMark)) || !existsSync(join(source, "store"))) return false
   return (yield* identOf(part)) === undefined
 })
 
-/** Returns the id of the conversion that an earlier run has begun, if there is one. Fails if the two directories do not fit. */
+/**
+ * Returns the id of the conversion that an earlier run has begun, if there is one. Fails if the source was retired by
+ * another conversion, or if the target contains anything else.
+ */
 const earlierId = Effect.fnUntraced(function* ({ source, target }: ConvertOptions, { copies, parts }: Markers) {
   const top = copies?.find(({ name }) => name === "")?.mark
   const id = top?.state === "unfinished" ? top.id : undefined
@@ -179,7 +193,8 @@ const earlierId = Effect.fnUntraced(function* ({ source, target }: ConvertOption
     return yield* refusal(`cannot convert ${source}: it is retired, because it was converted to ${retired.target}`)
   }
   if (copies === undefined || parts.every(({ mark }) => mark !== undefined)) return id
-  // Starting over deletes the target's files.
+  // Starting over deletes the target's files, so allow it only if they all belong to this source's unfinished
+  // conversion.
   const isOwn = top?.source === source || parts.some(({ mark }) => mark !== undefined)
   if (id !== undefined && isOwn && copies.every(({ mark }) => mark?.id === id)) return id
   return yield* refusal(`cannot convert into ${target}: it is not empty; choose a new directory`)
@@ -211,7 +226,7 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
         return yield* refusal(`cannot finish the conversion to ${chosen.kind}: ${join(target, part.name)} ${found}`)
       }
       if (copy.mark?.state === "retired") return yield* refusal(`${join(target, part.name)}: ${explainMark(copy.mark)}`)
-      // A part that is published may have run since.
+      // Compare only parts that are not published yet. A published part may have run since, and then differs.
       if (copy.mark !== undefined) yield* verifyCopy(options, part, factory)
     }
   } else {
@@ -220,7 +235,8 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
       options.onStep({ action: "verify", part: part.name })
       yield* verifyContents(part)
     }
-    // The verification can take minutes, in which a store may have started in the empty target.
+    // Check the markers again, because a store may have started in the empty target during the verification, which can
+    // take minutes.
     if (markers.copies === undefined) yield* unchanged
     const onTarget = (work: () => void) => changeFiles(`cannot convert into ${target}`, work)
     yield* onTarget(() => createTarget(source, target))
@@ -249,7 +265,10 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
   return conversion
 }, Effect.scoped)
 
-/** Makes the source openable again and closes the target, unless the target has changed. `engine` is needed for a custom one. */
+/**
+ * Makes the source openable again and marks the target as unfinished. Fails if the target's data has changed. `engine`
+ * is only needed if a directory uses a custom engine.
+ */
 export const undoConversion = Effect.fnUntraced(function* (given: ConvertOptions, engine: EngineChoice | undefined) {
   const known = engine === undefined ? undefined : yield* loadEngine(engine)
   const options = yield* withRealPaths(given)

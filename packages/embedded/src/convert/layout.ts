@@ -3,7 +3,9 @@
  *
  *    a store, or a scheduler                    "" (the directory itself)
  *    a node, or the cluster of `reefkv start`   scheduler, store, store-2, …
- *    an embedded database                       scheduler, store; one of the first release has both again in `transactions`
+ *    an embedded database                       scheduler, store
+ *
+ * An embedded database of the first release also has `transactions/scheduler` and `transactions/store`.
  */
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
@@ -26,13 +28,13 @@ export const isInside = (path: string, directory: string): boolean => (path + se
 const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
 const isPartName = (name: string): boolean => /^(scheduler|store(-[1-9]\d*)?)$/.test(name)
 
-/** The scheduler is first. */
+/** Lists the folders of the directory's parts, with the scheduler first. */
 export const partFolders = (directory: string): ReadonlyArray<string> =>
   [...readdirSync(directory).filter(isPartName).sort(), ...PARTS.map((name) => join("transactions", name))].filter(
     (name) => isFolder(join(directory, name))
   )
 
-/** Undefined if the folder has no marker. */
+/** Reads a part's marker file. Returns undefined if the folder has none. */
 export const readPart = (directory: string, name: string): Part | undefined => {
   const marker = readMarkerFile(join(directory, name))
   if (marker === undefined) return undefined
@@ -41,7 +43,7 @@ export const readPart = (directory: string, name: string): Part | undefined => {
     : { name, kind: marker.kind, mark: marker }
 }
 
-/** The scheduler of an embedded database has no Raft log. */
+/** True if the part is the scheduler of an embedded database, which has no Raft log. */
 export const lacksLog = (directory: string, { kind, name }: Part): boolean =>
   basename(name) === "scheduler" &&
   kind === "sqlite" &&
@@ -57,7 +59,7 @@ const refuseLonePart = (directory: string): void => {
   }
 }
 
-/** Throws if the directory is not a whole data directory. */
+/** Returns the directory's parts. Throws if it is not a complete data directory. */
 export const partsOf = (directory: string): ReadonlyArray<Part> => {
   if (!isFolder(directory)) throw new Error("there is no such directory")
   const whole = readPart(directory, "")
@@ -81,11 +83,14 @@ export const partsOf = (directory: string): ReadonlyArray<Part> => {
 
 const engineFile =
   /^((engine|format)(\.next)?(\.creating)?|data|raft|(data|raft|store)\.(db|journal\d|lock|owner|durable).*)$/
-/** These have a meaning only while the processes that created them run. */
+/** Matches sockets, locks and other files that have a meaning only while the process that created them runs. */
 const processFile =
   /^(\.socket(-\w{6})?|\.knock|\.node\.json|\.(node|restore)\.(lock|owner).*|guest-writes.*|guest-[\da-f-]{36}\..*)$/
 
-/** All that no engine has written, such as backup reports and an application's own files. A folder comes before its content. */
+/**
+ * Lists the files and folders that no engine has written, such as backup reports and an application's own files. A
+ * folder is listed before its contents.
+ */
 export const otherFiles = (directory: string, parts: ReadonlyArray<Part>): ReadonlyArray<string> => {
   const isPart = (path: string) => parts.some(({ name }) => name === path)
   const walk = (folder: string): ReadonlyArray<string> =>
@@ -96,7 +101,7 @@ export const otherFiles = (directory: string, parts: ReadonlyArray<Part>): Reado
       if ((folder === "" || isPart(folder)) && processFile.test(name)) return []
       const stats = lstatSync(join(directory, path))
       if (!stats.isDirectory()) return stats.isFile() || stats.isSymbolicLink() ? [path] : []
-      // A plain copy of a store would be a second voter with the same id.
+      // Refuse a nested data directory, because a plain copy of a store would be a second voter with the same id.
       if (["engine", "format"].every((marker) => existsSync(join(directory, path, marker)))) {
         throw new Error(`its folder ${path} is another data directory; move it out first`)
       }

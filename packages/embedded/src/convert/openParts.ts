@@ -16,14 +16,20 @@ import { lacksLog, type Part } from "./layout.ts"
 
 export const refusal = (message: string, cause?: unknown): KvError => new KvError({ reason: "refused", message, cause })
 
-/** `kind` undefined: the folder has no files of an engine yet. */
+/**
+ * While the scope is open, lets this process open the folder as if its marker named the engine `kind`, despite a
+ * conversion mark. Pass undefined for a folder that has no engine files yet.
+ */
 export const assuming = (folder: string, kind: string | undefined) =>
   Effect.acquireRelease(
     Effect.sync(() => assumeMarker(folder, kind)),
     (end) => Effect.sync(end)
   )
 
-/** `known` is used if it has the part's kind. Any other custom engine is found as by the other tools. */
+/**
+ * Returns the factory for the part's engine. `known` is used if it is of the part's kind. Any other custom engine is
+ * looked up with `engineOfDirectory`, as in the other tools.
+ */
 export const factoryOf = Effect.fnUntraced(function* (directory: string, part: Part, known: EngineFactory | undefined) {
   if (known?.kind === part.kind) return known
   if (isEngineKind(part.kind)) return yield* loadEngine(part.kind)
@@ -54,7 +60,10 @@ export const openContents = Effect.fnUntraced(function* (
   return { engine: Context.get(opened, Engine), raftLog: Context.get(opened, RaftLog), explain }
 })
 
-/** A guest takes over when the owner of an embedded database ends, and an application's node has a lock of its own. */
+/**
+ * Fails if a guest process or an application's node is using the source. The engines' locks do not cover these: a guest
+ * opens the engines only when the owner exits, and a node has a lock of its own.
+ */
 const refuseOtherUsers = (source: string) =>
   changeFiles(`${source} is in use`, () => {
     const guests = existsSync(join(source, "scheduler")) ? guestIds(source) : []
@@ -65,7 +74,10 @@ const refuseOtherUsers = (source: string) =>
 
 export type SourcePart = Part & Contents
 
-/** Looks into all parts before it opens one, so that the refusal of a running source changes no byte. */
+/**
+ * Opens all parts of the source. Every part is first inspected read-only, so that nothing is changed if the source is
+ * refused because it is running.
+ */
 export const openSource = Effect.fnUntraced(function* (
   source: string,
   parts: ReadonlyArray<Part>,
@@ -94,7 +106,7 @@ export const openSource = Effect.fnUntraced(function* (
     })
   )
   const opened = yield* Effect.all(opens)
-  // No process can become a guest while the engines are locked.
+  // Check again for a guest that arrived meanwhile. No further guest can arrive, now that the engines are locked.
   yield* refuseOtherUsers(source)
   return opened
 })

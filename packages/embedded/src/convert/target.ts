@@ -1,4 +1,4 @@
-/** The files of a conversion's target that no engine writes. All functions throw. */
+/** Handles the files of a conversion's target that no engine writes. All functions throw on failure. */
 import {
   chmodSync,
   constants,
@@ -30,18 +30,26 @@ import { verifyFileCopy } from "../directory/verifyFileCopy.ts"
 const markerName = "engine"
 const idName = ".conversion"
 
-/** Also true after a crash between the creation of the first marker and its content. */
+/**
+ * True if the target is absent or empty. An empty marker file, which a crash can leave behind, does not count as
+ * content.
+ */
 export const isUnused = (target: string): boolean =>
   !existsSync(target) ||
   namesInPart(target).length === 0 ||
   (readMarkerFile(target) === "" && namesInPart(target).every((name) => /^engine(\.next(\.creating)?)?$/.test(name)))
 
-/** So that root can convert the directory of a service. */
+/**
+ * Gives the file the source's owner if the process runs as root, so that root can convert the directory of a service.
+ */
 const keepOwner = (path: string, { gid, uid }: Stats): void => {
   if (process.geteuid?.() === 0) lchownSync(path, uid, gid)
 }
 
-/** The target takes the owner and the mode of the source, and the engines' files inherit them. New parents take its owner too. */
+/**
+ * Creates the target with the owner and the mode of the source, which the engines' files then inherit. Newly created
+ * parent directories get that owner too.
+ */
 export const createTarget = (source: string, target: string): void => {
   const folders = [target]
   for (let at = dirname(target); !existsSync(at); at = dirname(at)) folders.push(at)
@@ -53,20 +61,24 @@ export const createTarget = (source: string, target: string): void => {
   if (user === 0 || statSync(target).uid === user) chmodSync(target, (stats.mode & 0o2777) | 0o700)
 }
 
-/** The id outlasts the marks. An undo needs it to tell the target from another directory with the same data, such as a backup. */
+/**
+ * Saves the conversion's id in a file that remains after the marks are removed. An undo needs the id to distinguish the
+ * target from another directory with the same data, such as a backup.
+ */
 export const writeConversionId = (target: string, id: string): void => writeWholeFile(join(target, idName), id)
 
 export const hasConversionId = (target: string, id: string): boolean =>
   existsSync(join(target, idName)) && readFileSync(join(target, idName), "utf8") === id
 
-/** Creates the folder `name` if it is absent, and keeps every release from opening it. */
+/** Creates the folder `name` if it is absent, and marks it as unfinished, so that no release opens it. */
 export const markUnfinished = (target: string, name: string, mark: ConversionMark): void => {
   const folder = join(target, name)
   for (const path of name === "" ? [] : [dirname(folder), folder]) {
     ensureFolder(path)
     makeDirectory(path)
   }
-  // Even the empty file is refused. It comes before any draft, so no store can start beside a file of the conversion.
+  // Create an empty marker first, which every release already refuses. So no store can start in a folder that contains
+  // the temporary file of the real marker.
   if (readMarkerFile(folder) === undefined) createEmptyFile(join(folder, markerName))
   replaceMarkerFile(folder, mark)
 }
@@ -96,7 +108,7 @@ export const copyFiles = (source: string, target: string, paths: ReadonlyArray<s
     else if (stats.isDirectory()) mkdirSync(to, { mode: 0o700 })
     else {
       copyFileSync(from, to, constants.COPYFILE_EXCL)
-      // A sync needs write access.
+      // Make the copy writable for now, because a sync needs write access.
       chmodSync(to, 0o600)
       syncFile(to)
       verifyFileCopy(from, to)

@@ -8,7 +8,10 @@ import { Effect, type Scope } from "effect"
 import { type EngineLayers, nodeRefusal } from "./engines.ts"
 import { cannotOpen } from "./fileErrors.ts"
 
-/** New stores have V2. Those of the first release have V1TTL, which has no transactions. */
+/**
+ * The API version of an embedded store. New stores have V2. Stores of the first release have V1TTL, which has no
+ * transactions.
+ */
 export type EmbeddedVersion = "V2" | "V1TTL"
 
 export const admit = Effect.fnUntraced(function* (
@@ -18,7 +21,8 @@ export const admit = Effect.fnUntraced(function* (
   const refuse = (why: string) => cannotOpen(directory, why)
   const peeks = yield* engines.peek
   const ident = yield* peekIdent(peeks.store)
-  // A node that was killed before it wrote its mark. The scheduler of a group has the ident of its replica.
+  // Detect a node that was killed before it wrote its node mark. Its scheduler is a member of a scheduler group, and so
+  // has a store ident of its own.
   const member = yield* peekIdent(peeks.scheduler)
   if (member !== undefined && member.clusterId === ident?.clusterId && member.storeId !== ident.storeId) {
     return yield* nodeRefusal(directory)

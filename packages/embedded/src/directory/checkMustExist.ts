@@ -7,7 +7,10 @@ import { shown } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { cannotOpen } from "./fileErrors.ts"
 
-/** Every engine writes the marker. A store that has lost it still opens, and has one of the other files. */
+/**
+ * Any of these files proves that a store exists. Every engine writes the marker `engine`, but a store that has lost its
+ * marker still opens.
+ */
 const storeFiles = ["engine", "data.db", "raft/raft.db"]
 
 const isFile = (path: string): boolean => {
@@ -19,7 +22,7 @@ const isFile = (path: string): boolean => {
   }
 }
 
-/** Accepts the directory of an embedded store or of a node. */
+/** Fails if `mustExist` is set and the directory contains neither an embedded store nor a node. */
 export const checkMustExist = Effect.fnUntraced(function* (
   mustExist: boolean | undefined,
   directory: string | undefined

@@ -1,4 +1,7 @@
-/** The last damage that an embedded store has met. It is a plain file, so that `ctl status` need not open the store. */
+/**
+ * A note with the last damage that an embedded store has found. It is a plain file, so that `ctl status` need not open
+ * the store.
+ */
 import { existsSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import type { FileCheck } from "@reefkv/core/internal"
@@ -8,12 +11,15 @@ const pathIn = (directory: string): string => join(directory, "scheduler", "dama
 
 const noteIn = (path: string): string | undefined => (existsSync(path) ? readFileSync(path, "utf8") : undefined)
 
-/** Every release names the failed operation in its message, so the text tells which checks can disprove it. */
+/**
+ * Returns the checks that must pass to prove that the failed read in this line was transient. They are derived from the
+ * text, in which every release names the failed operation.
+ */
 const checksOfLine = (line: string): ReadonlyArray<FileCheck> => {
   if (line.includes("a page is unreadable or corrupt")) return ["pages"]
-  // These operations read pages with rows and pages without.
+  // These operations read both pages with rows and pages without rows, so both checks are needed.
   if (/(checking|writing to) data\.db/.test(line)) return ["digests", "pages"]
-  // The logs are always read.
+  // No extra check is needed, because `isWhollyReadable` always reads the Raft logs.
   if (line.includes("reading the raft log")) return []
   return /\breading \w+: /.test(line) ? ["scan"] : ["digests"]
 }
@@ -22,8 +28,9 @@ const checksOf = (note: string): ReadonlyArray<FileCheck> =>
   note.split("\n").filter(mayBeFailedRead).flatMap(checksOfLine)
 
 /**
- * A failed read does not replace the note of other damage, which would then be deleted with it. For the same reason,
- * the note keeps the line of an earlier failed read that needs another check. A repeated failure replaces its own line.
+ * Writes the damage note. The note of a failed read is deleted once its checks pass. So a failed read never replaces
+ * the note of proven damage, which must stay. It also keeps the lines of earlier failed reads that need a different
+ * check, and replaces the other lines.
  */
 export const writeDamageNote = (directory: string, message: string): void => {
   const path = pathIn(directory)
@@ -42,7 +49,10 @@ export const checksToClearNote = (directory: string): ReadonlyArray<FileCheck> |
 
 export const deleteDamageNote = (directory: string): void => rmSync(pathIn(directory), { force: true })
 
-/** A directory of API version V1TTL has a second store for its transactions. */
+/**
+ * Reads the directory's damage notes. There can be two, because a directory of API version V1TTL has a second store for
+ * its transactions.
+ */
 export const readDamageNotes = (
   directory: string
 ): ReadonlyArray<{ readonly path: string; readonly message: string }> =>

@@ -1,13 +1,14 @@
 /**
  * Measures one region and finds its split keys. A leader submits the task when the estimated size exceeds a limit
- * (regionSize.ts), or when the scheduler asks for a split in the middle. With the result the leader checks the epoch and asks
- * the scheduler for ids (split.ts).
+ * (regionSize.ts), or when the scheduler asks for a split in the middle. With the result the leader checks the epoch
+ * and asks the scheduler for ids (split.ts).
  *
- * The scan reads in slices. It merges the data column families in key order, because the limits apply to their sum. Of a large
- * region it first reads only samples, if the engine can skip entries (MergedScan.ts).
+ * The scan reads in slices. It merges the data column families in key order, because the limits apply to their sum. A
+ * large region is first only sampled, if the engine can skip entries (MergedScan.ts).
  *
- * A check by size reads the newest state in each slice. It takes seconds, and a snapshot would make the engine keep everything that
- * is written meanwhile. So it may count writes that arrive during the scan, and must end although they extend the region.
+ * A check by size reads the newest state in each slice. It uses no engine snapshot, because it takes seconds, and a
+ * snapshot would make the engine keep everything that is written meanwhile. So the scan may count concurrent writes,
+ * and must terminate even if they keep extending the region.
  */
 
 import type { EngineError, EngineService, KeyRange, ReadView, Skip } from "@reefkv/engine"
@@ -19,12 +20,15 @@ import { readEngine } from "../disk/readEngine.ts"
 import { MergedScan } from "./MergedScan.ts"
 import { scanPause, shortScanEntries } from "./scanPause.ts"
 
-/** A copy: the region may change while the task runs. */
+/** The input of a split check. It is a copy of the region's metadata, which may change while the task runs. */
 export interface SplitCheckTask {
   readonly regionId: RegionId
   readonly range: KeyRange
   readonly epoch: metapb.RegionEpoch
-  /** `size`: if over a limit, regions of about `regionSplitBytes`. `half`: one key in the middle, whatever the size. */
+  /**
+   * `size` splits a region that is over a limit into pieces of about `regionSplitBytes`. `half` finds one key in the
+   * middle, regardless of the size.
+   */
   readonly policy: "size" | "half"
   /** The store has API version dual. */
   readonly isDual?: boolean
@@ -43,8 +47,8 @@ export interface SplitCheckResult {
   /** Ascending, strictly inside the range, never between two versions of a user key. Empty if there is nothing to split. */
   readonly splitKeys: ReadonlyArray<Uint8Array>
   /**
-   * Exact if nothing is written during the scan, unless the region is large and has split keys. Too low for a region
-   * that is too large for one split.
+   * The region's size. It is exact if nothing is written during the scan, with two exceptions: a large region with
+   * split keys may only be sampled, and the scan stops early once it has `batchSplitLimit` split keys.
    */
   readonly bytes: number
   readonly keys: number
@@ -59,13 +63,19 @@ export const splitCheck = (
 
 /** The pause between two slices of a large region. */
 const pauseMs = 8
-/** Above this multiple of its limit, a region is growing faster than a scan with pauses can read it. */
+/**
+ * A region above this multiple of its limit is scanned without pauses, because it is growing faster than a throttled
+ * scan can read it.
+ */
 const urgentAt = 2
 
 /** A sampled size can be slightly too low. So a sampled region is split once it reaches this share of its limit. */
 const sampledShare = 7 / 8
 
-/** A sample can miss a few large values. So only a scan of all entries may find that a region is below its limits. */
+/**
+ * Finds split keys by size, from samples if possible. If the samples give no split key, the region is scanned
+ * completely, because samples can miss a few large values.
+ */
 const checkSize = Effect.fnUntraced(function* (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) {
   const scanWith = (skip?: Skip) =>
     new MergedScan(engine.latest, task.range, limits.scanSliceEntries, skip, familiesOf(task))
@@ -149,7 +159,7 @@ class SplitKeyFinder {
     this.limits = limits
   }
 
-  /** With several `keys`, `key` is the last of them. */
+  /** Adds an entry, or a run of `keys` skipped entries whose last key is `key`. */
   onEntry(key: Uint8Array, bytes: number, keys = 1): void {
     const full = this.pieceBytes >= this.limits.regionSplitBytes || this.pieceKeys >= this.limits.regionSplitKeys
     if (full && this.splitKeys.length < this.limits.batchSplitLimit) this.maybeCut(key)
@@ -174,7 +184,7 @@ class SplitKeyFinder {
     this.pieceKeys = 0
   }
 
-  /** Has no split keys if the region is within `share` of its limits. */
+  /** Returns the result so far. It has no split keys if the region is at most at the fraction `share` of its limits. */
   result(share = 1): SplitCheckResult {
     const { regionMaxBytes, regionMaxKeys, batchSplitLimit } = this.limits
     let splitKeys = this.splitKeys
@@ -199,13 +209,14 @@ class SplitKeyFinder {
 }
 
 /**
- * The split key before `key`: a region that starts there contains all versions and the lock of the same user key. The key of a
- * version is a memcomparable user key and a timestamp of eight bytes; this removes the timestamp. Any other key, of a lock or
- * of a raw value, is returned unchanged. A raw key that looks like a version is cut too, which does no harm: the split key is
- * then just below it. Source: tikv `split_observer.rs` `strip_timestamp_if_exists`.
+ * Returns the split key for `key`: a region that starts there contains the lock and all versions of the same user key.
+ * The key of a version is a memcomparable user key followed by an eight-byte timestamp, which this function removes.
+ * The key of a lock or of a raw value is returned unchanged. A raw key that looks like a version is shortened too,
+ * which does no harm: the split key is then just below it. Source: tikv `split_observer.rs`
+ * `strip_timestamp_if_exists`.
  *
- * With API version dual a raw key can sort between the lock and the versions of a transactional key. So whatever follows a
- * memcomparable key is removed.
+ * With API version dual, a raw key can sort between the lock and the versions of a transactional key. So any suffix
+ * after a memcomparable key is removed, whatever its length.
  */
 export const userKeyOf = (key: Uint8Array, isDual = false): Uint8Array => {
   for (let end = groupBytes; end < key.length; end += groupBytes) {

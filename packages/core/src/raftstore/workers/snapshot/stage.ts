@@ -48,11 +48,14 @@ import {
 export interface StagedSnapshot extends MergeRecords {
   readonly regionId: RegionId
   readonly region: metapb.Region
-  /** As in the Raft message: metadata and manifest. */
+  /** The snapshot as the Raft message carries it: metadata and manifest, without the data. */
   readonly snapshot: Snapshot
   readonly lineage?: Lineage | undefined
   readonly chunks: number
-  /** Keys plus values: exact after the stream was received, the sender's estimate after a restart. */
+  /**
+   * The total size of the keys and values. It is exact after the stream was received, and the sender's estimate after a
+   * restart.
+   */
   readonly bytes: number
 }
 
@@ -81,7 +84,7 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
     if (head.toPeer === undefined || findPeerById(region, head.toPeer.id) === undefined) {
       return refused(`peer ${head.toPeer?.id ?? 0} is not in ${formatRegion(region)}`)
     }
-    // A copy, because the decoded keys are views into the received frame, which the region outlives.
+    // Copy the region, because its decoded keys are views into the received frame, which they would keep in memory.
     return { region: cloneRegion(region), snapshot, ...rest }
   } catch (error) {
     if (error instanceof SnapshotFormatError) return refused(error.message)
@@ -90,8 +93,9 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
 }
 
 /**
- * Reads the stream to its end. Fails with SnapshotRefused if it is invalid. After a failure or interruption the staged chunks
- * are deleted. Begins by deleting an earlier staged snapshot of the region, so a region can have only one receiver at a time.
+ * Reads the stream to its end, and stages its chunks. Fails with SnapshotRefused if the stream is invalid. After a
+ * failure or interruption the staged chunks are deleted. Any earlier staged snapshot of the region is deleted first, so
+ * the caller must not receive two snapshots of one region at the same time.
  */
 export const receiveSnapshot = (
   engine: EngineService,
@@ -120,7 +124,8 @@ export const receiveSnapshot = (
     return { regionId: region.id, region, snapshot, freeze, lastSourceId, lineage, ...totals }
   }).pipe(
     Effect.onExit((exit) =>
-      // Report the first failure. If this deletion fails too, the next receiver or the next start deletes the chunks.
+      // Ignore a failed deletion, so that the original failure is reported. The next snapshot or the next start deletes
+      // the chunks.
       Exit.isSuccess(exit) ? Effect.void : Effect.ignore(dropStaged(engine, head.regionId))
     )
   )
@@ -156,7 +161,7 @@ class ChunkChecker {
       if (chunk.kind === "data") {
         visitEntries(chunk.body, (family, key, value) => this.onEntry(family, key, value))
         this.chunks += 1
-        // A copy, because the key is a view into this chunk, which would otherwise stay in memory.
+        // Copy the key, because it is a view into this chunk, which would otherwise stay in memory.
         this.last &&= copyBytes(this.last)
         return chunk.seq
       }

@@ -1,6 +1,6 @@
 /**
- * Keeps rows that differ from their digests out of snapshots. A check covers only earlier reads, so it runs after the
- * snapshot's rows were read.
+ * Verifies rows against their digests, so that wrong rows never spread through a snapshot. A verification only vouches
+ * for reads that came before it, so it runs after the snapshot's rows were read.
  */
 import type { ColumnFamily, EngineError, EngineService, KeyRange } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
@@ -48,7 +48,8 @@ export const regionCheck = (
     yield* Effect.yieldNow
     if (step.next !== undefined) left.unshift({ cf, range: { start: step.next, end: range.end } })
     else if (cf === "raft" || left.length === 0) {
-      // The data families are judged together, so that an unreadable one does not hide a mismatch in another.
+      // Evaluate the data families only after the last of them, so that an unreadable family does not hide a mismatch
+      // in another.
       const mismatch = yield* firstMismatch(found)
       if (mismatch !== undefined) return yield* mismatch
     }
