@@ -1,18 +1,19 @@
 /**
- * Requests that wait for the lock of a transaction. Each wait ends once, with one of these:
+ * Queues the requests that wait for the lock of another transaction. Each wait ends exactly once, in one of these ways:
  *
- *   released    the lock was removed and this is the oldest transaction that waits for it, or the region changed: the request
- *               runs again
- *   expired     the wait took its longest time: the client asks again, and can look at the lock's transaction meanwhile
- *   deadlocked  the transactions would wait for each other
- *   refused     the storage closes
+ * - released: the lock was removed and this is the oldest waiting transaction, or the region changed. The request runs
+ *   again.
+ * - expired: the wait timed out. The client can check the status of the lock's transaction, and then asks again.
+ * - deadlocked: the transactions would wait for each other.
+ * - refused: the storage is closing.
  *
- * A removed lock releases one request, because the next transaction takes the lock again. The others then wait for that one. If
- * the key stays free (the released client may have given up), the next request is released after `freeMsMax`.
+ * Removing a lock wakes only one request, because its transaction will take the lock and the other requests would wait
+ * again. If the key stays free, for example because that client has given up, the next request is woken after
+ * `freeMsMax`.
  *
- * Deadlocks among the waits of this store are found at once. Waits that last are reported to a detector, which finds those
- * between stores. A transaction without locks is not reported, as in TiKV. It cannot be part of a deadlock, and each new holder
- * would cost two messages for each such wait.
+ * Deadlocks among the waits of this store are found at once. Longer waits are reported to a detector, which finds
+ * deadlocks that span stores. The wait of a transaction without locks is not reported, as in TiKV. Such a wait cannot
+ * be part of a deadlock, and reporting it would cost two messages whenever the lock's holder changes.
  */
 import { Histogram, type WriteCommand } from "@reefkv/core"
 import { deadlock, type errorpb, fingerprint64, type kvrpcpb, mapKey, type RegionId } from "@reefkv/wire"
@@ -24,19 +25,25 @@ import { type WaitForEntry, WaitGraph } from "./WaitGraph.ts"
 
 /** The longest wait, as in TiKV. Clients that want to wait longer ask again. */
 export const lockWaitMsMax = 1_000
-/** Most waits are shorter than this, and then need no message to the detector. */
+/** A wait is reported to the deadlock detector only after this time. Most waits are shorter, and so cost no message. */
 const reportAfterMs = 50
-/** A released client that still wants the lock takes it sooner than this. As in TiKV (wake-up-delay-duration). */
+/**
+ * How long a key may stay free before the next waiter is woken. A woken client that still wants the lock takes it
+ * sooner. The value is TiKV's `wake-up-delay-duration`.
+ */
 const freeMsMax = 20
 
 /** Finds deadlocks between the waits of all stores. */
 export interface DeadlockDetector {
-  /** Returns the end of the report. `onDeadlock` is called at most once, and not after that end. */
+  /**
+   * Reports waits, and returns a function that withdraws them. `onDeadlock` is called at most once, and never after the
+   * withdrawal.
+   */
   readonly report: (waits: ReadonlyArray<WaitForEntry>, onDeadlock: (deadlock: kvrpcpb.Deadlock) => void) => () => void
 }
 
 export interface WaitEnds {
-  /** With the transactions that held the lock last. */
+  /** Called when the request should run again. `holders` are the transactions that last held the lock. */
   readonly released: (holders: ReadonlyArray<bigint>) => void
   readonly expired: () => void
   readonly deadlocked: (deadlock: kvrpcpb.Deadlock) => void
@@ -49,7 +56,7 @@ interface Waiting {
   readonly regionId: RegionId
   readonly wait: Wait
   readonly queue: Queue
-  /** One for each transaction that holds the lock. */
+  /** The edges in the wait-for graph, one for each transaction that holds the lock. */
   entries: ReadonlyArray<WaitForEntry>
   readonly ends: WaitEnds
   readonly startedMs: number
@@ -72,7 +79,7 @@ export class LockWaits {
   private readonly graph = new WaitGraph()
   private readonly detector: DeadlockDetector | undefined
   private readonly monotonicMs: () => number
-  /** How long each request has waited. In TiKV's buckets: 10 µs to 5 minutes. */
+  /** How long each request has waited. The buckets are TiKV's, from 10 µs to 5 minutes. */
   readonly durations: Histogram = new Histogram({ firstMs: 0.01, buckets: 26 })
 
   /** Without a detector, deadlocks between stores last until one of the clients gives up. */
@@ -132,7 +139,7 @@ export class LockWaits {
     })
   }
 
-  /** Receives all writes of the region that were applied. */
+  /** Updates the queues from applied writes. A deleted lock wakes a waiter, and a new lock changes the holders. */
   onWritten(writes: ReadonlyArray<WriteCommand>): void {
     if (this.waiting.size === 0) return
     for (const write of writes) {
@@ -174,13 +181,14 @@ export class LockWaits {
     this.fork(Effect.andThen(Effect.sleep(freeMsMax), releaseNext))
   }
 
-  /** All requests wait for the new holder, which can close a circle. */
+  /** Points all waiters of the key at its new lock holders, and checks whether that creates a deadlock. */
   private setHolders(queue: Queue, holders: ReadonlyArray<bigint>): void {
     queue.isFree = false
     if (holders.length === queue.holders.length && holders.every((ts, i) => ts === queue.holders[i])) return
     queue.holders = holders
     for (const one of [...queue.waiting]) {
-      // A request that the client has sent again. It finds the lock of its own transaction, and succeeds.
+      // The waiter's own transaction now holds the lock, so this is a retried request. Run it again, and it will
+      // succeed.
       if (holders.includes(one.wait.startTs)) {
         this.release([one])
         continue
@@ -201,7 +209,7 @@ export class LockWaits {
   releaseRegion(regionId: RegionId): void {
     if (this.waiting.size === 0) return
     const ofRegion = [...this.waiting].filter((one) => one.regionId === regionId)
-    // The region is being changed by the caller. The requests read it in a later event-loop tick.
+    // Wake the requests in a later event-loop tick, because the caller is still changing the region.
     if (ofRegion.length > 0)
       this.fork(
         Effect.andThen(
@@ -215,7 +223,7 @@ export class LockWaits {
     for (const one of some) if (this.remove(one)) one.ends.released(one.queue.holders)
   }
 
-  /** False if the wait has already ended. */
+  /** Removes a wait from all queues. Returns false if it has already ended. */
   private remove(one: Waiting): boolean {
     if (!this.waiting.delete(one)) return false
     this.durations.observe(this.monotonicMs() - one.startedMs)

@@ -1,39 +1,47 @@
 /**
- * What a client must be allowed to do for a request, for servers that give rights to their clients. Storage itself knows no
- * clients.
+ * The access rights that a request requires. A server with access control checks them, because storage itself knows
+ * nothing about clients.
  */
 import type { KeyRange } from "@reefkv/wire"
 
 export interface Needs {
   /**
-   * - `any`: every client that the server knows. Readers meet locks of transactions whose primary key is elsewhere, and
-   *   have to ask for their state; see docs/decisions/0022-rights.md.
-   * - `admin`: the request changes how data is stored, or shows keys that it does not name.
+   * The required right, which applies to `keys` and `ranges`. Besides `read` and `write`, there are:
+   *
+   * - `any`: every authenticated client may send the request. A reader can meet a lock whose primary key it may not
+   *   read, and must still ask for the status of that transaction; see docs/decisions/0022-rights.md.
+   * - `admin`: the request changes how data is stored, or reveals keys that it does not name.
    */
   readonly right: "read" | "write" | "any" | "admin"
-  /** In the form of the request, as `ranges`. */
+  /** The keys that the request accesses. Like `ranges`, they are in the form of the request, not in stored form. */
   readonly keys?: ReadonlyArray<Uint8Array>
-  /** An empty `end` is +∞. */
+  /** The ranges that the request accesses. An empty `end` means no upper bound. */
   readonly ranges?: ReadonlyArray<KeyRange>
-  /** The request is about all transactional keys of the region that its context names. */
+  /** True if the request accesses all transactional keys of the region in its context. */
   readonly isWholeRegion?: boolean
   /**
-   * With `any`: the request can leave a rollback record at this timestamp on `keys`. Transactions that start before such a record
-   * cannot write the key, so a timestamp in the future needs the right to write.
+   * The timestamp at which a request with the right `any` can leave a rollback record on `keys`. Transactions that
+   * start before such a record cannot write the key, so a timestamp in the future requires write access.
    */
   readonly rollbackTs?: bigint
   /**
-   * For a scan, or a request for a whole region, that can leave out keys: after this call the request passes over all
-   * others, and over their locks.
+   * Restricts the request to the keys that `isShown` accepts, so that it skips all other keys and their locks. Only
+   * scans and whole-region requests that support such filtering have this function.
    */
   readonly showOnly?: (isShown: (key: Uint8Array) => boolean) => void
-  /** With `showOnly`: the right that the client needs for a key to see it. Default: `write`. */
+  /** The right that the client needs on a key for `showOnly` to show it. The default is `write`. */
   readonly shownRight?: "read" | "write"
-  /** What a write also looks at, which needs the right to read. After `skip` the request runs without that. */
+  /**
+   * The keys that a write request also reads for validation, which requires read access. Calling `skip` makes the
+   * request run without that validation.
+   */
   readonly checked?: (Pick<Needs, "keys" | "ranges"> & { readonly skip: () => void }) | undefined
 }
 
-/** In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */
+/**
+ * Returns the range of a request. In a reverse request, `startKey` is the exclusive upper bound and `endKey` is the
+ * lower bound.
+ */
 export const askedRange = (
   { endKey, startKey }: { readonly startKey: Uint8Array; readonly endKey: Uint8Array },
   reverse = false

@@ -1,6 +1,7 @@
 /**
- * Reads of regions, for all commands: the router allows them, and a transactional read first waits for the commits that it has to
- * see (CommitTimestamps.ts). One of the callbacks ends each read, within the call or later.
+ * Performs the region reads of all commands. The router first checks that this replica may serve the read. A
+ * transactional read then waits for the unapplied commits that it has to see (CommitTimestamps.ts). Each read ends with
+ * one of its callbacks, synchronously or later.
  */
 import { type ReadDone, type ReadRequest, type RouterService, toErrorpb } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
@@ -32,7 +33,10 @@ export class Reads {
     this.parts = parts
   }
 
-  /** Calls `use` once the read is allowed, with every one of `keys` in the region. One of `refuse` and `use` ends it. */
+  /**
+   * Calls `use` once the router allows the read, provided that all of `request.keys` are in the region. Calls `refuse`
+   * otherwise, or if the engine fails.
+   */
   read(request: ReadRequest, refuse: Refuse, use: (readable: ReadDone) => void): void {
     this.parts.router.read(request, (result) => {
       const error = result._tag === "Readable" ? keyOutside(request.keys, result.region) : result
@@ -45,7 +49,7 @@ export class Reads {
     })
   }
 
-  /** As `read`, and the view has every commit that a transactional read must see. */
+  /** Like `read`, but also waits until the view contains every commit that a transactional read at `at` must see. */
   readAt(request: ReadRequest, at: ReadAt | undefined, refuse: Refuse, use: (readable: ReadDone) => void): void {
     if (at !== undefined) this.parts.txnMemory.onRead(at.ts, request.isGiven)
     this.read(request, refuse, (readable) => {
@@ -55,7 +59,10 @@ export class Reads {
     })
   }
 
-  /** Reads one state of a region at `ts`, on any replica. Undefined: it cannot be read now. */
+  /**
+   * Reads a consistent view of a region at `ts`, on a leader or a follower. Returns undefined if the region cannot be
+   * read now.
+   */
   readRegion<A>(
     regionId: RegionId,
     ts: bigint,
@@ -78,7 +85,10 @@ export class Reads {
     })
   }
 
-  /** Reads the first slice at once, and the rest in later event-loop ticks. `request` has no keys: see below. */
+  /**
+   * Scans the plan's ranges. It reads the first slice at once, and the rest in later event-loop ticks. `request.keys`
+   * must be empty.
+   */
   walk<Response>(
     request: ReadRequest,
     plan: WalkPlan<Response>,
@@ -105,7 +115,7 @@ export class Reads {
       }
       const walk = new WalkSequence(walks)
       const { isBackground } = plan
-      // With 0 entries it only skips walks that have nothing to read.
+      // A background walk reads nothing yet. A step of 0 entries only skips the walks that have nothing to read.
       const read = walk.step(view, isBackground ? 0 : sliceEntries)
       if (!isBackground)
         router.onKeysRead(

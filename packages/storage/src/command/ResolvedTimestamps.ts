@@ -1,13 +1,15 @@
 /**
- * Up to which timestamp this store has every commit of a region. Reads at or before it need no question to the leader, so
- * replicas serve them also while the region has no leader ("stale reads").
+ * Tracks each region's resolved timestamp, up to which this store has every commit of the region. A replica serves
+ * reads at or before it without asking the leader ("stale reads"), even while the region has no leader.
  *
  *   first stale read of a region ─▶ served by a read index, and the region is watched from now on
- *   at once, and then every second: take a timestamp ─▶ read each watched region at it, by a read index ─▶ note the result
+ *   at once, and then every second: take a timestamp ─▶ read each watched region at it, by a read index ─▶ note the
+ *   result
  *
- * The result is the timestamp, or the start of the oldest transaction with a lock in the region, since that may have committed at
- * any later one. Pessimistic locks do not count: their transactions will commit after a prewrite that is still to come. The change
- * feed uses the same rule (`resolve`), and applies it to each watched range if a transaction takes long.
+ * The resolved timestamp is the timestamp that was taken, or the start timestamp of the oldest transaction with a lock
+ * in the region if that is lower. That transaction may have committed at any later timestamp. Pessimistic locks do not
+ * count, because their transactions must still prewrite before they commit. The change feed uses the same rule
+ * (`resolve`), and applies it to each watched range separately if a transaction takes long.
  */
 import type { ReadView } from "@reefkv/engine"
 import {
@@ -26,30 +28,38 @@ import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 
 const resolveEveryMs = 1_000
-/** A region without stale reads is watched for this long. */
+/** A region is no longer watched after this long without a stale read. */
 const watchedMs = 60_000
-/** Regions that are read at the same time. */
+/** The number of regions that are read concurrently. */
 const regionsAtOnce = 16
-/** A region with more locks is left as it is, until some of them are gone. */
+/** If a region has this many locks, its resolved timestamp does not advance until some of them are gone. */
 const locksMax = 4_096
-/** A transaction of this age delays only the ranges in which it has locks. Younger ones are not worth a search of each range. */
+/**
+ * Once a transaction is this old, each watched range is resolved separately, so that only the ranges with its locks are
+ * delayed. For younger transactions that is not worth the extra scans.
+ */
 const longTxnMs = 100
 
 export interface ExpiredLock {
   readonly key: Uint8Array
   readonly lock: LockRecord
 }
-/** Gets one lock of each transaction that holds the region back, and whose client may have stopped. */
+/**
+ * Receives one expired lock of each transaction that holds back the region's resolved timestamp. The clients of these
+ * transactions may have crashed.
+ */
 export type OnExpired = (regionId: RegionId, locks: ReadonlyArray<ExpiredLock>) => void
 
 export interface Resolution {
-  /** 0n if the region has too many locks. */
+  /** The resolved timestamp of the whole region, or 0n if it has too many locks. */
   readonly ts: bigint
-  /** The timestamps of parts of the region, if a long transaction holds the whole back. */
+  /**
+   * The resolved timestamp of each requested range. It is only set if a long transaction holds back the whole region.
+   */
   readonly ofRanges?: ReadonlyMap<KeyRange, bigint>
 }
 
-/** Reads a region at a timestamp, on this store. Undefined if that is not possible now. */
+/** Reads a region at a timestamp, on this store. Returns undefined if that is not possible now. */
 export type ReadRegion = <A>(
   regionId: RegionId,
   ts: bigint,
@@ -84,7 +94,10 @@ export class ResolvedTimestamps {
     this.fork = fork
   }
 
-  /** True if this replica can serve a read at `ts` by itself. */
+  /**
+   * Returns true if this replica can serve a read at `ts` without asking the leader. It also starts to watch the
+   * region.
+   */
   has(regionId: RegionId, ts: bigint): boolean {
     const watched = this.watched.get(regionId)
     if (watched === undefined) this.watched.set(regionId, { ts: 0n, usedMs: this.nowMs() })
@@ -103,13 +116,16 @@ export class ResolvedTimestamps {
     return lowest ?? 0n
   }
 
-  /** The data of the region may be another one now. A result that is under way is discarded too: a merge may have added locks. */
+  /**
+   * Resets a region's resolved timestamp after the region has changed. A computation in progress is discarded too,
+   * because a merge may have added locks.
+   */
   forget(regionId: RegionId): void {
     const watched = this.watched.get(regionId)
     if (watched !== undefined) this.watched.set(regionId, { ...watched, ts: 0n })
   }
 
-  /** Runs as long as there are watched regions. */
+  /** The loop that updates the resolved timestamps. It runs as long as there are watched regions. */
   private readonly watch: Effect.Effect<void> = Effect.suspend(() => {
     const oldest = this.nowMs() - watchedMs
     for (const [regionId, { usedMs }] of this.watched) if (usedMs < oldest) this.watched.delete(regionId)
@@ -123,7 +139,7 @@ export class ResolvedTimestamps {
         discard: true
       })
     )
-    // Without the scheduler the last timestamps stay.
+    // Ignore a failure to reach the scheduler. The previous resolved timestamps stay valid.
     return Effect.ignore(round).pipe(Effect.andThen(Effect.sleep(resolveEveryMs)), Effect.andThen(this.watch))
   })
 
@@ -135,8 +151,9 @@ export class ResolvedTimestamps {
   }
 
   /**
-   * The timestamp, at most `ts`, up to which this store has every commit of the region. `ts` must be one of the scheduler.
-   * Undefined: the region cannot be read now. `ranges` are the parts of the region that clients wait for.
+   * Computes the resolved timestamp of a region, which is at most `ts`. `ts` must have been issued by the scheduler.
+   * `ranges` returns the parts of the region that clients are waiting for. Returns undefined if the region cannot be
+   * read now.
    */
   resolve(
     regionId: RegionId,
@@ -147,7 +164,7 @@ export class ResolvedTimestamps {
     const read = this.read(regionId, ts, (view, region): Resolution => {
       const whole = resolveRange(view, region, ts, expired)
       if (ranges === undefined || physicalMsOf(ts) - physicalMsOf(whole) < longTxnMs) return { ts: whole }
-      // Many clients watch the same range.
+      // Cache the result of each range, because many clients watch the same range.
       const known = new Map([[nameOf(region), whole]])
       const ofRanges = new Map<KeyRange, bigint>()
       for (const range of ranges()) {
@@ -173,8 +190,8 @@ const clip = (range: KeyRange, region: KeyRange): KeyRange => ({
 })
 
 /**
- * `ts`, or the start of an older transaction that has prewritten a key in the range; 0n if there are too many locks. Adds the expired
- * locks that hold the range back to `expired`, by their start timestamps.
+ * Returns the lower of `ts` and the start timestamps of the range's prewritten locks, or 0n if there are too many
+ * locks. Expired locks that hold the range back are added to `expired`, indexed by start timestamp.
  */
 const resolveRange = (view: ReadView, range: KeyRange, ts: bigint, expired: Map<bigint, ExpiredLock>): bigint => {
   const pessimistic = new Map<bigint, ExpiredLock>()

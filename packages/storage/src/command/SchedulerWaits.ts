@@ -1,7 +1,7 @@
 /**
- * Waits until the scheduler's timestamps have reached a given one, which proves that it is not in the future. A
- * prewrite whose client cannot fall back to two phases waits here (rule 5 in CommitTimestamps.ts), and so does a write
- * whose timestamp may be far (txn/farWrites.ts).
+ * Makes requests wait until the scheduler's timestamps have reached a given timestamp, which proves that it is not in
+ * the future. A prewrite waits here if its client cannot fall back to two phases (rule 5 in CommitTimestamps.ts). So
+ * does a write whose timestamp may be far in the future (txn/farWrites.ts).
  */
 import { type errorpb, physicalMsOf, type RegionId, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
@@ -11,11 +11,14 @@ import type { CommitTimestamps } from "./CommitTimestamps.ts"
 
 /** The longest wait of one request, if its deadline is not earlier. */
 export const schedulerWaitMsMax = 5_000
-/** The longest wait for an answer during which the request holds its latches. */
+/** The longest time for which a request keeps its latches while it waits for the scheduler. */
 export const latchedWaitMsMax = 500
 /** The maximum number of waiting requests. Further ones get a region error. */
 export const schedulerWaitersMax = 4_096
-/** The scheduler's time advances in steps, so an immediate second request would get the same time. */
+/**
+ * The shortest pause between two timestamp requests. The scheduler's time advances in steps, so an immediate retry
+ * would get the same time.
+ */
 const pauseMsMin = 10
 
 export type WaitResult =
@@ -26,7 +29,10 @@ export type WaitResult =
 
 const reached: WaitResult = { type: "reached" }
 
-/** client-rust retries after such an error. It would pass ServerIsBusy and MaxTimestampNotSynced to the program. */
+/**
+ * Fails with a generic region error, which client-rust retries. That client would pass ServerIsBusy and
+ * MaxTimestampNotSynced on to the program.
+ */
 const retryable = (message: string): WaitResult => ({ type: "failed", error: regionError.otherRegionError(message) })
 
 const timedOut = (): Effect.Effect<WaitResult> =>
@@ -48,8 +54,9 @@ export class SchedulerWaits {
   }
 
   /**
-   * Also waits for the timestamp that a new leader of the region needs. `endsMs` is on the monotonic clock. Calls `done`
-   * once, now or later.
+   * Waits until the scheduler has reached `ts`, and until the region has the timestamp that a new leader needs (rule 3
+   * in CommitTimestamps.ts). `endsMs` is the deadline on the monotonic clock. Calls `done` exactly once, synchronously
+   * or later.
    */
   add(regionId: RegionId, ts: bigint, endsMs: number, done: (result: WaitResult) => void): void {
     const { commits, txnMemory } = this.parts
@@ -57,7 +64,10 @@ export class SchedulerWaits {
     else this.wait(ts, endsMs, done)
   }
 
-  /** Waits for an answer that is requested after this call, and so decides all timestamps that are pending now. */
+  /**
+   * Waits for a scheduler timestamp that is requested after this call. That timestamp shows whether the read timestamps
+   * that are pending now are far in the future (rule 6 in CommitTimestamps.ts).
+   */
   addForPending(endsMs: number, done: (result: WaitResult) => void): void {
     this.wait(0n, endsMs, done)
   }

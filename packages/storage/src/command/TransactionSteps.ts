@@ -1,8 +1,8 @@
 /**
- * What the commands of transactions did, for people who watch them: one event for each request of a client, with its result.
- * While no one listens, a request costs one comparison. While a page listens, at most `stepsPerSecondMax` events a second
- * are made. Above that only a part of the transactions is shown, but all of their steps: which ones depends on the start
- * timestamp alone, so that all stores show the same transactions.
+ * Emits an event for each transactional request and its result, so that people can watch transactions. Without a
+ * listener, this costs one comparison per request. With a listener, at most `stepsPerSecondMax` events are emitted per
+ * second. At higher rates, transactions are sampled, and all steps of a sampled transaction are shown. The sample
+ * depends only on the start timestamp, so that all stores show the same transactions.
  */
 import type { errorpb, kvrpcpb, RegionId } from "@reefkv/wire"
 
@@ -13,15 +13,15 @@ export interface TransactionStep {
   readonly step: TransactionStepName
   readonly regionId: RegionId
   readonly startTs: bigint
-  /** As the client sent them; at most `stepKeysMax`. */
+  /** The first `stepKeysMax` keys of the request, as the client sent them. */
   readonly keys: ReadonlyArray<Uint8Array>
-  /** Empty if the request does not contain it. */
+  /** The transaction's primary key. It is empty if the request does not contain it. */
   readonly primary: Uint8Array
-  /** From the arrival of the request until its reply. */
+  /** The time from the arrival of the request until its reply. */
   readonly elapsedMs: number
-  /** Empty after a success. */
+  /** The error text, which is empty after a success. */
   readonly error: string
-  /** The prewrite has committed too, because all keys were in one request. No commit follows. */
+  /** True if the prewrite committed the transaction in one phase, so that no commit step follows. */
   readonly isOnePhase: boolean
 }
 
@@ -30,7 +30,7 @@ export interface TransactionStepSink {
   readonly emit: (step: TransactionStep) => void
 }
 
-/** How a command describes its requests. */
+/** The functions that extract the fields of a step event from a command's request and response. */
 export interface StepShape<Request, Response> {
   readonly step: TransactionStepName
   readonly startTsOf: (request: Request) => bigint
@@ -40,7 +40,7 @@ export interface StepShape<Request, Response> {
   readonly isOnePhase?: (response: Response) => boolean
 }
 
-/** The fields for errors that all responses to transactions share. */
+/** The error fields that the responses of transactional commands share. */
 export interface TxnResponse {
   readonly regionError?: errorpb.Error | undefined
   readonly error?: kvrpcpb.KeyError | undefined
@@ -60,9 +60,12 @@ export const errorText = ({ error, errors, regionError }: TxnResponse): string =
 }
 
 const stepKeysMax = 16
-/** A person cannot follow more, and each costs this store and the scheduler about as much as a small request. */
+/**
+ * The rate limit for events. A person cannot follow more, and each event costs this store and the scheduler about as
+ * much as a small request.
+ */
 export const stepsPerSecondMax = 50
-/** At most one transaction of 2^16 is shown. */
+/** The upper limit of `sparseness`. The lowest sampling rate is one in 2^16 transactions. */
 const sparsenessMax = 16
 
 export class TransactionSteps {
@@ -71,7 +74,7 @@ export class TransactionSteps {
   private secondStartedMs = 0
   private wantedInSecond = 0
   private sentInSecond = 0
-  /** One of 2^sparseness transactions is shown. */
+  /** The sampling exponent: one in 2^sparseness transactions is shown. */
   private sparseness = 0
 
   constructor(sink: TransactionStepSink | undefined, monotonicMs: () => number) {
@@ -83,7 +86,10 @@ export class TransactionSteps {
     return this.sink?.listening() === true
   }
 
-  /** Returns what to call with the response; undefined if this transaction is not shown. */
+  /**
+   * Starts a step, and returns the callback that emits it once the response is known. Returns undefined if this
+   * transaction is not sampled.
+   */
   begin<Request, Response>(
     shape: StepShape<Request, Response>,
     request: Request,
@@ -121,5 +127,5 @@ export class TransactionSteps {
   }
 }
 
-/** Timestamps of one moment differ in few bits. This spreads them over 32 bits. */
+/** Hashes a timestamp to 32 bits for sampling, because timestamps that are close in time differ in only a few bits. */
 const mixed = (startTs: bigint): number => Number(BigInt.asUintN(64, startTs * 0x9e3779b97f4a7c15n) >> 32n)

@@ -1,13 +1,13 @@
-/** Which transactions wait for which others. A circle of waits is a deadlock. */
+/** The wait-for graph of transactions. A cycle in it is a deadlock. */
 import { type deadlock, fingerprint64, kvrpcpb } from "@reefkv/wire"
 
 export type WaitForEntry = deadlock.WaitForEntry
 
 export class WaitGraph {
-  /** By the transaction that waits. */
+  /** The edges of the graph, indexed by the start timestamp of the waiting transaction. */
   private readonly waits = new Map<bigint, Set<WaitForEntry>>()
 
-  /** `remove` needs the same object again. */
+  /** Adds an edge. `remove` must later be called with the same object. */
   add(wait: WaitForEntry): void {
     const ofTxn = this.waits.get(wait.txn)
     if (ofTxn === undefined) this.waits.set(wait.txn, new Set([wait]))
@@ -20,7 +20,7 @@ export class WaitGraph {
     if (ofTxn?.size === 0) this.waits.delete(wait.txn)
   }
 
-  /** Undefined unless `wait` closes a circle. It need not be in the graph itself. */
+  /** Returns the deadlock if `wait` completes a cycle. `wait` itself need not be in the graph. */
   deadlockOf(wait: WaitForEntry): kvrpcpb.Deadlock | undefined {
     if (this.waits.size === 0) return undefined
     const seen = new Set([wait.waitForTxn])
@@ -41,12 +41,16 @@ export class WaitGraph {
   }
 }
 
-/** `last`, the end of `chain`, waits for the transaction of `wait`. */
+/**
+ * Builds the deadlock error for a cycle. `last` is the final edge of `chain`, and points to the transaction that waits
+ * in `wait`.
+ */
 const describe = (wait: WaitForEntry, chain: ReadonlyArray<WaitForEntry>, last: WaitForEntry): kvrpcpb.Deadlock =>
   kvrpcpb.Deadlock.create({
     lockTs: wait.waitForTxn,
     lockKey: wait.key,
-    // The client looks for its own key with this hash. If it has just locked that key, it runs the statement again.
+    // The client compares this hash with its own keys. If it locked that key in the current statement, it retries the
+    // statement.
     deadlockKeyHash: fingerprint64(last.key),
     deadlockKey: last.key,
     waitChain: [...chain, wait]

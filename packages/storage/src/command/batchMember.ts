@@ -1,4 +1,7 @@
-/** A command's place in the oneofs of BatchCommands: the same name in a request and in its reply. */
+/**
+ * Maps a command to its case in the oneof fields of BatchCommands. The case has the same name in the request and in the
+ * reply.
+ */
 import type { tikvpb } from "@reefkv/wire"
 
 export type BatchRequest = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>
@@ -7,9 +10,9 @@ type BatchCase = BatchRequest["case"] & BatchReply["case"]
 
 export interface BatchMember<Request, Response> {
   readonly case: BatchCase
-  /** The request inside, or undefined when the member is another one. */
+  /** Unwraps the request, or returns undefined if `member` belongs to another command. */
   readonly requestOf: (member: BatchRequest) => Request | undefined
-  /** The response inside the reply to this member. */
+  /** Unwraps the response from a reply to this command. */
   readonly responseOf: (reply: BatchReply) => Response
   readonly replyWith: (response: Response) => BatchReply
 }
@@ -17,7 +20,10 @@ export interface BatchMember<Request, Response> {
 type Requests = { readonly [Member in BatchRequest as Member["case"]]: Member["value"] }
 type Replies = { readonly [Member in BatchReply as Member["case"]]: Member["value"] }
 
-/** The casts say what the compiler cannot follow for a generic name: a member's value has the type of its case. */
+/**
+ * Creates the mapping for one case. The casts are needed because the compiler cannot narrow a union by a generic case
+ * name.
+ */
 export const batchMember = <Case extends BatchCase>(name: Case): BatchMember<Requests[Case], Replies[Case]> => ({
   case: name,
   requestOf: (member) => (member.case === name ? (member.value as Requests[Case]) : undefined),

@@ -1,6 +1,6 @@
 /**
- * The table of commands: a new one is a line here. The unary methods of the gRPC service, the members of BatchCommands, the
- * embedded store and the simulator all follow from it.
+ * The table of all commands. To add a command, add a line here. The unary gRPC methods, the cases of BatchCommands, the
+ * embedded store and the simulator are all derived from this table.
  */
 import type { Method } from "@reefkv/wire"
 import { readBlock } from "../backup/readBlock.ts"
@@ -41,11 +41,14 @@ import type { Command, CommandRequest } from "./Command.ts"
 
 export type UseCommand<A> = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>,
-  /** Its place in BatchCommands, for those that have one. */
+  /** The command's case in BatchCommands, if it can be batched. */
   batch?: BatchMember<Request, Response>
 ) => A
 
-/** Calls `use` for each command, so that each is seen with its own types. */
+/**
+ * Calls `use` for each command. A generic callback preserves each command's request and response types, which an array
+ * would lose.
+ */
 export const everyCommand = <A>(use: UseCommand<A>): ReadonlyArray<A> => [
   use(rawGet, batchMember("rawGet")),
   use(rawBatchGet, batchMember("rawBatchGet")),
@@ -91,5 +94,5 @@ const byMethod = new Map(everyCommand<readonly [string, unknown]>((command) => [
 export const commandOf = <Request extends CommandRequest, Response>(
   method: Method<Request, Response>
 ): Command<Request, Response> | undefined =>
-  // A path names one method, and a command has the types of its method.
+  // The cast is safe, because a path identifies one method, and a command has the types of its method.
   byMethod.get(method.path) as Command<Request, Response> | undefined

@@ -1,13 +1,17 @@
 /**
- * Limits a request that finds its keys as it runs to those for which its client has the right: `Needs.showOnly`.
+ * Applies the client's access rights to requests such as ResolveLock, whose keys are only known while they run. See
+ * `Needs.showOnly`.
  *
- * The filter is a property of the request, so that a copy such as that of `withExactId` keeps it. It is not encoded, so
- * such a request must not be sent to another store.
+ * The filter is a property of the request, so that a copy such as the one made by `withExactId` keeps it. The filter is
+ * not serialized, so a filtered request must not be forwarded to another store.
  */
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import type { CommandRequest } from "./Command.ts"
 
-/** Takes a key in the form of requests, and the lock that the request would end there. */
+/**
+ * Returns true if the request may access the key, which is in the form of requests. `lock` is the lock that the request
+ * would resolve at that key.
+ */
 export type KeyFilter = (key: Uint8Array, lock?: LockRecord) => boolean
 
 const property: unique symbol = Symbol("keyFilter")
@@ -17,5 +21,5 @@ export const setKeyFilter = (request: Filtered, filter: KeyFilter): void => {
   request[property] = filter
 }
 
-/** Undefined: the request has all keys. */
+/** Returns the request's filter, or undefined if the request may access every key. */
 export const keyFilterOf = (request: Filtered): KeyFilter | undefined => request[property]

@@ -1,8 +1,9 @@
 /**
- * Runs a command again if there was no memory for its reply. The first attempt is discarded before the wait, and the next one
- * starts from the request. So it checks leadership, epoch and safe point again, and no snapshot is open during the wait.
+ * Retries a command if there was no memory for its reply. The first attempt is discarded before the wait for memory,
+ * and the retry starts again from the request. So the retry checks leadership, epoch and safe point again, and no
+ * snapshot is open during the wait.
  *
- * A plan that finds no memory must not write.
+ * A plan that fails to reserve memory must not write.
  */
 import { regionError } from "@reefkv/wire"
 import { noMemoryText, waitersText } from "@reefkv/wire/internal/replies"
@@ -10,7 +11,9 @@ import type { Runner } from "./Runner.ts"
 
 const reasons = { late: noMemoryText, full: waitersText, closed: "the call has ended" } as const
 
-/** A wait ends at most this long before the deadline, so that the client learns why it has had no answer. */
+/**
+ * A wait for memory ends up to this long before the deadline, so that the client gets the reason instead of a timeout.
+ */
 const answerMsMax = 500
 
 export const withinReplyMemory =

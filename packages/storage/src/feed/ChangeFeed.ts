@@ -1,20 +1,23 @@
 /**
- * The change feed of a store: what transactions commit in the regions that it leads, to each client that has registered for them.
+ * The change feed of a store. It sends the commits in the regions that this store leads to each client that has
+ * registered for them.
  *
- *   register ─▶ read the region, to check leader and epoch ─▶ between two passes of the store's loop: snapshot, and observe writes
+ *   register ─▶ read the region, to check leader and epoch ─▶ between two passes of the store's loop: snapshot, and
+ *   observe writes
  *     ─▶ rows since the client's timestamp, from the snapshot ─▶ INITIALIZED ─▶ rows as writes are applied
  *
  * InitialScans.ts has the steps up to INITIALIZED.
  *
- * Rows arrive in the order of the log, not in that of commit timestamps. So a client also needs resolved timestamps: all commits
- * of the region up to one of them have been sent. They cost a timestamp of the scheduler and a read of the region, so they are
- * sent when a client waits for them:
+ * Rows are sent in the order of the Raft log, not in the order of their commit timestamps. So a client also needs
+ * resolved timestamps, each of which promises that all commits of the region up to it have been sent. Computing one
+ * costs a timestamp from the scheduler and a read of the region, so they are sent when a client is waiting:
  *
- *   - at once after a commit, to the clients that got its row. A client that reads in large batches turns this off with a
- *     `notify_txn_status` that has `is_rolled_back` and no timestamps. It then gets its rows in large messages too (FeedStream.ts);
- *   - after a request `notify_txn_status`, with which a client says that another region has sent it a commit. Its `start_ts`
- *     is 0, or a new timestamp of the scheduler, for a store that cannot get one itself;
- *   - otherwise every second, or every 10 seconds to clients that send such requests.
+ * - Immediately after a commit, to the clients that got its row. A client that reads in large batches turns this off
+ *   with a `notify_txn_status` that has `is_rolled_back` and no timestamps. It then gets its rows in large messages too
+ *   (FeedStream.ts).
+ * - After a `notify_txn_status` request, with which a client says that another region has sent it a commit. The
+ *   request's `start_ts` is either 0, or a new timestamp from the scheduler for a store that cannot get one itself.
+ * - Otherwise every second, or every 10 seconds to clients that send such requests.
  *
  * Source: tikv `components/cdc/src/{endpoint,delegate,initializer}.rs`.
  */
@@ -47,9 +50,11 @@ import { type FeedOutput, FeedStream, feedErrorOf, isOver, type Registration } f
 import { InitialScans } from "./InitialScans.ts"
 import { RecentCommits } from "./RecentCommits.ts"
 
-/** Registrations of all clients; further ones get ServerIsBusy. */
+/** The maximum number of registrations of all clients together. Further registrations get ServerIsBusy. */
 const registrationsMax = 65_536
-/** Regions in the error after a split. The client finds others by itself. */
+/**
+ * The maximum number of new regions that are listed in the error after a split. The client looks up any others itself.
+ */
 const childrenMax = 64
 
 export interface ChangeFeedParts {
@@ -66,10 +71,10 @@ export interface ChangeFeedParts {
   readonly fork: Fork
 }
 
-/** What a client's stream calls. */
+/** The interface through which a client's stream drives the feed. */
 export interface FeedInput {
   request(request: cdcpb.ChangeDataRequest): void
-  /** There is room again, after `FeedOutput.write` returned false. */
+  /** Signals that the output can accept data again, after `FeedOutput.write` returned false. */
   writable(): void
   /** The ranges that are registered now, in stored form. */
   ranges(): ReadonlyArray<KeyRange>
@@ -80,14 +85,17 @@ interface WatchedRegion {
   /** The region's start key. */
   readonly start: Uint8Array
   readonly registrations: Set<Registration>
-  /** Applied, and not visible to readers yet. */
+  /** The changes that are applied but not yet visible to readers. */
   changes: Array<Change>
 }
 
 export class ChangeFeed implements RegionObserver, WriteObserver {
-  /** It must observe all writes, also while no client watches. */
+  /** Records range deletions. It must observe all writes, even while no client watches. */
   readonly deletedRanges: DeletedRanges
-  /** It must observe all writes too. Only an engine with digests can report the mismatches for which it is needed. */
+  /**
+   * Tracks recent commits, and must observe all writes. It is only needed to handle digest mismatches, so it is
+   * undefined for an engine without digests.
+   */
   readonly recentCommits: RecentCommits | undefined
   private readonly parts: ChangeFeedParts
   private readonly regions = new Map<RegionId, WatchedRegion>()
@@ -95,7 +103,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
   private readonly scans: InitialScans
   /** Regions with changes that readers do not see yet. */
   private readonly unwritten = new Set<RegionId>()
-  /** Work that needs such changes to be visible, as a resolved timestamp that may include them. */
+  /**
+   * Callbacks that wait until the applied changes are visible and sent, such as the sending of a resolved timestamp
+   * that may cover them.
+   */
   private afterWritten: Array<() => void> = []
   private readonly unsent = new Set<FeedStream>()
   private readonly resolver: FeedResolver
@@ -130,7 +141,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     })
   }
 
-  /** Registrations, and bytes that wait for slow clients. */
+  /** Returns the number of registrations, and the bytes queued for slow clients. */
   stats(): { readonly registrations: number; readonly waitingBytes: number } {
     let registrations = 0
     let waitingBytes = 0
@@ -173,7 +184,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         return
       case "deregister":
         for (const one of [...stream.registrations.values()]) {
-          // Without a region, all regions of the request.
+          // A region id of 0 deregisters all regions with this request id.
           if (one.requestId !== requestId || (regionId !== 0 && one.regionId !== regionId)) continue
           stream.drop(one)
           this.forget(one)
@@ -226,13 +237,14 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     return cdcpb.Error.create({ serverIsBusy: { reason, backoffMs: 0, estimatedWaitMs: 0, appliedIndex: 0 } })
   }
 
-  /** From now on the registration gets the region's writes. */
+  /** Starts to deliver the region's writes to the registration. */
   private observe(registration: Registration, { id: regionId, startKey: start }: metapb.Region): void {
     const known = this.regions.get(regionId)
     if (known !== undefined) known.registrations.add(registration)
     else {
       if (this.regions.size === 0) {
-        // The last region may have been forgotten before its writes became visible. They are now, between two passes.
+        // Flush leftover state. The last watched region may have been dropped before its writes became visible. They
+        // are visible now, because this runs between two passes of the store's loop.
         this.onWritten()
         this.parts.observeWrites(this)
       }
@@ -283,7 +295,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     }
   }
 
-  /** The clients register again, as after any congestion, and are then refused because of the deletion. */
+  /**
+   * Ends the registrations that overlap a deleted range and want to learn of that, with a congestion error. Their
+   * clients then register again, and that registration is refused with the deletion as its reason.
+   */
   private onRangeDeleted({ end, start }: KeyRange): void {
     for (const stream of this.streams) {
       for (const one of [...stream.registrations.values()]) {
@@ -341,7 +356,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     const { changes } = watched
     watched.changes = []
     const reader = new MvccReader(this.parts.engine.latest)
-    /** The rows of the changes, for each of the four forms. */
+    /**
+     * A cache of the rows for `changes`, with one list for each of the four combinations of `commitsOnly` and
+     * `oldValues`.
+     */
     const rowsByForm: Array<Array<cdcpb.Event_Row | undefined>> = []
     let isOwed = false
     const failure = readFailure(this.parts.router, regionId, () => {
@@ -362,7 +380,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         if (!registration.stream.isOnDemand) {
           for (const { commitTs } of wanted) if (commitTs > registration.owedTs) registration.owedTs = commitTs
         }
-        // Also without a row: the end of a lock may be what a client waits for.
+        // Check this even if no row was sent, because a removed lock may allow the resolved timestamp that the client
+        // waits for.
         if (registration.owedTs > registration.resolvedTs) isOwed = true
       }
     })
@@ -370,12 +389,15 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     else if (isOwed) this.resolver.soon(regionId)
   }
 
-  /** After a split, the regions that have the range of the old one; the right-most keeps its id. */
+  /**
+   * Returns the regions that cover the old region's range after a split. `last` is the right-most one, which keeps the
+   * old id.
+   */
   private regionsFrom(start: Uint8Array, last: metapb.Region): Array<metapb.Region> {
     const found: Array<metapb.Region> = []
     for (let at = start; found.length < childrenMax && compareBytes(at, last.startKey) < 0; ) {
       const region = this.parts.router.regionByKey(at)?.region
-      // This store may have no peer of it.
+      // Stop at a region of which this store has no peer.
       if (region === undefined || region.endKey.length === 0) break
       found.push(region)
       at = region.endKey
@@ -383,7 +405,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     return [...found, last]
   }
 
-  /** The client waits until its regions are resolved up to `ts`. */
+  /** Records that the client waits for its regions to be resolved up to `ts`, and schedules that work. */
   private owe(stream: FeedStream, ts: bigint): void {
     for (const registration of stream.registrations.values()) {
       if (ts <= registration.owedTs) continue
@@ -394,7 +416,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
 
   // ---- sending
 
-  /** Not within an iteration of the store's loop: a stream may call back. */
+  /**
+   * Flushes the stream later, outside the current iteration of the store's loop, because the stream may call back into
+   * the feed.
+   */
   private flushLater(stream: FeedStream): void {
     const isPlanned = this.unsent.size > 0
     this.unsent.add(stream)

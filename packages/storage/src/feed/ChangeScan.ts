@@ -1,6 +1,6 @@
 /**
- * The first rows of a registration: what has changed since its timestamp. It reads the locks of the range, unless the reader wants
- * commits only, and then all versions.
+ * The initial scan of a change feed registration, which finds what has changed since the registration's timestamp. It
+ * first reads the locks of the range, unless the client wants only commits, and then reads the versions.
  */
 import type { ReadView } from "@reefkv/engine"
 import { appendTimestamp, type cdcpb, type KeyRange, keyOfVersioned, nextKey, timestampOf } from "@reefkv/wire"
@@ -23,10 +23,10 @@ export class ChangeScan {
   private readonly range: KeyRange
   private start: Uint8Array
   private cf: "lock" | "write"
-  /** It covers the keys whose long values were read. */
+  /** A range that covers all keys whose long values were read. */
   private longValues: KeyRange | undefined
 
-  /** `range` in stored form. `hasNoCommits`: the store knows that no commit is after `sinceTs`. */
+  /** `range` is in stored form. `hasNoCommits` is true if the store knows that there is no commit after `sinceTs`. */
   constructor(range: KeyRange, sinceTs: bigint, form: RowForm, hasNoCommits = false) {
     this.isSkipped = hasNoCommits && form.commitsOnly
     this.over = this.isSkipped
@@ -37,7 +37,10 @@ export class ChangeScan {
     this.cf = form.commitsOnly ? "write" : "lock"
   }
 
-  /** For a scan of commits only. It includes the locks, because resolved timestamps depend on them. */
+  /**
+   * Returns the ranges whose digests must be verified, for a scan that reads only commits. They include the locks,
+   * because resolved timestamps depend on them.
+   */
   rowsRead(): ReadonlyArray<RowsRead> {
     const { longValues, range } = this
     if (this.isSkipped) return [{ cf: "lock", range }]
@@ -54,7 +57,7 @@ export class ChangeScan {
     let isCut = false
     let seen = 0
     let last: Uint8Array | undefined
-    // Most versions are older than `sinceTs`, and their keys show that.
+    // Scan only the keys of the versions. Most versions are older than `sinceTs`, which the timestamp in the key shows.
     const options = { start: this.start, end: range.end, limit: entries, keyOnly: cf === "write" }
     view.scan(cf, options, (key, value) => {
       seen++
