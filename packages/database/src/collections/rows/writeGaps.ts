@@ -1,4 +1,7 @@
-/** What a write does about a field that its row lacks, and to which some version of the program gives a default. */
+/**
+ * Handles gaps when a row is written. A gap is an indexed field that the stored row lacks, but for which some version
+ * of the program has a default.
+ */
 import {
   addConstant,
   type DefaultedField,
@@ -18,7 +21,10 @@ import { covers, valuesOf } from "../shapes/indexDefaults.ts"
 import type { Target } from "../shapes/Target.ts"
 import { valueToStore } from "./readValue.ts"
 
-/** The fields that the row lacks, without those that the writer knows to stay absent in every read. */
+/**
+ * Returns the row's gaps: the defaulted fields that it lacks. A field is left out if the writer can prove that no read
+ * will add a value for it.
+ */
 export const gapsIn = async (
   { collection, defaulted, writer }: Target,
   packed: Uint8Array,
@@ -43,8 +49,9 @@ export const gapKeyOf = ({ collection }: Target, { field }: DefaultedField, pack
   join(gapsOf(collection, field), packed)
 
 /**
- * A gap in a unique index could hide a duplicate. So the row gets the constant default of the other version. It is refused if the
- * value is computed, or if the writer indexes the field itself and so means it to be absent. Returns undefined if the row stays.
+ * Closes the gaps in unique indexes, where a gap could hide a duplicate. Returns the row with the constant default of
+ * the other program version filled in, or undefined if the row needs no change. The write is refused if the default is
+ * computed, or if the writer indexes the field itself without a default and so intends it to be absent.
  */
 export const withUniqueDefaults = (
   { collection, indexes, keyTypes, writer }: Target,

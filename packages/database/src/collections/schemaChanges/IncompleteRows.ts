@@ -16,7 +16,10 @@ export class IncompleteRows {
     this.definition = definition
   }
 
-  /** Call it in key order. A page that runs again after a conflict is not counted twice. */
+  /**
+   * Counts the row if it lacks a required field. Rows must be passed in key order, so that the rows of a page that is
+   * retried after a conflict are not counted twice.
+   */
   check(packed: Uint8Array, value: unknown): void {
     const { definition, keys, lastCounted } = this
     if (!lacksAnyOf(requiredFieldsOf(definition.schema), value)) return

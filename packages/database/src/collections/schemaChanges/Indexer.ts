@@ -1,4 +1,7 @@
-/** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
+/**
+ * Fills added indexes and removes dropped indexes. Only one process of a cluster works on a collection at a time, and
+ * concurrent calls with the same definition share one run.
+ */
 
 import { type FieldNames, fillerKey, plainNameOf, shown } from "@reefkv/format/internal"
 import { type Background, deferredMs } from "../../common/Background.ts"
@@ -42,7 +45,9 @@ export class Indexer {
     this.onEvent = onEvent
   }
 
-  /** Ends when the indexes of the definition are ready, also those that were dropped. */
+  /**
+   * Resolves when all indexes of the definition are ready. Declared indexes that were dropped earlier are built again.
+   */
   async indexed(definition: AnyCollection): Promise<void> {
     const { shapes, store } = this.work
     await shapes.check(definition, true)
@@ -55,7 +60,7 @@ export class Indexer {
     await this.complete(definition)
   }
 
-  /** Ends when no work on the indexes of the definition is left. */
+  /** Resolves when no work on the indexes of the definition is left. */
   async complete(definition: AnyCollection): Promise<void> {
     const { shapes } = this.work
     const demands = await demandsOf(definition)
@@ -67,7 +72,10 @@ export class Indexer {
     }
   }
 
-  /** Removes what is stored for the fields and the definition does not declare. Returns false if there is nothing. */
+  /**
+   * Removes the stored indexes on these fields that the definition does not declare. Returns false if there is no such
+   * index.
+   */
   async drop(definition: AnyCollection, fields: FieldNames): Promise<boolean> {
     const { shapes, store } = this.work
     const { name: collection } = definition
@@ -89,8 +97,8 @@ export class Indexer {
       )
     }
     await shapes.check(definition)
-    // The old index keeps the values unique until the declared one does. It stays if the rows do not fit that one.
-    // In the same way it serves the references until then.
+    // Build the declared index first, because until then the old index must keep the values unique and serve the
+    // references. If the rows do not fit the declared index, the old index stays.
     if (isReplaced && (declared.unique || before.references !== undefined)) await this.indexed(definition)
     const isUnwanted = (one: IndexKind) =>
       hasOtherOptions(one) || (one.field === declared?.field && one.unique && !declared.unique)
@@ -98,7 +106,8 @@ export class Indexer {
       const found = kindsIn(shape).filter(isUnwanted)
       if (found.length === 0) return undefined
       for (const reference of referencesNeeding(shape, (index) => isUnwanted(kindOf(index)))) {
-        // A unique index is rebuilt as a plain one below.
+        // The declared index will serve the reference: `complete` below rebuilds the dropped unique index as a plain
+        // index.
         if (declared !== undefined && serves(declared.field, reference.fields)) continue
         const advice = "Call db.dropReference first, or db.indexed with another index that begins with those fields"
         throw errorIn(collection, `dropIndex: ${field} is the last index of ${shownReference(reference)}. ${advice}`)
@@ -126,7 +135,7 @@ export class Indexer {
           this.onEvent({ type: "indexes-filled", collection })
           return
         } catch (error) {
-          // A program that may only read leaves the index to those that write.
+          // A program with read-only rights stops here, and leaves the filling to programs that may write.
           if (signal.aborted || isOutsideRights(error)) return
           if (error instanceof CollectionError) return this.onEvent({ type: "index-refused", collection, error })
           this.onEvent({ type: "failed", work: `filling the indexes of ${collection}`, error })
@@ -137,8 +146,8 @@ export class Indexer {
   }
 
   /**
-   * Runs `body` while no other process changes the indexes or the version of the collection. If this process is paused
-   * and another one takes the lock, the transactions of `body` fail.
+   * Runs `body` under a lock, so that no other process changes the indexes or the version of the collection. The
+   * transactions of `body` are fenced: they fail if this process was paused and another process has taken the lock.
    */
   async alone(collection: string, body: (work: ShapeWork) => Promise<void>): Promise<void> {
     const { background, work } = this
@@ -153,14 +162,15 @@ export class Indexer {
   private fill(definition: AnyCollection): Promise<void> {
     const { name: collection } = definition
     return this.alone(collection, async (locked) => {
-      // Until a unique index is filled, duplicates can be written, and make it fail.
+      // Fill a unique index without pauses, because until it is filled, programs can write duplicates that make the
+      // filling fail.
       const isUrgent = (await readShape(locked.store.snapshot(), collection))?.adding.some(({ unique }) => unique)
       const work = isUrgent === true ? locked : this.pacer.paced(locked, collection)
       await removeDropped(work, collection)
       // The process that had the lock before may have removed an index that this definition needs.
       work.shapes.forget(collection)
       await work.shapes.declare(definition)
-      // Before the filling, because a row may fit an added index only after its migrations.
+      // Migrate the rows before the backfill, because a row may fit an added index only after its migrations.
       await reindex(work, definition)
       const needs = await needsOf(definition)
       const onAbsent = (field: string) => work.shapes.unstored.onUnindexed(definition, field)

@@ -1,25 +1,34 @@
 /**
- * Lets the filling and the removal of indexes give way to the program's calls. Each transaction of that work is a step.
- * While the program makes calls, a pause follows each step, so most calls meet no step at all. A pause is at most twice
- * as long as its step, so the work cannot starve. No result depends on a pause.
+ * Throttles the filling and the removal of indexes while the program is busy. Each transaction of that work is a step.
+ * While the program makes calls, a pause follows each step, so that most calls do not overlap with a step. A pause is
+ * at most twice as long as its step, so the work cannot starve. Pauses affect only speed, and never results.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { programCalls } from "../../common/programCalls.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 
 const pausePerStep = 2
-/** A longer step has mostly waited, for the disk or for other work. */
+/**
+ * The longest pause. A step that takes longer has mostly been waiting for the disk or for other work, and has not
+ * slowed the program.
+ */
 const pauseMsMax = 50
-/** If more calls begin during a step, they have had their share of its time, and its pause is shorter. */
+/**
+ * If more calls than this begin during a step, the pause after the step is shortened in proportion, because the step
+ * has evidently not blocked them.
+ */
 const callsPerStep = 256
-/** The pauses go on for this long after a call, because the next request of a server can come at any moment. */
+/**
+ * How long the throttling continues after the program's last call, because a server's next request can arrive at any
+ * moment.
+ */
 const quietMs = 1_000
 
 export class Pacer {
   /** The number of calls that wait for the work on each collection. */
   private readonly waiting = new Map<string, number>()
 
-  /** The work on the collection makes no pause until `call` has ended. */
+  /** Runs `call`, and suspends the throttling of the collection's work until `call` has ended. */
   async hurried<A>(collection: string, call: () => Promise<A>): Promise<A> {
     const { waiting } = this
     waiting.set(collection, (waiting.get(collection) ?? 0) + 1)
@@ -32,7 +41,10 @@ export class Pacer {
     }
   }
 
-  /** The same work, with pauses between its transactions. Calls from before the first one do not count. */
+  /**
+   * Wraps `work` so that it pauses between its transactions. Calls that the program made before the first transaction
+   * are ignored.
+   */
   paced(work: ShapeWork, collection: string): ShapeWork {
     const { clock, signal, store } = work
     let seenCalls: number | undefined

@@ -2,16 +2,19 @@
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { afterRewrites } from "../../common/rowsChanged.ts"
 
-/** Each transaction of a schema change writes one collection. */
+/**
+ * The number of rows that each open transaction has rewritten. One count suffices, because a transaction of a schema
+ * change writes only one collection.
+ */
 const uncommitted = new WeakMap<KvTransaction, { readonly collection: string; readonly count: number }>()
 
-/** Call it after each write of a row. The row counts when the transaction has committed. */
+/** Must be called after each write of a row. The row is counted once the transaction has committed. */
 export const onRowRewritten = (txn: KvTransaction, collection: string): void => {
   uncommitted.set(txn, { collection, count: (uncommitted.get(txn)?.count ?? 0) + 1 })
 }
 
 export class RewrittenRows {
-  /** Schema changes must use this store. */
+  /** The store that counts the rewritten rows of its committed transactions. Schema changes must use this store. */
   readonly store: ByteStore
   private readonly counts = new Map<string, number>()
 
@@ -29,7 +32,10 @@ export class RewrittenRows {
     this.store = { ...store, transaction }
   }
 
-  /** A call can join the filling of an index that is under way, so the rows of that work count too. */
+  /**
+   * Runs `change`, and sets `rowsChanged` on its error to the number of the collection's rows that were rewritten
+   * meanwhile. This includes the rows of a backfill that was already running, because a call can join such a backfill.
+   */
   async during<A>(collection: string, change: () => Promise<A>): Promise<A> {
     const before = this.countOf(collection)
     try {

@@ -1,4 +1,7 @@
-/** What the steps that change a shape have in common. */
+/**
+ * The context that all steps of a schema change share. A shape is the stored description of a collection, which
+ * programs cache under a lease.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import { later, msOf } from "@reefkv/format"
 import type { Lifetime } from "../../common/Background.ts"
@@ -10,7 +13,10 @@ export interface ShapeWork extends Lifetime {
   readonly leaseMs: number
 }
 
-/** Ends when no commit and no new search can rely on a shape that was replaced before this call. */
+/**
+ * Waits for one lease period. Afterwards no commit and no new search can rely on a shape that was replaced before this
+ * call.
+ */
 export const outlastLease = async ({ clock, leaseMs, signal, store }: ShapeWork): Promise<void> => {
   const end = later(await store.snapshot().timestamp(), leaseMs)
   for (;;) {

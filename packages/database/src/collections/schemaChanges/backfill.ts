@@ -1,9 +1,10 @@
 /**
- * Makes the added indexes of a collection whole, one after the other; shapes.ts has the states. Call it inside `Indexer.alone`.
- * Writes can add indexes meanwhile, so a step is stored only if the shape is still the one for which the process has waited.
+ * Fills the added indexes of a collection, one after the other. shapes.ts describes the states through which an index
+ * passes. `backfill` must be called inside `Indexer.alone`. Writes can add further indexes meanwhile, so a state change
+ * is stored only if the shape has not changed since this process began to wait for the lease.
  *
- * If a row leaves the index while its entry is being added, its writer changes the same entry, so one of the two transactions has a
- * conflict and runs again.
+ * A concurrent write cannot leave a stale entry. If a row loses its indexed value while the backfill adds its entry,
+ * both transactions write that entry, so one of them conflicts and is retried.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { decodeValue, isLiteralInShape, lacksField, unpackKey } from "@reefkv/format/internal"
@@ -32,8 +33,8 @@ export interface RefusedIndex extends AddedIndex {
 }
 
 /**
- * Returns the indexes that the rows do not fit, for example because two of them have the same value in a unique field. Such an index is
- * removed with its entries, so no write is refused because of it.
+ * Fills the added indexes, and returns those that the rows do not fit, for example because two rows have the same value
+ * in a unique field. Such an index is removed with its entries, so that it does not cause writes to be refused.
  */
 export const backfill = async (
   work: ShapeWork,
@@ -72,7 +73,7 @@ const fill = async (
 ): Promise<void> => {
   const target = targetOf(collection, shape)
   const index = { field, isUnique, isLiteral: isLiteralInShape(shape, field) }
-  /** Entries of the page that no row has yet. */
+  /** The unique entries of the current page that no row owns yet. */
   let free = new Set<string>()
   const prepare: Others["prepare"] = async (txn, rows) => {
     if (!isUnique) return
@@ -93,7 +94,8 @@ const fill = async (
     for (const entry of entries) txn.put(entry, packed)
     return entries.length
   }
-  // An expired row must not stay without entries: a write that replaces it adds only the entries that differ.
+  // Delete expired rows instead of skipping them. A later write that replaces a row adds only the entries that differ,
+  // so it could leave the new row without entries.
   const deleteRow: Visit = (txn, packed, row) => writeRow(txn, target, packed, row, undefined)
   await forEachRow(store, collection, signal, addEntries, { prepare, visitExpired: deleteRow })
 }

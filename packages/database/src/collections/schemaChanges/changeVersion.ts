@@ -1,4 +1,7 @@
-/** Changes the form in which the rows of a collection are written, for migrations that have a way back. */
+/**
+ * Implements `db.upgrade` and `db.downgrade`, which change the schema version in which the rows of a collection are
+ * written. They apply to reversible migrations.
+ */
 
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
@@ -54,7 +57,10 @@ export interface DowngradeOptions {
   readonly migrations: number
 }
 
-/** The version to go back to. Throws if the migrations do not lead there. */
+/**
+ * Validates the options of `downgrade`, and returns the version to go back to. Throws if a migration on the way is not
+ * reversible.
+ */
 export const downgradeTargetOf = (name: string, migrations: Migrations, options: DowngradeOptions): number => {
   checkOptions(`${name}: downgrade`, options, ["migrations"])
   const { migrations: target } = options
@@ -69,7 +75,7 @@ export const downgradeTargetOf = (name: string, migrations: Migrations, options:
   return target
 }
 
-/** Rows stay as they are, unless an index needs their new form. */
+/** Switches all writers to the newest version. Stored rows are rewritten only if an index needs their new form. */
 export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: AnyCollection): Promise<void> => {
   const { migrations, name: collection } = definition
   const needs = await needsOf(definition)
@@ -81,8 +87,9 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
     refuseLostReferences(before, definition, migrations.length)
     const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
     await tryNewForm(alone, definition, before, waiting)
-    // The unique indexes of the new form are added first, so that they hold for each row that is written in it. From here on no search
-    // uses the index of a renamed field, which will lose its rows.
+    // Add the unique indexes of the new form first, so that they are enforced for every row that is written in the new
+    // form. Setting `upgradingFrom` also stops searches from using the index of a renamed field, which will lose its
+    // entries.
     await updateShape(store, collection, (shape) => ({
       ...withAdded(
         shape,
@@ -95,11 +102,12 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
       upgradingFrom: Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
     }))
     await outlastLease(alone)
-    // An index that the old form does not fit is added again below.
+    // If the rows in the old form do not fit an index, the backfill removes that index, and `indexer.complete` adds it
+    // again below.
     await backfill(alone, collection)
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
-      // An older program can have stored a reference meanwhile.
+      // Check again, because an older program can have stored a reference meanwhile.
       refuseLostReferences(shape, definition, migrations.length)
       return { migrations: migrations.length, downgradingTo: undefined }
     })
@@ -108,7 +116,8 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
   })
   await indexer.complete(definition)
   await indexer.alone(collection, (alone) => settleDefaults(alone, definition))
-  // The lock is free again, so the mark can belong to a later upgrade or downgrade of another process.
+  // Remove `upgradingFrom` only if the shape is up to date. The lock has been released, so the mark could belong to a
+  // later upgrade or downgrade of another process.
   await removeMark(
     work.store,
     collection,
@@ -123,7 +132,10 @@ const removeMark = (store: ByteStore, collection: string, isOver: (shape: Stored
     shape.upgradingFrom !== undefined && isOver(shape) ? { upgradingFrom: undefined } : undefined
   )
 
-/** Refuses a row that fails in `up`, or whose new form is broken or does not fit an index, before any change. */
+/**
+ * A dry run of the upgrade. Throws if a row fails in `up`, or if its new form has a wrong type or does not fit an
+ * index.
+ */
 const tryNewForm = async (
   { signal, store }: ShapeWork,
   definition: AnyCollection,
@@ -137,7 +149,7 @@ const tryNewForm = async (
     isUnique,
     isLiteral: isLiteralInShape({ literal }, field)
   }))
-  // Writes keep the indexes of the older program too, so the new form must fit them.
+  // Writes also maintain the indexes that only the older program declares, so the new form must fit those indexes too.
   const declared = (await needsOf(definition)).map(({ field }) => field)
   const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
   const formOf = async (packed: Uint8Array, row: Row) => {
@@ -161,8 +173,9 @@ const tryNewForm = async (
 }
 
 /**
- * Refuses a row that the old form cannot hold, or that has the unique value of another one in it. Returns the indexes of the newer
- * program in which the old form has no place, such as one on the elements of what is a text again.
+ * A dry run of the downgrade. Throws if a row cannot be converted to the old form, or if two converted rows have the
+ * same unique value. Returns the newer program's indexes that cannot hold the old form, such as an index on the
+ * elements of a field that becomes a string again.
  */
 const tryOldForm = async (
   { signal, store }: ShapeWork,
@@ -191,13 +204,16 @@ const tryOldForm = async (
   return unfit
 }
 
-/** First all writers change to the old form, then the stored rows do, and only then are older programs let in. */
+/**
+ * Downgrades the collection to the version `target`. First all writers switch to the old form, then the stored rows are
+ * converted, and only then are older programs allowed to use the collection.
+ */
 export const downgrade = async (indexer: Indexer, definition: AnyCollection, target: number): Promise<void> => {
   const { keyTypes, limits, migrations, name: collection } = definition
   const rows = rowsOf(collection)
   const rewritten = async (packed: Uint8Array, row: Row): Promise<Row> => {
     const details = { collection, key: unpackKey(packed, keyTypes) }
-    // Older rows get the version too, so that each index has the values which the older program reads.
+    // Rows older than `target` are migrated up to it, so that each index has the values that the older program reads.
     const value =
       row.version < target
         ? migrated(migrations, decodeValue(row.encoded), row.version, target, () => details)
@@ -209,7 +225,7 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     const before = await readShape(store.snapshot(), collection)
     if (before === undefined) return
     checkFit(before, definition)
-    // An upgrade that was interrupted at its beginning has left only its mark.
+    // Clean up after an upgrade that was interrupted at its beginning, and has only set `upgradingFrom`.
     if (before.upgradingFrom === before.migrations) await removeMark(store, collection, () => true)
     if (before.migrations <= target) return
     const unfit = await tryOldForm(work, definition, before, target, rewritten)
@@ -220,7 +236,7 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
       const problem = `the old form has no index for ${shownReference(lost)}`
       throw errorIn(collection, `downgrade: ${problem}. Call db.dropReference first`)
     }
-    // The next upgrade adds them again.
+    // Remove the indexes that cannot hold the old form. The next upgrade adds them again.
     await removeIndexes(work, collection, (_, { field }) => unfit.has(field))
     // Before a row is written in the old form, all programs must expect it: no search may rely on an index of the new
     // form, and each write must look for its unique values in both forms.
@@ -243,7 +259,8 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
       await writeRow(txn, shape.target, packed, row, await rewritten(packed, row))
       onRowRewritten(txn, collection)
     })
-    // A released program with the same migrations does not know of the downgrade, and goes on writing the new form.
+    // Verify that no newer rows remain. A program on an earlier release with the same migrations does not notice the
+    // downgrade, and continues to write the new form.
     await forEachRow(store, collection, signal, async (_, __, row) => {
       if (row.version > target) throw overtaken(collection)
     })

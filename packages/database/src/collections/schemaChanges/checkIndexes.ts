@@ -1,4 +1,7 @@
-/** `db.checkIndexes`: the check that `ctl` has too, and that of the values which only the definition gives a row. */
+/**
+ * Implements `db.checkIndexes`. It runs the same comparison of rows and indexes as `ctl`. It also checks the values
+ * that a row gets only from the definition, by a migration or a default.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
   decodeValue,
@@ -30,7 +33,10 @@ import type { ShapeWork } from "./ShapeWork.ts"
 
 type Finding = Pick<IndexFault, "field" | "type">
 
-/** Undefined if the row is stored as it is read. Throws CollectionError if its migration fails or is broken. */
+/**
+ * Returns the faults that result from the row's migrations and defaults, or undefined if a read returns the row exactly
+ * as it is stored. Throws CollectionError if a migration fails, or returns a value of the wrong type.
+ */
 const findingsIn = async (
   txn: KvTransaction,
   definition: AnyCollection,
@@ -59,7 +65,8 @@ const findingsIn = async (
     const index = { field, isUnique: shape.unique.includes(field), isLiteral: isLiteralInShape(shape, field) }
     const entries = entriesOf(collection, index, value, packed)
     if (areSameEntries(entriesOf(collection, index, stored, packed), entries)) continue
-    // A search finds a listed row, but the check of uniqueness does not.
+    // A row with a gap entry is no fault, because searches find it. That does not hold for a unique index, because the
+    // uniqueness check ignores gap entries.
     const gaps = unique ? [] : await txn.getMany(defaults.map((own) => join(gapsOf(collection, own.field), packed)))
     if (gaps.some((gap) => gap !== undefined)) continue
     const isTaken = (await txn.getMany([...entries])).some((holder) => holder && !equalBytes(holder, packed))
@@ -85,7 +92,8 @@ export const verifyIndexes = async (
     try {
       const findings = await findingsIn(txn, definition, shape, packed, row, incomplete)
       if (findings === undefined) return []
-      // A value that was the same twice can still differ tomorrow, so a repair stores all of them.
+      // A repair stores every such row, even without findings, because a generated value that was the same twice can
+      // still differ later.
       if (repair) await reindexRow(txn, shapes, definition, packed, row, { isRepair: true })
       return findings.map((finding) => ({ ...finding, key: unpackKey(packed, keyTypes), isRepaired: repair }))
     } catch (error) {

@@ -6,11 +6,17 @@ import type { AnyCollection } from "../shapes/fitShape.ts"
 import { readShape, writeShape } from "../shapes/storedShape.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 
-/** A shape without references has neither member. */
+/**
+ * Replaces an empty list by undefined, because a stored shape omits `references` and `referencedBy` when they are
+ * empty.
+ */
 const unlessEmpty = <A>(all: ReadonlyArray<A> | undefined): ReadonlyArray<A> | undefined =>
   all?.length === 0 ? undefined : all
 
-/** Ends when no program enforces the reference. Returns false if none is stored on these fields. */
+/**
+ * Drops the reference, and resolves when no program enforces it any more. Returns false if no reference is stored on
+ * these fields.
+ */
 export const dropReference = async (work: ShapeWork, definition: AnyCollection, on: FieldNames): Promise<boolean> => {
   const { name, references: declared = [] } = definition
   const fields = [on].flat()

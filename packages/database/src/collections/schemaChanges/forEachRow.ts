@@ -1,6 +1,6 @@
 /**
- * Goes through all rows of a collection while programs write. A page of rows is a transaction. Pages become smaller with each
- * conflict, so rows that change all the time do not stop the work.
+ * Visits all rows of a collection while programs continue to write. Each page of rows is one transaction. Pages become
+ * smaller with each conflict, so rows that change constantly do not stop the work.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format"
@@ -11,21 +11,24 @@ import { hasExpired, viewPage } from "../../common/storedRows.ts"
 
 /** The most rows in one transaction, if each visit may wait for a request. */
 const pageRowsMax = 128
-/** The same with `prepare`. */
+/** The most rows in one transaction if `prepare` prefetches what the visits need. */
 const preparedRowsMax = 512
 /** A row can have many entries in an index on an array, so a page also ends after this many written keys. */
 export const pageKeysMax = 4_096
 
-/** It can get a row again after a conflict. It can return how many keys it has written. */
+/**
+ * Processes one row. It can be called again for the same row after a conflict. It may return the number of keys that it
+ * has written.
+ */
 export type Visit = (txn: KvTransaction, packed: Uint8Array, row: Row) => Promise<unknown>
 
 export interface Others {
   readonly visitExpired?: Visit
-  /** Gets each page before its visits, to read at once what they need. */
+  /** Called for each page before its rows are visited, to prefetch in one request what the visits will read. */
   readonly prepare?: (txn: KvTransaction, rows: ReadonlyArray<readonly [packed: Uint8Array, Row]>) => Promise<void>
 }
 
-/** `visit` gets the rows that have not expired. */
+/** Calls `visit` for each live row, and `visitExpired` for each expired row. */
 export const forEachRow = async (
   store: ByteStore,
   collection: string,
@@ -56,7 +59,7 @@ export const forEachRow = async (
       return page.rest
     }
     try {
-      // A single row is tried again until the time is over.
+      // A page of a single row cannot shrink further, so its transaction is retried until the timeout.
       rest = await store.transaction(visitPage, asked === 1 ? {} : { attempts: 1 })
     } catch (error) {
       if (!(error instanceof KvError) || error.reason !== "conflict") throw error

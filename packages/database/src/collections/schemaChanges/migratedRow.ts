@@ -1,6 +1,6 @@
 /**
- * Checks the result of a row's migrations before ReefKV itself stores it. The stored row is the only copy of the
- * original, so a corrected migration would come too late afterwards.
+ * Checks the result of a row's migrations before ReefKV stores that result on its own initiative. Storing it overwrites
+ * the only copy of the original, so a faulty migration could not be corrected afterwards.
  */
 import {
   decodeValue,
@@ -24,11 +24,14 @@ import { valueToStore } from "../rows/readValue.ts"
 export interface MigratedRow {
   /** The value as a read returns it. */
   readonly value: unknown
-  /** Empty if the migrations have not changed the row, because an invalid row is then not their fault. */
+  /**
+   * The fields whose types contradict the schema. Empty if the migrations have not changed the row, because they are
+   * then not the cause of a mismatch.
+   */
   readonly broken: ReadonlyArray<TypeMismatch>
 }
 
-/** `added` and `computes` are those of `valueToStore`. */
+/** Migrates the row and checks the types of the result. `added` and `computes` are passed on to `valueToStore`. */
 export const migratedRow = async (
   definition: AnyCollection,
   packed: Uint8Array,
@@ -44,7 +47,8 @@ export const migratedRow = async (
   const migrate = () => migrated(migrations, decodeValue(row.encoded), row.version, migrations.length, details)
   const first = await withDefaults(schema, migrate(), added, true)
   if (typeMismatchesIn(schema, first).length === 0) return { value: first, broken: [] }
-  // Only such a row pays for a comparison with the original. It starts over, because defaults are added in place.
+  // Compare with the original only after a mismatch, to save the cost for other rows. The migration is repeated,
+  // because `withDefaults` has changed the first result in place.
   added?.splice(0)
   const result = migrate()
   // The row is decoded again, because a migration may change its argument.
@@ -53,7 +57,7 @@ export const migratedRow = async (
   return { value, broken: isChanged ? typeMismatchesIn(schema, value) : [] }
 }
 
-/** Throws CollectionError for the first of the fields, if there is one. */
+/** Throws CollectionError for the first broken field, if there is one. */
 export const refuseBroken = (
   { keyTypes, name: collection }: AnyCollection,
   packed: Uint8Array,

@@ -29,14 +29,18 @@ export type StoredValue<Schema extends StandardSchemaV1> = WithOptional<
   OptionalIn<Extract<StandardSchemaV1.InferInput<Schema>, object>>
 >
 
-/** The compiler does not look for surplus fields in the result of a function, or in a spread. */
+/**
+ * Rejects fields of `Result` that `Wanted` does not have. This is needed because the compiler does not check for excess
+ * properties in the result of a function, or in a spread.
+ */
 type WithoutSurplus<Result, Wanted> = unknown extends Wanted
   ? unknown
   : { readonly [Name in Exclude<NameIn<Exclude<Result, ReadonlyArray<unknown>>>, NameIn<Wanted>>]?: never }
 
 /**
- * Returns `convert`, for the option `migrations` of a collection. The compiler checks it against the schemas before and after it,
- * and rejects a result with a missing, leftover or misspelt field. The schemas do not run.
+ * Returns `convert` unchanged, for the option `migrations` of a collection. The compiler checks `convert` against the
+ * schemas before and after the migration, and rejects a result with a missing, leftover or misspelt field. The schemas
+ * are not run.
  */
 export const migration = <
   From extends StandardSchemaV1,

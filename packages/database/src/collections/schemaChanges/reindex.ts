@@ -1,6 +1,7 @@
 /**
- * Index entries are made of rows as they are stored, so that programs with different definitions agree on them. A read can give an
- * indexed field another value, by a migration or a default. Such rows are stored anew here; until then searches read all rows.
+ * Rewrites the rows in which a migration or a default changes an indexed field. Index entries are built from the rows
+ * as they are stored, so that programs with different definitions agree on the entries. An index therefore misses
+ * values that only a read supplies. Until such rows are rewritten, searches scan all rows.
  */
 import { gapsOf, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
 import { refuseWhileRestoring } from "../../common/isRestoring.ts"
@@ -13,10 +14,16 @@ import { forEachRow } from "./forEachRow.ts"
 import { reindexRow } from "./reindexRow.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 
-/** The most gaps that one transaction closes. It conflicts with each write of their rows. */
+/**
+ * The most gaps that one transaction closes. A gap is an entry that lists a row as lacking a defaulted field. The limit
+ * is low because the transaction conflicts with each write of those rows.
+ */
 const pageGapsMax = 32
 
-/** Returns the defaulted fields that some row has gained, or undefined if there is no row to learn from. */
+/**
+ * Rewrites the rows that need it. Returns the defaulted fields that some row has gained, or undefined if the collection
+ * has no rows.
+ */
 const refreshRows = async (
   { shapes, signal, store }: ShapeWork,
   definition: AnyCollection,
@@ -30,7 +37,10 @@ const refreshRows = async (
   return filled
 }
 
-/** Rejects with CollectionError if a migration fails, or its result is broken or does not fit an index. */
+/**
+ * Brings the stored rows up to date with the definition's indexes. Rejects with CollectionError if a migration fails,
+ * or if its result has a wrong type or does not fit an index.
+ */
 export const reindex = async (work: ShapeWork, definition: AnyCollection): Promise<void> => {
   const { store } = work
   const { name: collection } = definition
@@ -42,11 +52,12 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
     const defaults = defaultsAt(writtenVersionOf(shape), demands)
     if (stale.length === 0 && !defaults.some(({ field }) => defaultedIn(shape, field)?.isListed === false)) {
       if (defaults.length === 0 || !shape.adding.some(({ unique }) => unique)) return
-      // Writers that know of a unique index leave no gap in it. Its filling must see the values of the earlier gaps.
+      // Close the existing gaps before a unique index is filled, because the backfill must see their values. After the
+      // lease, all writers know of the index and create no new gaps in it.
       await outlastLease(work)
       return closeGaps(work, definition)
     }
-    // Afterwards no program commits a row of an older version, or one whose gaps it does not list.
+    // After the lease, no program commits a row of an older version, or a row with an unlisted gap.
     await outlastLease(work)
     const filled = await refreshRows(work, definition, stale)
     const defaulted = shape.defaulted?.map((one) => {
@@ -58,7 +69,8 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
         isComputed: one.isComputed || (needsSchema(own) && (filled?.has(one.field) ?? true))
       }
     })
-    // What another version has reached stays, or the two would keep refreshing each other's rows.
+    // Keep the progress that another version of the program has recorded. Otherwise the two versions would keep
+    // rewriting each other's rows.
     const reached = stale.map(({ field, hasDefault, migrations: count }) => {
       const before = shape.fresh.find((one) => one.field === field)
       const isNewest = count > (before?.migrations ?? 0)
@@ -73,7 +85,10 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
   }
 }
 
-/** Stores the defaults of the definition in the rows that are listed as lacking them. Any number of processes may run it. */
+/**
+ * Stores the definition's defaults in the rows that are listed as lacking them. Any number of processes may run this
+ * function concurrently.
+ */
 export const closeGaps = async ({ shapes, signal, store }: ShapeWork, definition: AnyCollection): Promise<void> => {
   const { name: collection } = definition
   const demands = await demandsOf(definition)
@@ -111,7 +126,10 @@ export const closeGaps = async ({ shapes, signal, store }: ShapeWork, definition
   }
 }
 
-/** The part of `db.upgrade` by which a program says that older packages, and versions with other defaults, are gone. */
+/**
+ * The part of `db.upgrade` that deals with defaults. It records in the shape that no program on an older release, and
+ * no program version with other defaults, uses the collection any more.
+ */
 export const settleDefaults = async (work: ShapeWork, definition: AnyCollection): Promise<void> => {
   const { shapes, store } = work
   const { name: collection } = definition

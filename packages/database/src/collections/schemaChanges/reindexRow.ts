@@ -1,4 +1,7 @@
-/** Stores a row as a definition reads it, if an index, a generated default or a repair needs that. */
+/**
+ * Rewrites a row with the value that the definition reads for it, if an index, a generated default or a repair requires
+ * that.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, lacksField, type Row, unpackKey } from "@reefkv/format/internal"
 import { isEqual } from "../../schemas/compare.ts"
@@ -20,7 +23,10 @@ interface Purpose {
   readonly stale?: ReadonlyArray<Need>
 }
 
-/** Returns the defaulted fields that the schema has given a value. Throws CollectionError, and then writes nothing. */
+/**
+ * Rewrites the row if necessary, and returns the defaulted fields that have gained a value. If it throws
+ * CollectionError, it has written nothing.
+ */
 export const reindexRow = async (
   txn: KvTransaction,
   shapes: Shapes,
@@ -34,7 +40,8 @@ export const reindexRow = async (
   const details = { collection, key: unpackKey(packed, keyTypes) }
   const stored = decodeValue(row.encoded)
   const { broken, value: newest } = await migratedRow(definition, packed, row, undefined, isRepair)
-  // NaN or a missing field has no entry, so the row may need no write. The index would lack it after a correction.
+  // Refuse a broken indexed field even if the row needs no write, as when the field is NaN or missing and so has no
+  // entry. Otherwise the index would lack the row after the migration is corrected.
   const indexed = broken.filter((one) =>
     stale.some((need) => need.migrations > row.version && affectsIndex(one, need.field))
   )
@@ -42,7 +49,8 @@ export const reindexRow = async (
   let value = newest
   if (version < migrations.length) {
     value = await olderForm(definition, value, version, details)
-    // The row may hold what only the older program uses, so it only gains the defaults.
+    // A row that is already in the written version only gains the defaults, because it may hold fields that only the
+    // older program uses.
     if (row.version === version) value = withAbsent(decodeValue(row.encoded), value)
   }
   const lacking = target.defaulted.filter(({ field }) => lacksField(stored, field))
@@ -54,10 +62,11 @@ export const reindexRow = async (
   )
   const isRepaired = isRepair && (row.version !== version || !isEqual(stored, value))
   if (isRepaired || !isSame || filled.length > 0) {
-    // A row that keeps its version only gains defaults.
+    // Check the migrated value only if the version changes. A row that keeps its version only gains defaults.
     if (row.version !== version) refuseBroken(definition, packed, broken)
     txn.limitCommit(limit)
-    // A value that the migrations have kept names the same parent, so an old orphan does not stop the backfill.
+    // Pass the old row with the new version, so that an unchanged reference is not checked again. An existing orphan
+    // then does not stop the backfill.
     const previous = { ...row, version }
     await writeRow(txn, target, packed, previous, { ...previous, encoded: encoded(value, details, definition.limits) })
     onRowRewritten(txn, collection)

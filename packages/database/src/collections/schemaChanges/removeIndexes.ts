@@ -1,4 +1,7 @@
-/** Takes indexes backwards through the states of shapes.ts, and deletes their entries. Each step can be repeated after an interruption. */
+/**
+ * Removes indexes: moves each backwards through the index states of shapes.ts, and deletes its entries. Each step can
+ * be repeated after an interruption.
+ */
 import { indexOf, type Range, restOf, tuplesWith } from "@reefkv/format"
 import {
   changeShape,
@@ -17,7 +20,7 @@ const pageEntriesMax = 512
 export const removeDropped = (work: ShapeWork, collection: string): Promise<void> =>
   removeIndexes(work, collection, isDroppedIn)
 
-/** Ends when the shape has no index for which `isUnwanted` holds. */
+/** Removes the indexes for which `isUnwanted` returns true, and resolves when none is left. */
 export const removeIndexes = async (
   work: ShapeWork,
   collection: string,
@@ -35,7 +38,10 @@ export const removeIndexes = async (
   }
 }
 
-/** Returns false if the shape has changed meanwhile: the index may be wanted again. */
+/**
+ * Deletes all entries of the index. Stops and returns false if the shape has changed meanwhile, because the index may
+ * be wanted again.
+ */
 const deleteEntries = async (
   { shapes, signal, store }: ShapeWork,
   collection: string,

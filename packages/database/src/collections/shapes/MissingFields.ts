@@ -7,7 +7,10 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 
 /** The most collections that are reported. A program can define any number of them. */
 const collectionsMax = 1_024
-/** A list checks each of its first rows, and then a sample. The step is prime, so that few patterns of rows evade it. */
+/**
+ * A list checks each of its first `firstRows` rows, and then every `sampleStep`th row. The step is prime, so that
+ * periodic patterns in the rows rarely escape the check.
+ */
 const firstRows = 100
 const sampleStep = 17
 
@@ -18,7 +21,9 @@ export class MissingFields {
   private readonly onEvent: OnEvent
   /** The reported fields of each collection. */
   private readonly reported = new Map<string, Set<string>>()
-  /** The definition of the last row, and its required fields. They save the rows of a list a lookup each. */
+  /**
+   * Caches the definition of the last checked row and its required fields, which saves a lookup for each row of a list.
+   */
   private last: AnyCollection | undefined
   private required: ReadonlyArray<string> = []
 
@@ -26,7 +31,10 @@ export class MissingFields {
     this.onEvent = onEvent
   }
 
-  /** `value` has its migrations and defaults, and `stored` is the stored key of its row. */
+  /**
+   * Reports the required fields that the row lacks. `value` is the row after migrations and defaults, and `stored` is
+   * its stored key.
+   */
   check(definition: AnyCollection, value: unknown, stored: Uint8Array): void {
     if (definition !== this.last) {
       this.required = requiredFieldsOf(definition.schema)
@@ -44,7 +52,7 @@ export class MissingFields {
     this.reported.set(collection, (fields ?? new Set<string>()).add(field))
     const key = unpackKey(stored, keyTypes, rowsOf(collection).length)
     const message = `the row ${describeKey(key)} lacks the required field ${shown(field)}. Add a default or a migration for it. db.checkIndexes(collection) finds all such rows`
-    // The listener is no part of the reading transaction, so it may use the database.
+    // Call the listener outside the reading transaction's context, so that the listener may use the database.
     outsideTransaction(() => this.onEvent({ type: "field-missing", collection, field, key, message }))
   }
 }

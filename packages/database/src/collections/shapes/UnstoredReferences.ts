@@ -1,4 +1,7 @@
-/** Sends the event `reference-not-stored`. A read must not store the reference, because that could lock out the previous program. */
+/**
+ * Sends the event `reference-not-stored` when a read uses a definition whose reference is not stored yet. The read must
+ * not store the reference itself, because that could lock out the previous version of the program.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
 import { rowsOf, tuplesWith } from "@reefkv/format/internal"
@@ -28,21 +31,26 @@ export class UnstoredReferences {
     this.reported.add(collection)
     const what = missing.map(({ stored }) => shownReference(stored)).join(" and ")
     const message = `${what} will protect no rows until stored by a write with this definition. Call db.checkReferences at the deploy`
-    // The program's read does not wait for this.
+    // Report in the background, so that the program's read does not wait.
     void outsideTransaction(async () => {
-      // A new collection has no shape, unless a child's reference has stored one.
+      // Do not warn about a new, empty collection. Such a collection has a shape only because a child's reference has
+      // stored one.
       if (shape.referencedBy === undefined || (await this.mayHaveRows(collection)))
         this.onEvent({ type: "reference-not-stored", collection, message })
     })
   }
 
-  /** Uses its own snapshot, so no transaction or live query depends on the range. */
+  /**
+   * Returns whether the collection may have rows. It reads in a separate snapshot, so that no transaction or live query
+   * depends on the range.
+   */
   private async mayHaveRows(collection: string): Promise<boolean> {
     const range = storable(tuplesWith(rowsOf(collection)))
     try {
       return (await read(this.store.snapshot(), { range, limit: 1, reverse: false })).length > 0
     } catch (error) {
-      // The client may lack the right to scan. The warning is true in any case, but a closed database sends no events.
+      // After an error, such as a missing right to scan, warn anyway, because the warning is still true. A closed
+      // database, however, sends no events.
       return !(error instanceof KvError && error.reason === "closed")
     }
   }

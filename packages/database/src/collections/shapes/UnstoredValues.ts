@@ -1,4 +1,7 @@
-/** Warns of values that a function of the program makes for old rows, and that are not stored. */
+/**
+ * Warns about values that a default or a migration computes for old rows at each read, and that may change because they
+ * are not stored.
+ */
 import { copyOf, eachElement, pathOf, stepsOf } from "@reefkv/format/internal"
 import type { OnEvent } from "../../common/events.ts"
 import { isEqual } from "../../schemas/compare.ts"
@@ -12,7 +15,9 @@ import type { Added } from "../../schemas/withDefaults.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 const wayOut = "Call db.checkIndexes(collection, { repair: true }) once to store it"
-/** The keys of a record are parts of paths, so there can be any number of fields. */
+/**
+ * The most warnings. A limit is needed because paths include the keys of records, so there can be any number of fields.
+ */
 const warningsMax = 256
 
 export class UnstoredValues {
@@ -25,7 +30,10 @@ export class UnstoredValues {
     this.onEvent = onEvent
   }
 
-  /** A constant default needs no warning, nor does a reversible migration, which each write checks. */
+  /**
+   * Warns about the values that a read has added to a row. A constant default needs no warning. Neither does a
+   * reversible migration, because each write checks it.
+   */
   onRead({ migrations, name, schema }: AnyCollection, version: number, added: Added): unknown {
     if (version < oldestVersionOf(migrations)) {
       this.report(
@@ -51,7 +59,10 @@ export class UnstoredValues {
     return checks.some((check) => check instanceof Promise) ? Promise.all(checks) : undefined
   }
 
-  /** A new index has met rows without the field. That is as it should be, unless a transform gives the field to new rows. */
+  /**
+   * Called when a new index has found rows without the field. That is normal, so it warns only if a transform may
+   * compute the field for new rows.
+   */
   onUnindexed({ name, schema }: AnyCollection, field: string): void {
     let outline = inputOutlineOf(schema)
     for (const step of stepsOf(field) ?? [field]) {
@@ -65,7 +76,10 @@ export class UnstoredValues {
     }
   }
 
-  /** The first read has no earlier value to compare with, so it asks the default for a second one. */
+  /**
+   * Returns whether the default gives different values over time. The first read has no earlier value to compare with,
+   * so it calls the default a second time.
+   */
   private isGenerated(source: ValueSource, value: unknown): boolean | Promise<boolean> {
     if (hasNearTime(value)) return true
     if (this.firsts.has(source)) return !isEqual(this.firsts.get(source), value)
