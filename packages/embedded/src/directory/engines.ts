@@ -4,7 +4,8 @@
  *    <directory>/store/      data and raft log
  *    <directory>/scheduler/  ids, region metadata, the cluster id
  *
- * The chosen engine has the first. The scheduler's few records are in SQLite, or in memory if the engine is not durable.
+ * `store` uses the chosen engine. `scheduler` has only a few records, and uses SQLite, or memory if the chosen engine
+ * is not durable.
  */
 
 import { existsSync, readdirSync, statSync } from "node:fs"
@@ -28,18 +29,24 @@ import { cannotOpen } from "./fileErrors.ts"
 /** Files at the top of a data directory of a store or scheduler process. An embedded store has only folders there. */
 const PROCESS_FILES = ["data.db", "raft.db", "engine"]
 export const PARTS = ["store", "scheduler"]
-/** After a crash or a full disk during its creation, a part has one of these files too, at least under its temporary name. */
+/**
+ * The files by which a part is recognised. Even a part whose creation was interrupted by a crash or a full disk has one
+ * of them, at least under its temporary name.
+ */
 const PART_FILES = ["data.lock", "raft.lock", "store.lock", "data.db", "raft.db", "engine"]
 
-/** A file at the top of a node's directory. */
+/** The file at the top of a directory that marks it as a node's. */
 export const nodeMark = ".node"
-/** It exists while a directory of the first release becomes a node's: see joinParts.ts. */
+/** This folder exists while a directory of the first release is being converted to a node's: see joinParts.ts. */
 export const replacedFolder = ".first-release"
 /** One of these folders exists until a restore into the directory is complete: see staging.ts. */
 export const restoringFolder = ".restoring"
 export const restoredFolder = ".restored"
 
-/** Without this check, a new and empty database would take the place of the one that is being restored. */
+/**
+ * Fails if a restore into the directory has not finished. Without this check, a new, empty database would take the
+ * place of the database that is being restored.
+ */
 const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError> =>
   Effect.suspend(() => {
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
@@ -49,7 +56,10 @@ const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError
     return existsSync(join(directory, restoredFolder)) ? refuse("") : Effect.void
   })
 
-/** Alone, one replica would serve old data, and its writes would be lost. */
+/**
+ * The error for opening a node's directory as a standalone database. A single replica would serve stale data, and its
+ * writes would be lost.
+ */
 export const nodeRefusal = (directory: string | undefined): KvError =>
   new KvError({
     reason: "refused",
@@ -67,7 +77,10 @@ export interface EngineLayers {
   readonly peek: Effect.Effect<{ readonly store: Peek; readonly scheduler: Peek }, EngineError, Scope.Scope>
 }
 
-/** A factory must be one that `loadEngine` has returned. */
+/**
+ * Returns the layers of the store's and the scheduler's engines. If `engine` is a factory, it must come from
+ * `loadEngine`.
+ */
 export const engineLayers = Effect.fnUntraced(function* (
   engine: EngineKind | EngineFactory,
   directory?: string
@@ -105,7 +118,10 @@ export const engineLayers = Effect.fnUntraced(function* (
 
 const rightsAdvice = "make the directory readable and writable for this user"
 
-/** Creates what is absent of a directory and its two parts, which take the directory's rights. `isInner`: so does the directory. */
+/**
+ * Creates the directory and its two parts if they are absent. The parts inherit the directory's owner and permissions.
+ * With `isInner`, the directory itself inherits those of its parent.
+ */
 export const makeParts = (directory: string, isInner: boolean): Effect.Effect<void, KvError> =>
   Effect.try({
     try: () => {
@@ -143,7 +159,10 @@ export const checkDirectory = (directory: string): Effect.Effect<void, KvError> 
     return Effect.fail(new KvError({ reason: "refused", message: `${problem}; choose another directory` }))
   })
 
-/** Describes what the directory contains that a store must not write into. Throws if the directory cannot be read. */
+/**
+ * Describes any content of the directory that shows that it belongs to something else. Returns undefined if there is
+ * none. Throws if the directory cannot be read.
+ */
 const foreignContent = (directory: string): string | undefined => {
   const names = readdirSync(directory)
   const file = PROCESS_FILES.find((name) => names.includes(name))
@@ -154,7 +173,7 @@ const foreignContent = (directory: string): string | undefined => {
   return part === undefined ? undefined : `${part} exists and is not part of a store`
 }
 
-/** An empty file system has `lost+found`, which is left out. */
+/** Lists a folder without `lost+found`, which even an empty file system has. */
 export const namesInPart = (path: string): ReadonlyArray<string> =>
   readdirSync(path).filter((name) => name !== "lost+found")
 

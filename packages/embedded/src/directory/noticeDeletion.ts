@@ -1,15 +1,15 @@
 /**
- * Notices that the files of an open store were deleted. The system lets a process write to a deleted file, so every write would
- * succeed, and be lost when the process ends.
+ * Detects that the files of an open store were deleted. The operating system lets a process keep writing to a deleted
+ * file, so every write would succeed, and then be lost when the process exits.
  */
 import type { EngineService } from "@reefkv/engine"
 import { Idleness } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 
-/** Writes can succeed for this long after the deletion. */
+/** The interval of the check. Writes can still succeed for this long after the deletion. */
 const checkEveryMs = 1_000
 
-/** Ends with a message when the engine has lost its data file. */
+/** Waits until the engine's data file is gone, and returns a message that says so. */
 export const noticeDeletion = Effect.fnUntraced(function* (engine: EngineService): Effect.fn.Return<string> {
   const idleness = yield* Idleness
   for (;;) {

@@ -1,11 +1,11 @@
 /**
- * Fills a directory with a database that appears whole or not at all. The directory itself may be a mount point, which cannot
- * be renamed, so the database is built in a folder inside it:
+ * Creates a database in a directory atomically. The directory itself may be a mount point, which cannot be renamed, so
+ * the database is built in a folder inside it:
  *
  *   .restoring/database/ ──one rename──▶ .restored/database/ ──a move of each part──▶ store/ and scheduler/
  *
- * `open` refuses a directory that has one of these two folders. After a crash, the next restore continues in `.restoring`, or
- * finishes the moves. A file lock lets one process work at a time.
+ * `open` refuses a directory that contains `.restoring` or `.restored`. After a crash, the next restore continues in
+ * `.restoring`, or finishes the moves. A file lock ensures that only one process restores at a time.
  */
 import { copyFileSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -31,11 +31,11 @@ const databaseName = "database"
 const retryLockMs = 100
 
 export interface Stage {
-  /** The directory in which the database is built. It can have the work of an interrupted restore. */
+  /** The directory in which the database is built. It may contain the work of an interrupted restore. */
   readonly path: string
-  /** Deletes that work. */
+  /** Deletes everything in `path`. */
   readonly clear: Effect.Effect<void, KvError>
-  /** Makes it the database of the directory. Its store must be closed. */
+  /** Moves the staged database into place. Its store must be closed. */
   readonly publish: Effect.Effect<void, KvError>
 }
 
@@ -45,8 +45,9 @@ const hasParts = (directory: string): boolean =>
   PARTS.some((part) => existsSync(join(directory, part)) && namesInPart(join(directory, part)).length > 0)
 
 /**
- * Returns true if the directory has a whole database, and fails if a store must not write into it. The parts are looked at first:
- * they are whole if `.restored` is absent afterwards.
+ * Returns true if the directory has a complete database. Fails if the directory belongs to something else. The order of
+ * the checks matters during a concurrent restore: parts that were seen first are complete if `.restored` is absent
+ * afterwards.
  */
 export const hasDatabase = (directory: string): Effect.Effect<boolean, KvError> =>
   Effect.andThen(
@@ -58,7 +59,10 @@ export const hasDatabase = (directory: string): Effect.Effect<boolean, KvError> 
 export const hasStage = (directory: string): boolean =>
   [restoringFolder, restoredFolder].some((name) => existsSync(join(directory, name)))
 
-/** A part that exists can be a mount point or a link, so its files are moved one by one. The step is safe to repeat. */
+/**
+ * Moves a part into place. An existing destination may be a mount point or a link, so it is filled file by file. Safe
+ * to repeat after a crash.
+ */
 const movePart = (from: string, to: string): void => {
   if (!existsSync(to)) return void renameSync(from, to)
   for (const name of readdirSync(from)) {
@@ -76,7 +80,8 @@ const movePart = (from: string, to: string): void => {
 
 const finishMoves = (directory: string): void => {
   const restored = join(directory, restoredFolder)
-  // The scheduler is first, because every release refuses a directory that has a scheduler and no store.
+  // Move the scheduler first. A crash in between then leaves a scheduler without a store, which every release refuses
+  // to open.
   for (const part of ["scheduler", "store"]) {
     const from = join(restored, databaseName, part)
     if (existsSync(from)) movePart(from, join(directory, part))
@@ -86,7 +91,10 @@ const finishMoves = (directory: string): void => {
   syncDirectory(directory)
 }
 
-/** Waits while another process has the lock. The operating system releases the lock of a killed process. */
+/**
+ * Takes the restore lock until the scope closes, and waits while another process holds it. The operating system
+ * releases the lock of a killed process.
+ */
 export const lockForRestore = Effect.fnUntraced(function* (directory: string, onWait: () => void) {
   yield* onFiles(directory, () => refuseForeignLinks(directory, (name) => name === lockName))
   const { takeLock } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
@@ -104,14 +112,17 @@ export const lockForRestore = Effect.fnUntraced(function* (directory: string, on
   }
 })
 
-/** Returns undefined if the directory has a database when its lock is free. The lock is held until the scope closes. */
+/**
+ * Takes the restore lock until the scope closes, and prepares the staging folder. Returns undefined if the directory
+ * already has a database by then.
+ */
 export const openStage = Effect.fnUntraced(function* (
   directory: string,
   onWait: () => void
 ): Effect.fn.Return<Stage | undefined, KvError, Scope.Scope> {
   const restoring = join(directory, restoringFolder)
   const path = join(restoring, databaseName)
-  /** The database inherits the rights of the directory through these two folders. */
+  /** Creates the two staging folders, through which the database inherits the directory's owner and permissions. */
   const makeFolders = (): void => {
     ensureFolder(restoring)
     ensureFolder(path)
@@ -128,7 +139,8 @@ export const openStage = Effect.fnUntraced(function* (
   yield* onFiles(directory, makeFolders)
   return {
     path,
-    // The folder stays, so that the directory never looks new. The rename removes the old database in one step.
+    // `.restoring` itself stays, so that the directory never looks unused. The rename discards the old contents
+    // atomically.
     clear: onFiles(directory, () => {
       const aside = join(restoring, "discarded")
       rmSync(aside, { recursive: true, force: true })

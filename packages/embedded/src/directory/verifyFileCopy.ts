@@ -31,7 +31,10 @@ const haveSameBytes = (one: string, other: string): boolean =>
     })
   )
 
-/** Reads a synced copy back before its original is given up. If the two differ, it deletes the copy and throws. */
+/**
+ * Compares a synced copy with its original, before the original is discarded. If they differ, deletes the copy and
+ * throws.
+ */
 export const verifyFileCopy = (original: string, copy: string): void => {
   if (haveSameBytes(original, copy)) return
   rmSync(copy)

@@ -1,10 +1,13 @@
-/** The one table of engines. Each is imported when it is first used, so a store in memory does not need SQLite. */
+/** The table of built-in engines. Each engine is imported on first use, so an in-memory store does not need SQLite. */
 import { type EngineFactory, runtimeProblem } from "@reefkv/engine"
 import type { EngineKind } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { Context, Effect } from "effect"
 
-/** The simulator provides the module, because a run cannot wait for an import. */
+/**
+ * The memory engine's module, if it is already loaded. The simulator provides it, because a simulated run cannot wait
+ * for an import.
+ */
 export const LoadedMemoryEngine = Context.Reference<typeof import("@reefkv/engine-memory") | undefined>(
   "@reefkv/embedded/LoadedMemoryEngine",
   { defaultValue: () => undefined }
@@ -22,7 +25,10 @@ export const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
     }
   })
 
-/** For a module that imports SQLite's library. */
+/**
+ * Like `load`, for a module that imports the native SQLite library. Fails with an explanation if this runtime is not
+ * supported.
+ */
 export const loadNative = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
   Effect.suspend(() => {
     const message = runtimeProblem()

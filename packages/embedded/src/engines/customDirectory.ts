@@ -6,8 +6,9 @@
  *    engine      the marker: written when all parts exist, and before the first record
  *    data.lock   locked while a process has the store open
  *
- * The marker, the lock and the parts are checked before the engine opens. Unless it has a `peek`, the check of whose data it holds
- * must open it, and it may then recover from a crash although the start is refused.
+ * The marker, the lock and the parts are checked before the engine opens. Checking which store and cluster the data
+ * belongs to requires opening the engine, unless its factory has a `peek`. So the engine may run its crash recovery
+ * even if the start is then refused.
  */
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
@@ -32,7 +33,10 @@ const dataFolder = "data"
 const raftFolder = "raft"
 const lockName = "data.lock"
 
-/** The engine could overwrite such files. An interrupted creation has left the lock file, which is made before the folder. */
+/**
+ * Throws if the folder `data` has files that belong to no store, because the engine could overwrite them. Files from an
+ * interrupted creation are accepted. They are recognised by the lock file, which is created before the folder.
+ */
 const refuseForeignData = (directory: string): void => {
   const own = join(directory, dataFolder)
   if (!existsSync(own) || readdirSync(own).length === 0 || existsSync(join(directory, lockName))) return
@@ -40,7 +44,10 @@ const refuseForeignData = (directory: string): void => {
   throw new EngineError({ reason: "other-engine", message, path: directory })
 }
 
-/** Returns false for a directory without a store. A missing part is not created again: the store would forget what it has acknowledged. */
+/**
+ * Returns true if the directory has a store, and false if it has none yet. Throws if a part of the store is missing,
+ * because with a new, empty part the store would forget what it has acknowledged.
+ */
 const checkStore = (factory: CustomFactory, directory: string): boolean => {
   refuseForeignLinks(directory, (name) => [dataFolder, raftFolder, lockName, "engine", "format"].includes(name))
   refuseForeignLinks(join(directory, dataFolder), () => true)
@@ -77,7 +84,7 @@ const open = Effect.fnUntraced(function* (factory: CustomFactory, files: StoreFi
   checkStore(factory, directory)
   makeDirectory(directory)
   yield* lock(directory, "release")
-  // Another process may have created a store before the lock was free.
+  // Check again under the lock, because another process may have created a store meanwhile.
   const isNew = !checkStore(factory, directory)
   for (const folder of "layer" in factory ? [dataFolder] : [dataFolder, raftFolder])
     ensureFolder(join(directory, folder))

@@ -28,7 +28,7 @@ export const asEngineErrors =
 /** True for the engines of `defineEngine`. */
 const isSyncing = (engine: object): engine is Syncing => "syncFailure" in engine
 
-/** `raftLog` is built only for a factory that has none. */
+/** Opens a custom engine. The layer `raftLog` is used only if the factory has no Raft log of its own. */
 export const openCustom = <Log extends RaftLog>(
   factory: CustomFactory,
   files: StoreFiles,
@@ -39,7 +39,10 @@ export const openCustom = <Log extends RaftLog>(
   return Effect.flatMap(open, (engine) => Effect.map(Layer.build(raftLog), Context.add(Engine, engine)))
 }
 
-/** It refuses the directory of another engine, because an empty store in its place would look as if all data were lost. */
+/**
+ * Wraps a custom engine that is not durable. The wrapper refuses a directory that another engine has written, because
+ * an empty store there would look as if all data were lost.
+ */
 export const inMemory = (factory: CustomFactory, raftLog: () => Layer.Layer<RaftLog, EngineError>): EngineFactory => ({
   kind: factory.kind,
   durable: false,

@@ -1,4 +1,7 @@
-/** Imports and checks an engine that is not built in. It may have its own copy of this package, so only its shape is checked. */
+/**
+ * Imports and validates an engine that is not built in. The engine may use its own copy of this package, so it is
+ * validated by its shape instead of `instanceof`.
+ */
 import type { EngineFactory, StoreFiles } from "@reefkv/engine"
 import { engineKinds, isEngineKind, openPlainEngine } from "@reefkv/engine/internal"
 import { findEngine } from "@reefkv/engine/internal/findEngine"

@@ -1,6 +1,7 @@
 /**
- * Turns the choice of an engine into its factory, for every program that starts a store. Loading a module runs its code, so a choice
- * comes only from local configuration. The `kind` in a directory's marker is compared, and never imported.
+ * Resolves the choice of an engine to its factory, for every program that starts a store. Loading a module runs its
+ * code, so the choice must come from local configuration. The `kind` in a directory's marker is only compared with that
+ * choice, and never imported.
  */
 import { EngineError, type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
 import { isEngineKind } from "@reefkv/engine/internal"
@@ -8,7 +9,10 @@ import { KvError } from "@reefkv/network-client/internal"
 import { Effect } from "effect"
 import { builtIn, load } from "./builtIn.ts"
 
-/** The name of a built-in engine, the path or package name of a module that exports a factory, or a factory of either form. */
+/**
+ * An engine: the name of a built-in engine, the path or package name of a module that exports a factory, or a factory
+ * itself.
+ */
 export type EngineChoice = "sqlite" | "rocksdb" | "memory" | (string & {}) | Pick<EngineFactory, "kind" | "durable">
 
 export const loadEngine = Effect.fnUntraced(function* (choice: EngineChoice): Effect.fn.Return<EngineFactory, KvError> {
@@ -17,10 +21,13 @@ export const loadEngine = Effect.fnUntraced(function* (choice: EngineChoice): Ef
   return yield* loadCustomEngine(choice)
 })
 
-/** That of `storage.engine`. */
+/** The environment variable for the setting `storage.engine`. */
 const engineVariable = "REEFKV_STORAGE_ENGINE"
 
-/** For a tool, which has no configuration: the engine that has written the directory of a store, if any has. */
+/**
+ * Returns the engine that has written a store's directory, or undefined if it has no marker. Used by tools, which have
+ * no configuration. A custom engine must be named in the environment variable.
+ */
 export const engineOfDirectory = Effect.fnUntraced(function* (
   directory: string
 ): Effect.fn.Return<string | undefined, KvError> {

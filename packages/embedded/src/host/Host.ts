@@ -39,7 +39,7 @@ import type { WriteGate } from "./WriteGate.ts"
 export interface HostOptions {
   readonly engine: EngineKind | EngineFactory
   readonly directory: string | undefined
-  /** The longest time that a user of the store wants old versions to be kept. */
+  /** Returns how long old versions must be kept: the longest time that any user of the store wants. */
   readonly historyMs: () => number
   readonly onDamage: (message: string) => void
   readonly onClockWarning: (message: string) => void
@@ -51,21 +51,30 @@ export interface HostOptions {
 export interface Sharing {
   /** Runs when the directory is locked, before the store starts. */
   readonly onLocked: Effect.Effect<void, KvError>
-  /** True while it is not known which old versions these processes need. */
+  /** True while no old version may be deleted, because it is not known yet which versions the other processes need. */
   holdsVersions(): boolean
-  /** Returns the reads that these processes made from the last owner. Each read is returned once. */
+  /** Returns the read timestamps that the other processes used under the previous owner. Each is returned only once. */
   takeReads(): ReadonlyArray<pdpb.TimestampUse>
-  /** For how long these processes have just been unable to send heartbeats. */
+  /**
+   * The length of a recent outage in which the other processes could not send transaction heartbeats, or 0
+   * (Outages.ts).
+   */
   outageMs(): number
 }
 
-/** A timestamp that sees all commits and needs no write to the disk. Its own time can be long before `nowMs`. */
+/**
+ * A timestamp that sees all commits, and was obtained without a write to the disk. Its physical time can be long before
+ * the current time `nowMs`.
+ */
 export interface PeekedTime {
   readonly timestamp: bigint
   readonly nowMs: number
 }
 
-/** Several `open` calls of one thread can own a store. The one that fills this slot runs the writer of the backup. */
+/**
+ * Holds the request handler of the store's backup writer. Several `open` calls in one thread can share the ownership of
+ * a store, and the call that fills this slot runs the writer.
+ */
 export interface BackupSlot {
   answer: ((request: BackupRequest) => Effect.Effect<BackupAnswer | "no-writer">) | undefined
 }
@@ -76,17 +85,17 @@ export interface HostedPart extends StorePart {
   /** See `Tso.startLimitMs`. */
   readonly startLimitMs: number
   readonly storage: Storage
-  /** The same part, for writes that do not pass the gate. */
+  /** The same part, with writes that bypass the write gate. */
   readonly ungated: StorePart
   /** Moves the time of timestamps and TTLs ahead. */
   readonly advanceClock: (ms: number) => void
   readonly peekTime: () => PeekedTime | undefined
 }
 
-/** A closing store goes on with overdue cleaning for at most this long. */
+/** A closing store continues overdue cleanup work for at most this long. */
 const cleanAtCloseMs = 30
 const checkClockEveryMs = 1_000
-/** While all versions are held, the store asks at this interval whether it may collect again. */
+/** While garbage collection is paused for other processes, the store checks at this interval whether it may resume. */
 const heldReportMs = 1_000
 
 /** An embedded store has no other stores to send to. */
@@ -96,7 +105,10 @@ const noTransport: TransportService = {
     Effect.fail(new TransportError({ reason: "unreachable", message: "an embedded store has no other stores" }))
 }
 
-/** Returns one part, or that of the raw keys and that of the transactions. */
+/**
+ * Opens the store. Returns one part, or two for a directory of API version V1TTL: one for raw keys and one for
+ * transactions.
+ */
 export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<HostedPart>, KvError, Scope.Scope> =>
   Effect.clockWith((clock) =>
     openParts(options).pipe(
@@ -106,8 +118,9 @@ export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<Host
   )
 
 /**
- * A store of API version V1TTL has no transactions, and V2 lacks its column families, so its data cannot be converted. It keeps
- * the raw keys, and a second store in the folder `transactions` has the rest. The two kinds of keys are apart in V2 as well.
+ * Opens the parts of a directory. A store of API version V1TTL has no transactions, and cannot be converted to V2,
+ * which lacks its column families. So it keeps the raw keys, and a second store in the folder `transactions` has the
+ * transactional keys. Users notice no difference, because V2 also keeps the two kinds of keys apart.
  */
 const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   const { directory, engine } = options
@@ -131,7 +144,7 @@ const start = Effect.fnUntraced(function* (
 ): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
   const engine = Context.get(storeEngines, Engine)
-  // Only the part with the transactions has versions and locks.
+  // Sharing concerns only the part with the transactions, because only that part has versions and locks.
   const sharing = apiVersion === "V2" ? options.sharing : undefined
   if (sharing !== undefined) yield* sharing.onLocked
   const clock = makeMovedClock(yield* Clock.Clock)
@@ -204,9 +217,11 @@ const start = Effect.fnUntraced(function* (
       error.isOfPageCheck === true ? (router.onFailedPageCheck?.(error) ?? Effect.void) : Effect.void
     )
   )
-  // Otherwise the first calls after a crash would wait, against their timeouts.
+  // Wait until timestamps are available. Otherwise the first calls after a crash would spend their timeouts waiting for
+  // that.
   yield* scheduler.time.ready
-  // A failure is repeated at the next interval, and fails the calls that need a timestamp.
+  // Ignore a failed clock check: it is retried at the next interval, and calls that need a timestamp report the
+  // failure.
   const checkClock = Effect.ignore(scheduler.time.checkClock)
   const idleness = yield* Idleness
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))

@@ -1,15 +1,20 @@
 /**
- * The times in which a directory had no owner, or one whose event loop was blocked. Guests could send no heartbeats then, so these
- * times must not count against the locks of their transactions.
+ * Tracks outages: periods in which a shared directory had no owner, or the owner's event loop was blocked. Guests (the
+ * other processes that use the directory) cannot send transaction heartbeats during an outage, so it must not count
+ * against the TTL of their locks.
  */
 import type { Storage } from "@reefkv/storage"
 import { composeTimestamp, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 
-/** After an outage, guests have this long to send heartbeats and to start their watches again. It is the life time of a lock. */
+/**
+ * After an outage, guests have this long to send heartbeats and to restart their watches. It equals the TTL of a lock.
+ */
 export const recoveryMs = 3_000
 /** A longer gap between two checks by the owner is an outage. */
 const gapMsMax = 500
-/** How long a directory had no owner is not known. This is longer than any transaction. */
+/**
+ * The outage that is assumed after a change of owner, whose real length is unknown. It is longer than any transaction.
+ */
 const takeoverMs = 2 ** 40
 
 export class Outages {
@@ -24,7 +29,7 @@ export class Outages {
     this.checkedAtMs = nowMs()
   }
 
-  /** The checks begin with the first guest. The time before that is no outage. */
+  /** Called when the first guest arrives and the checks begin. The time before that is not an outage. */
   start(): void {
     this.checkedAtMs = this.nowMs()
   }
@@ -33,7 +38,10 @@ export class Outages {
     this.takeoverCountsUntilMs = this.nowMs() + recoveryMs
   }
 
-  /** The length of the outage that has just ended, or 0. The owner calls it at intervals. Gaps do not add up, so every lock expires. */
+  /**
+   * Returns the length of the outage that ended within the last `recoveryMs`, or 0. The owner calls this periodically.
+   * Several outages are not added up, so every lock eventually expires.
+   */
   check(): number {
     const nowMs = this.nowMs()
     if (nowMs >= this.gapCountsUntilMs) this.gapMs = 0
@@ -47,18 +55,22 @@ export class Outages {
   }
 }
 
-/** Makes each lock live longer by `outageMs`: for the store, and for the client, which decides about async commits. */
+/**
+ * Extends the TTL of every lock by `outageMs`. That applies to the store's own expiry check, and to the TTL that it
+ * reports, because for async commit the client decides about expiry.
+ */
 export const withLongerLocks = (storage: Storage, outageMs: () => number): Storage => ({
   ...storage,
   runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
-    // The highest timestamp ends a transaction whatever its locks say.
+    // A request with `TIMESTAMP_MAX` forces the transaction to end regardless of its TTL, so leave it unchanged.
     const ms = request.case === "checkTxnStatus" && request.value.currentTs !== TIMESTAMP_MAX ? outageMs() : 0
     if (ms === 0 || request.case !== "checkTxnStatus")
       return storage.runBatched(request, deadlineMs, done, replyInstead, reservation)
     const value = {
       ...request.value,
       currentTs: composeTimestamp(Math.max(0, physicalMsOf(request.value.currentTs) - ms), 0),
-      // The request that locks the primary key may have been lost with the last owner, and is sent again.
+      // After a change of owner, a missing primary lock is no reason to roll back: its request may have been lost with
+      // the previous owner, and will be retried.
       rollbackIfNotExist: request.value.rollbackIfNotExist && ms !== takeoverMs
     }
     const lengthen: typeof done = (reply) =>

@@ -1,6 +1,7 @@
 /**
- * Merges regions of an embedded store that fit into one, because its scheduler does not track regions. The delay after a split
- * is that of a cluster with default settings. Empty regions also merge at the start, because some programs run only briefly.
+ * Merges small neighbouring regions of an embedded store, whose scheduler does not track regions and so cannot merge
+ * them. After a split, a merge waits as long as in a cluster with default settings. Empty regions are also merged at
+ * startup, because some programs run only briefly.
  */
 
 import type { RegionStatus, RouterService } from "@reefkv/core"
@@ -9,13 +10,16 @@ import { fitIntoOneRegion, type SplitLimits } from "@reefkv/scheduler/internal"
 import { type ApiVersion, epochOf, mapKey, whyNotMergeable } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** A boundary between regions is kept for this many looks after its split, or after the start. */
+/** A region boundary is kept for this many checks after its split, or after the store's start. */
 const newBoundLooks = 4
-/** Tests lower the interval, to see merges within seconds. */
+/** The interval between checks. It is mutable so that tests can see merges within seconds. */
 export const mergeTiming = { lookEveryMs: config.splitMergeIntervalMs / newBoundLooks }
-/** A merge takes a few passes of the store's loop. Requests to its source wait meanwhile, so merges follow each other with a pause. */
+/**
+ * The interval at which a started merge is polled. It also spaces merges apart, because requests to the source region
+ * wait during a merge.
+ */
 const pauseMs = 10
-/** Most pauses for one merge. */
+/** The maximum number of polls for one merge. */
 const pausesMax = 200
 
 type Router = Pick<RouterService, "regions" | "regionByKey" | "adminEffect">
@@ -24,7 +28,7 @@ export class SmallRegions {
   private readonly router: Router
   private readonly apiVersion: ApiVersion
   private readonly limits: SplitLimits
-  /** For the start key of each region, the number of looks until this boundary may be removed. */
+  /** For the start key of each region, the number of checks until this boundary may be removed. */
   private bounds: ReadonlyMap<string, number> | undefined
 
   constructor(router: Router, apiVersion: ApiVersion, limits: SplitLimits) {
@@ -40,7 +44,10 @@ export class SmallRegions {
     )
   )
 
-  /** Goes through the regions from left to right. A merged region is compared with its next neighbour too. */
+  /**
+   * One check: tries to merge each pair of neighbours, from left to right. A merged region may also merge with its next
+   * neighbour.
+   */
   private readonly look = Effect.fnUntraced({ self: this }, function* () {
     const starts = this.router.regions().map(({ region }) => region.startKey)
     const last = this.bounds
@@ -52,12 +59,16 @@ export class SmallRegions {
       if (before === undefined) continue
       const isEmpty = (key: Uint8Array): boolean => this.router.regionByKey(key)?.approximateKeys === 0
       const isDue = last === undefined ? isEmpty(before) || isEmpty(start) : bounds.get(mapKey(start)) === 0
-      // After the merge, a new split at the same key must wait again, also if it comes before the next look.
+      // Forget a removed boundary, so that a new split at the same key gets the full delay, even if it comes before the
+      // next check.
       if (isDue && (yield* this.merge(before, start))) bounds.delete(mapKey(start))
     }
   })
 
-  /** Returns true if the left region is gone. A merge that is refused is tried again at the next look. */
+  /**
+   * Merges the left region into the right region. Returns true if the left region is gone. A refused merge is retried
+   * at the next check.
+   */
   private readonly merge = Effect.fnUntraced({ self: this }, function* (leftKey: Uint8Array, rightKey: Uint8Array) {
     const { router } = this
     const sourceId = router.regionByKey(leftKey)?.region.id
@@ -67,7 +78,8 @@ export class SmallRegions {
       if (source === undefined || target === undefined || !this.canMerge(source, target)) return false
       const { region } = source
       const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
-      // Repeated, because the regions elect their leaders at the start.
+      // The request is sent at each poll, because it is refused at startup until the regions have elected their
+      // leaders.
       yield* router.adminEffect({ header, command: { type: "merge", target: target.region } })
       yield* Effect.sleep(pauseMs)
     }

@@ -1,7 +1,8 @@
 /**
- * Lets a backup stop the writes of an embedded store while another database holds their archive. The gate is in front of the
- * storage commands, so it covers every client, and the guests of a shared directory. It has no queue: a write that must wait gets a
- * region error, and its client repeats it until the call's timeout.
+ * Lets the continuous backup block the writes of an embedded store while another database holds the backup archive. The
+ * gate wraps the storage commands, so it covers every client, including other processes (guests) that share the
+ * directory. It has no queue: a write that must wait gets a region error, and its client retries until the call's
+ * timeout.
  */
 import type { BatchReply, BatchRequest, Storage } from "@reefkv/storage"
 import { errorpb, kvrpcpb, services } from "@reefkv/wire"
@@ -11,7 +12,7 @@ import type { CommitBarrier, Doors } from "./durable/CommitBarrier.ts"
 import { type Obstacle, type Reply, regionError, replyTo } from "./gateReplies.ts"
 
 export interface WritePolicy {
-  /** Called before each write. */
+  /** Called before each write. Returns an obstacle to reject the write, or undefined to allow it. */
   admit(): Obstacle | undefined
   /** Called after each write. If it returns false, the reply waits for `WriteGate.settle`. */
   mayAcknowledge(): boolean
@@ -19,13 +20,19 @@ export interface WritePolicy {
 
 const gated: ReadonlySet<BatchRequest["case"]> = new Set([...rawWrites, "pessimisticLock", "prewrite", "commit"])
 const swapPath = services.Tikv.methods.RawCompareAndSwap.path
-/** A killed guest never ends its transactions, so the oldest ones are forgotten. */
+/**
+ * The maximum number of tracked transactions. The oldest are forgotten, because a killed guest never ends its
+ * transactions.
+ */
 const transactionsMax = 65_536
 const noPolicy: Obstacle = { isFinal: false, message: "the backup has not checked its archive yet" }
 const lostText = "another database has taken over the archive during this write"
 
 const undetermined = regionError({ message: lostText, undeterminedResult: errorpb.UndeterminedResult.create() })
-/** After a refusal in the reply itself, the client would look its transaction up in this store, and report a success. */
+/**
+ * The answer to a retry of a write whose outcome is undetermined. It is a region error, because after an ordinary
+ * refusal the client would look its transaction up in this store, and report a success.
+ */
 const noRepetition = regionError({ message: lostText, flashbackInProgress: errorpb.FlashbackInProgress.create() })
 
 const conflictOf = ({ primaryLock: key }: kvrpcpb.PrewriteRequest): BatchReply => {
@@ -43,49 +50,56 @@ export class WriteGate {
   staleBeforeTs = 0n
   /** While this is set, no transaction commits after this timestamp, even if it has its locks. */
   sealedTs: bigint | undefined
-  /** The writes that the store has begun and not ended. */
+  /** The number of writes in progress in the store. */
   running = 0
-  /** Set by `makeDurable`. */
+  /** Holds replies back until their commits are archived. Set by `makeDurable`. */
   barrier: CommitBarrier | undefined
-  /** This process has restored the data, and every transaction since then had to pass this gate. */
+  /** True if this process has restored the data, and every transaction since then had to pass this gate. */
   isRestored = false
-  /** A transaction has begun to write since the store's start or its restore. */
+  /** True if a transaction has sent a prewrite since the store's start or its restore. */
   hasWritten = false
-  /** The highest timestamp of a second phase, which can follow a first phase from before the end of a restore. */
+  /**
+   * The highest timestamp in a commit request. It is tracked in addition to `hasWritten`, because a commit can belong
+   * to a prewrite from before the end of a restore.
+   */
   newestCommitTs = 0n
   /** The start timestamps of the running transactions of a restore. */
   readonly restoring = new Set<bigint>()
   /**
-   * Since the store's start, a transaction other than those may have written. It is also set once the directory is
-   * shared or a backup guards it, because the gate sees neither an earlier owner's prewrites nor those of a standby.
+   * True if a transaction that is not in `restoring` may have written since the store's start. It is also set once the
+   * directory is shared or a backup guards it, because the gate does not see the prewrites of an earlier owner or of a
+   * standby.
    */
   mayHaveOtherWrites = false
   private policy: WritePolicy | undefined
   private guards = 0
-  /** The transactions between their two phases. They may finish while new writes wait. */
+  /** The transactions that have prewritten but not committed. They may finish while new writes are blocked. */
   private readonly committing = new Set<bigint>()
   private readonly lost = new Set<bigint>()
-  /** The clients' `openCallsMax` bounds them. */
+  /** The replies that wait for `settle`. Their number is bounded by the clients' `openCallsMax`. */
   private readonly heldReplies: Array<(isKept: boolean) => void> = []
 
   get hasOpenCommits(): boolean {
     return this.committing.size > 0
   }
 
-  /** Until the returned function is called, each write needs the consent of a policy. A guest calls it before it can become the owner. */
+  /**
+   * Makes every write need the approval of a policy, until the returned function is called. A guest calls `guard`
+   * before it can become the owner.
+   */
   guard(): () => void {
     this.guards++
     this.mayHaveOtherWrites = true
     return () => void this.guards--
   }
 
-  /** It lasts until the store closes, because guests rely on it. */
+  /** Installs the commit barrier. It stays until the store closes, because guests rely on it. */
   makeDurable(barrier: CommitBarrier): void {
     this.barrier ??= barrier
     this.guard()
   }
 
-  /** The policy decides until the scope closes. */
+  /** Installs the policy until the scope closes. */
   control(policy: WritePolicy): Effect.Effect<void, never, Scope.Scope> {
     const set = (next: WritePolicy | undefined) =>
       Effect.sync(() => {
@@ -96,7 +110,7 @@ export class WriteGate {
     return Effect.acquireRelease(set(policy), () => set(undefined))
   }
 
-  /** Sends the replies that wait. Unless the writes are kept, their calls end as `undetermined`. */
+  /** Releases the held replies. If `areKept` is false, their calls fail as `undetermined` instead. */
   settle(areKept: boolean): void {
     for (const send of this.heldReplies.splice(0)) send(areKept)
   }
@@ -109,7 +123,8 @@ export class WriteGate {
       return durable ?? admitted
     }
     const { checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits } = storage
-    // Each member is named, so that a new way into the store cannot pass by unseen.
+    // List the members instead of spreading `storage`, so that a new method of `Storage` cannot bypass the gate
+    // unnoticed.
     return {
       ...{ checkLeader, cleaned, config, expiredKeysDeleted, safeTs, stats, waits },
       run: (command, request, deadlineMs, done, trace, reservation) =>
@@ -162,7 +177,8 @@ export class WriteGate {
     }
     const hasBegun = request.case === "prewrite" && this.committing.has(request.value.startVersion)
     const obstacle = hasBegun && sealedTs === undefined ? undefined : this.admit()
-    // The locks of a waiting transaction would keep the backup from sending its rest.
+    // Fail a transaction that already holds locks instead of letting it retry, because its locks would keep the backup
+    // from uploading the remaining commits.
     return obstacle !== undefined && hasBegun ? { ...obstacle, isFinal: true } : obstacle
   }
 

@@ -1,9 +1,9 @@
-/** The replies that the gate gives in place of the store. */
+/** The replies that the write gate sends instead of passing a request to the store. */
 import type { Command, CommandRequest } from "@reefkv/storage"
 import { errorpb } from "@reefkv/wire"
 
 export interface Obstacle {
-  /** The request fails at once. Otherwise its client repeats it. */
+  /** True if the request fails at once, false if its client should retry. */
   readonly isFinal: boolean
   readonly message: string
 }

@@ -1,7 +1,8 @@
 /**
- * Fills the engine of a new database whose store is closed, without transactions and Raft. Only its scheduler runs, for the
- * timestamps and the records of the restore. This is right because the store has one replica, and no program has seen it. At its
- * next start the store estimates the sizes of its regions from the engine, and splits them.
+ * Bulk-loads the engine of a new database while its store is closed, bypassing transactions and Raft. Only the
+ * scheduler runs, to provide timestamps and to keep the records of the restore. This is safe because the store has a
+ * single replica, and no program has used it yet. At its next start the store estimates the sizes of its regions from
+ * the engine, and splits them.
  */
 
 import { join } from "node:path"
@@ -17,7 +18,10 @@ import { changeFiles } from "../directory/fileErrors.ts"
 import { load } from "../engines/builtIn.ts"
 import { machineTime } from "../time/machineTime.ts"
 
-/** The store must have been opened and closed. `earlierTs` is the `commitTs` of the load that this one continues. */
+/**
+ * Opens the loader. The store must have been opened and closed once before. To continue an interrupted load, pass its
+ * `commitTs` as `earlierTs`.
+ */
 export const openLoader = Effect.fnUntraced(function* (directory: string, earlierTs: bigint | undefined) {
   const problem = `cannot restore into ${directory}`
   const asked = Effect.mapError(
@@ -52,13 +56,19 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
     nowSeconds,
     limitMs: time.limitMs,
     raiseTimestamps: (above: bigint) => Effect.asVoid(asked(time.raise(above))),
-    /** A record may say that keys are restored, so all keys become durable first. */
+    /**
+     * Updates the records of the restore. The loaded keys are made durable first, because a record may say that they
+     * are restored.
+     */
     updateBackupState: (request: pdpb.UpdateBackupStateRequest) =>
       changeFiles(problem, () => file.commit()).pipe(
         Effect.andThen(asked(scheduler.updateBackupState(request))),
         Effect.map(({ records }) => records)
       ),
-    /** The keys must differ. Expired values are not counted, but they are stored, so that a repeated write gives the same rows. */
+    /**
+     * Writes items with distinct keys, and returns the number of live values. Expired values are stored too, so that
+     * repeating the write gives the same rows.
+     */
     write: Effect.fnUntraced(function* (kind: "txn" | "raw", items: ReadonlyArray<Item>, mayExist: boolean) {
       const now = nowSeconds()
       let stored = 0
@@ -71,9 +81,12 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
       })
       return stored
     }),
-    /** Discards the writes since the last use of the records. */
+    /** Discards the writes since the last `updateBackupState`. */
     rollback: changeFiles(problem, () => file.rollback()),
-    /** Fails unless the engine has those writes as they were given. They must be one sorted range of keys. */
+    /**
+     * Reads back the writes since the last `updateBackupState`, and fails if they differ. They must form one sorted
+     * range of keys.
+     */
     compare: change((families) => {
       if (!families.default.isAsWritten() || !families.write.isAsWritten())
         throw new Error("data.db does not return the rows that were written: check the disk")

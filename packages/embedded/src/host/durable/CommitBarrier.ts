@@ -1,10 +1,12 @@
 /**
- * The part of the gate for `backup: { durable: true }`: no reply leaves the store if it shows a commit that a restore would lack.
- * docs/decisions/0042-continuous-backup.md gives the reasons.
+ * The part of the write gate for `backup: { durable: true }`. It holds back every reply that reveals a commit which is
+ * not in the backup archive yet. docs/decisions/0042-continuous-backup.md gives the reasons.
  *
- *   the deciding request ─▶ its keys are unarchived ─▶ the store commits ─▶ the writer uploads ─▶ all replies about these keys leave
+ *   the committing request arrives ─▶ its keys count as unarchived ─▶ the store commits
+ *     ─▶ the backup writer uploads the commit ─▶ all replies about these keys are released
  *
- * It knows a command by its `needs` and `shown`. So a new command that reads is covered, and a new one that writes is refused.
+ * The barrier classifies a command by its `needs` and `shown`. So a new read command is covered automatically, and a
+ * new write command is refused.
  */
 
 import {
@@ -28,7 +30,10 @@ import { type Commit, type Resume, Unarchived } from "./Unarchived.ts"
 const pathsOf = (...names: ReadonlyArray<keyof typeof services.Tikv.methods>): ReadonlySet<string> =>
   new Set(names.map((name) => services.Tikv.methods[name].path))
 
-/** They show no value and decide no commit. The log needs some of them to get past locks. */
+/**
+ * The commands that bypass the barrier, because they reveal no value and decide no commit. The backup's log needs some
+ * of them to resolve locks.
+ */
 const passing = pathsOf(
   "KvBatchRollback",
   "KvCheckTxnStatus",
@@ -37,19 +42,25 @@ const passing = pathsOf(
   "KvScanLock",
   "SplitRegion"
 )
-/** They change only locks, so they count as reads. */
+/** The commands that change only locks. They are treated as reads. */
 const locking = pathsOf("KvPessimisticLock", "KvCheckSecondaryLocks", "KvTxnHeartBeat")
 
-/** Clients repeat a waiting call at least twice a second. */
+/** The polling interval of `awaitDemand`. Clients retry a waiting call at least this often. */
 const demandCheckMs = 500
 
 const waitText = (problem: string): string => `with backup.durable the call waits for the archive: ${problem}`
-/** Damage of the database does not end by waiting. */
+/**
+ * A reply that makes the client retry. If the problem is damage to the database, the reply is final, because waiting
+ * does not help.
+ */
 const notYet = (problem: string): Reply =>
   codeOfText(problem) === "damaged" ? never(problem) : replyTo({ isFinal: false, message: waitText(problem) })
 const undetermined = (problem: string): Reply =>
   regionError({ message: waitText(problem), undeterminedResult: errorpb.UndeterminedResult.create() })
-/** As a region error it leaves a call `undetermined` that has sent the request before. */
+/**
+ * A final refusal. It is sent as a region error, so that a call which has already sent the request once ends as
+ * `undetermined`.
+ */
 const never = (message: string): Reply =>
   regionError({ message, flashbackInProgress: errorpb.FlashbackInProgress.create() })
 const notLogged = never(
@@ -57,11 +68,11 @@ const notLogged = never(
 )
 const lostText = "this database has lost the archive to another one"
 
-/** The timestamp at which a request looks at the history. */
+/** Returns the timestamp at which a request reads, or `TIMESTAMP_MAX` if it has none. */
 const readTsOf = (request: object): bigint =>
   "version" in request && typeof request.version === "bigint" && request.version > 0n ? request.version : TIMESTAMP_MAX
 
-/** The members of a store that show data. */
+/** The methods of `Storage` through which data can reach a client. */
 export type Doors = Pick<Storage, "openFeed" | "run" | "runBatched">
 
 /** A prewrite or a commit on its way through the barrier. */
@@ -75,18 +86,21 @@ interface Write {
 export class CommitBarrier implements FeedRules {
   readonly feeds = new Set<HeldFeed>()
   floorTs = 0n
-  /** False until the archive is known to have all that the store had at its start. Until then the store shows nothing. */
+  /**
+   * True once the archive is known to contain everything that the store had at its start. Until then the store reveals
+   * no data.
+   */
   isConfirmed = false
-  /** The problem of the backup, for the errors of calls while no writer runs. */
+  /** Returns the backup's current problem, which the errors of calls report while no backup writer runs. */
   explain = (): string | undefined => undefined
   private readonly unarchived = new Unarchived()
   private readonly prewritten = new Prewritten()
-  /** Counts the requests that cannot succeed without a working writer. */
+  /** Counts the requests that cannot succeed without a working backup writer. */
   private demands = 0
   private archivedTs = 0n
-  /** The newest commit. */
+  /** The timestamp of the newest commit, which the archive must reach. */
   private awaitedTs = 0n
-  /** A timestamp after all commits of earlier owners. */
+  /** The timestamp of the writer's first round. It is later than all commits of earlier owners. */
   private startTs: bigint | undefined
   private writer: { readonly wake: () => void; problem: string | undefined } | undefined
 
@@ -95,29 +109,32 @@ export class CommitBarrier implements FeedRules {
     return this.isConfirmed && this.unarchived.commits.size === 0 && this.prewritten.isEmpty
   }
 
-  /** True if a commit waits for a round of the writer. */
+  /** True if a commit waits for the backup writer's next upload. */
   get isWaiting(): boolean {
     return this.problem === undefined && this.awaitedTs > this.archivedTs
   }
 
-  /** Why a wait would not end soon. */
+  /** Why waiting for the archive would not end soon, or undefined if the writer works. */
   private get problem(): string | undefined {
     if (this.writer !== undefined) return this.writer.problem
     return this.explain() ?? (this.isConfirmed ? lostText : "the database compares its data with it")
   }
 
-  /** Returns after the next request that needs the writer, and not before `demandCheckMs`. It ends the long pauses after a failure. */
+  /**
+   * Waits for the next request that needs the backup writer, but at least `demandCheckMs`. The backup uses this to cut
+   * its backoff short after a failure.
+   */
   readonly awaitDemand: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const before = this.demands
     while (this.demands === before) yield* Effect.sleep(demandCheckMs)
   })
 
-  /** A call waits for the archive before it has sent a request to the store. */
+  /** Records that a call waits for the archive although it has not sent a request to the store yet. */
   onDemand(): void {
     this.demands++
   }
 
-  /** A writer runs until the scope closes. */
+  /** Registers a running backup writer until the scope closes. `wake` is called when a commit needs an upload. */
   attach(wake: () => void): Effect.Effect<void, never, Scope.Scope> {
     const set = (writer: CommitBarrier["writer"]) =>
       Effect.sync(() => {
@@ -127,24 +144,30 @@ export class CommitBarrier implements FeedRules {
     return Effect.acquireRelease(set({ wake, problem: "its writer is starting" }), () => set(undefined))
   }
 
-  /** While the writer has a problem, clients repeat their requests instead of waiting here, so their errors name it. */
+  /**
+   * Sets or clears the writer's problem. While there is a problem, requests are not held here but retried by their
+   * clients, so that a timeout error can name the problem.
+   */
   onProblem(problem: string | undefined): void {
     if (this.writer !== undefined) this.writer.problem = problem
     if (problem !== undefined) this.unarchived.endWaits(problem)
   }
 
-  /** The writer has taken a new timestamp. */
+  /**
+   * Called when the writer begins a round at timestamp `ts`. Commits with an unknown outcome are assigned that
+   * timestamp.
+   */
   onRound(ts: bigint): void {
     this.startTs ??= ts
     for (const commit of this.unarchived.commits.values()) if (commit.ts === "unknown") commit.ts = ts
   }
 
-  /** The writer has waited in vain for locks to go. */
+  /** Called when a round of the writer made no progress, because locks held it up. */
   onStall(): void {
     if (this.isWaiting) this.prewritten.onStall(this.awaitedTs)
   }
 
-  /** A restore has all commits up to this timestamp. */
+  /** Called when the archive has all commits up to `ts`. Releases the replies and feeds that waited for them. */
   onArchived(ts: bigint): void {
     this.archivedTs = ts
     this.isConfirmed ||= this.startTs !== undefined && ts >= this.startTs
@@ -154,7 +177,10 @@ export class CommitBarrier implements FeedRules {
     for (const feed of [...this.feeds]) feed.resume()
   }
 
-  /** Old versions before this timestamp can be of commits that were dropped. `WriteGate.staleBeforeTs` must not be lower. */
+  /**
+   * Forbids reads and feeds before `ts`, because older versions may belong to commits that were dropped.
+   * `WriteGate.staleBeforeTs` must be at least `ts`.
+   */
   raiseFloor(ts: bigint): void {
     if (ts <= this.floorTs) return
     this.floorTs = ts
@@ -162,7 +188,7 @@ export class CommitBarrier implements FeedRules {
     for (const feed of [...this.feeds]) feed.fail(lostText)
   }
 
-  /** No writer runs, and the store has a state of the archive. */
+  /** Called when the store follows the archive without a writer of its own, so all its data is archived. */
   onFollowing(): void {
     for (const commit of this.unarchived.commits.values()) this.unarchived.remove(commit)
     this.isConfirmed = true
@@ -191,7 +217,8 @@ export class CommitBarrier implements FeedRules {
         if (member.case === "prewrite") return this.prewrite(member.value, { answer, done, send, storage })
         if (member.case === "commit") return this.commit(member.value, { answer, done, send, storage })
         if (member.case === "batchRollback") this.prewritten.forget(member.value.startVersion)
-        // With this request a client looks its own commit up.
+        // A client uses this request to look up the outcome of its own commit. Before the floor, that commit may have
+        // been dropped.
         if (member.case === "checkSecondaryLocks" && member.value.startVersion < this.floorTs)
           return answer(never(lostText))
         this.read(
@@ -225,7 +252,10 @@ export class CommitBarrier implements FeedRules {
     else this.unarchived.wait(commits, resume)
   }
 
-  /** Every command except prewrites and commits. */
+  /**
+   * Handles every command except prewrites and commits. A read's reply is held until the commits that it may reveal are
+   * archived.
+   */
   private read<Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
     request: Request,
@@ -237,13 +267,15 @@ export class CommitBarrier implements FeedRules {
     if (passing.has(path)) return void send(done)
     const needs = command.needs(request)
     if (needs.right !== "read" && !locking.has(path)) return void answer(notLogged)
-    // Such a read leads only to a conflict or to a later commit. Its transaction has locks, so it must not wait.
+    // Let a transaction's validation read pass. The program never sees its result, which leads only to a conflict or to
+    // a later commit. The read must not wait, because its transaction holds locks.
     if (request.context?.requestSource === CHECK_SOURCE) {
       this.prewritten.onProgress(request.context.resolvedLocks[0] ?? 0n)
       return void send(done)
     }
     if (!this.isConfirmed || locking.has(path)) this.demands++
-    // That stops heartbeats too, so no transaction of the last owner keeps the writer from its first round.
+    // This also rejects transaction heartbeats, so that the locks from the previous owner expire and cannot block the
+    // writer's first round.
     if (!this.isConfirmed) return void answer(notYet(this.problem ?? "its writer is starting"))
     const { floorTs } = this
     const readTs = readTsOf(request)
@@ -261,13 +293,14 @@ export class CommitBarrier implements FeedRules {
     const { problem, writer } = this
     this.demands++
     if (this.unarchived.commits.has(startVersion)) return void write.answer(notYet(problem ?? "an upload is under way"))
-    // Without a writer the policy of the gate answers, which then asks for the archive.
+    // If no writer runs, pass the request on: the gate's policy answers it, and requests the archive from its holder.
     if (writer !== undefined && (!this.isConfirmed || (problem !== undefined && !this.prewritten.has(startVersion)))) {
       return void write.answer(notYet(problem ?? "its writer is starting"))
     }
     const keys = mutations.map(({ key }) => key)
     const commit = asksForOnePhase(request) ? this.unarchived.add(startVersion, keys.map(mapKey)) : undefined
-    // An async commit is decided by its locks, which the log does not have. The client then commits in two phases.
+    // Disable async commit, because it is decided by locks, which the backup's log does not contain. The client falls
+    // back to two-phase commit.
     write.send({ case: "prewrite", value: { ...request, useAsyncCommit: false, secondaries: [] } }, (reply) => {
       if (reply.case !== "prewrite") throw new Error(`a prewrite was answered with ${reply.case}`)
       const { errors, minCommitTs, onePcCommitTs, regionError } = reply.value
@@ -288,7 +321,7 @@ export class CommitBarrier implements FeedRules {
     if (startVersion < this.floorTs) return void write.answer(never(lostText))
     if (this.unarchived.commits.has(startVersion))
       return void write.answer(notYet(this.problem ?? "an upload is under way"))
-    // The log has passed its locks, so it is a repetition, or is for the other keys.
+    // The archive is already past this commit, so the request is a retry, or commits the secondary keys.
     if (commitVersion <= this.archivedTs) return void write.send(member, write.done)
     if (this.writer === undefined)
       return void write.answer(this.isConfirmed ? never(lostText) : notYet("its writer is starting"))
@@ -302,7 +335,10 @@ export class CommitBarrier implements FeedRules {
     })
   }
 
-  /** Returns true if it holds the reply back. `ts` is 0n if the store has reported no commit. */
+  /**
+   * Handles the store's reply to a committing request. Returns true if the reply is held until the commit is archived.
+   * `ts` is the commit timestamp, or 0n if the store has reported no commit.
+   */
   private decide(
     commit: Commit,
     ts: bigint,

@@ -1,11 +1,14 @@
-/** A client's stream of changes, which stops before the first commit that the archive lacks. To the store it is a slow reader. */
+/**
+ * A client's change feed that pauses before the first commit which is not in the backup archive yet. To the store, the
+ * pause looks like backpressure from a slow reader.
+ */
 import type { FeedInput, FeedOutput, Storage } from "@reefkv/storage"
 import { cdcpb } from "@reefkv/wire"
 
 export interface FeedRules {
   /** The streams that are open. */
   readonly feeds: Set<HeldFeed>
-  /** The history before this timestamp can have commits that were dropped. */
+  /** Feeds must not start before this timestamp, because the earlier history may contain commits that were dropped. */
   readonly floorTs: bigint
   mayShow(message: cdcpb.ChangeDataEvent): boolean
 }
@@ -58,7 +61,7 @@ export class HeldFeed implements FeedInput {
     return this.input.ranges()
   }
 
-  /** The client registers again. */
+  /** Closes the feed with an error, after which the client registers again. */
   fail(why: string): void {
     this.close()
     this.output.fail(why)

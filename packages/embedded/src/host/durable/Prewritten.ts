@@ -1,6 +1,7 @@
 /**
- * The transactions between their two phases. The log cannot pass their locks, so one that waited for the archive while it had locks
- * would wait for itself. Therefore the store ends the locks in place of the client.
+ * Tracks the transactions that have prewritten but not committed. The backup's log cannot advance past their locks, so
+ * a transaction that waited for the archive while it held locks would deadlock. Therefore the store itself commits or
+ * rolls back these locks, instead of the client.
  */
 import type { BatchRequest, Storage } from "@reefkv/storage"
 import { equalBytes, kvrpcpb, mapKey } from "@reefkv/wire"
@@ -14,13 +15,16 @@ interface Transaction {
   readonly names: Set<string>
   readonly parts: Array<Part>
   primary: Part | undefined
-  /** The stalled rounds of the writer since the last progress of the transaction. */
+  /** The number of the backup writer's rounds that have stalled since the transaction last made progress. */
   stalls: number
 }
 
-/** A killed guest never ends its transactions, so the oldest ones are forgotten. */
+/**
+ * The maximum number of tracked transactions. The oldest are forgotten, because a killed guest process never ends its
+ * transactions.
+ */
 const transactionsMax = 65_536
-/** About a second. */
+/** A transaction is rolled back after this many stalled rounds without progress, which take about a second. */
 const stallsMax = 10
 
 const rollbackOf = (part: Part): BatchRequest => ({
@@ -28,7 +32,10 @@ const rollbackOf = (part: Part): BatchRequest => ({
   value: kvrpcpb.BatchRollbackRequest.create(part)
 })
 
-/** If a region has split meanwhile, its locks stay until the writer's feed resolves them. */
+/**
+ * Sends a commit or rollback for all locks of the transaction. If a region has split meanwhile, the request fails, and
+ * its locks stay until the backup writer's feed resolves them.
+ */
 const endLocks = ({ parts, storage }: Transaction, requestOf: (part: Part) => BatchRequest): void => {
   for (const part of parts) storage.runBatched(requestOf(part), noDeadline, () => {})
 }
@@ -65,7 +72,10 @@ export class Prewritten {
     txn.stalls = 0
   }
 
-  /** Undefined unless all keys are known. The last owner of the directory may have locked some. */
+  /**
+   * Returns all keys of the transaction, as `mapKey` strings. Returns undefined if some are unknown, for example
+   * because they were prewritten under the directory's previous owner.
+   */
   namesOf(startTs: bigint): ReadonlySet<string> | undefined {
     const txn = this.all.get(startTs)
     return txn?.names.size === txn?.size ? txn?.names : undefined
@@ -80,12 +90,12 @@ export class Prewritten {
     this.all.delete(startTs)
   }
 
-  /** These transactions have no locks, or cannot commit. */
+  /** Forgets the transactions that started before `ts`. They hold no locks, or can no longer commit. */
   forgetBefore(ts: bigint): void {
     for (const startTs of this.all.keys()) if (startTs < ts) this.forget(startTs)
   }
 
-  /** The primary key has committed. */
+  /** Commits the remaining keys of a transaction whose primary key has committed. */
   commit({ commitVersion, startVersion }: kvrpcpb.CommitRequest): void {
     const txn = this.all.get(startVersion)
     this.forget(startVersion)
@@ -94,8 +104,9 @@ export class Prewritten {
   }
 
   /**
-   * Locks keep a commit at `ts` out of the archive. Their transaction may wait for that commit, for example behind the lock of a
-   * reader. If it makes no progress it is rolled back, which is always safe, and its client runs it again.
+   * Called when locks keep the commit at `ts` out of the archive. The transaction that holds them may itself be waiting
+   * for that commit, for example behind the lock of a reader. So an older transaction that makes no progress is rolled
+   * back. That is always safe, and its client runs it again.
    */
   onStall(ts: bigint): void {
     for (const [startTs, txn] of this.all) {

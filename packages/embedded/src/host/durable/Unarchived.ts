@@ -3,7 +3,10 @@ import type { Needs } from "@reefkv/storage"
 import { mapKey } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 
-/** Called once: without an argument when the archive has the commits, and otherwise with the reason why it has not. */
+/**
+ * A callback that is called once: without an argument when the commits are archived, or with the reason why the wait
+ * was abandoned.
+ */
 export type Resume = (problem?: string) => void
 
 interface Waiter {
@@ -13,18 +16,28 @@ interface Waiter {
 
 export interface Commit {
   readonly startTs: bigint
-  /** The `mapKey` of its keys, ascending. If they are not known, it counts as a change of every key. */
+  /**
+   * The commit's keys as sorted `mapKey` strings. Undefined if they are unknown: the commit then counts as changing
+   * every key.
+   */
   readonly names: ReadonlyArray<string> | undefined
-  /** It is "running" until the store answers, and "unknown" if that answer leaves the outcome open. */
+  /**
+   * The commit timestamp. It is "running" until the store answers, and "unknown" if the answer leaves the outcome open.
+   */
   ts: bigint | "running" | "unknown"
   readonly waiters: Array<Waiter>
 }
 
-/** The replies of calls that have timed out stay until the archive answers. */
+/**
+ * The maximum number of waiting replies. A bound is needed because a reply stays here even after its call has timed
+ * out.
+ */
 const waitersMax = 131_072
 
 export class Unarchived {
-  /** By their start timestamps. No commit is added while the writer fails. */
+  /**
+   * The commits by start timestamp. The map is bounded because no commit is added while the backup writer is failing.
+   */
   readonly commits = new Map<bigint, Commit>()
   private readonly byKey = new Map<string | undefined, Set<Commit>>()
   private readonly waiters = new Set<Waiter>()
@@ -37,7 +50,7 @@ export class Unarchived {
     return commit
   }
 
-  /** The archive has the commit, or it has not happened. */
+  /** Removes a commit that is now archived or has failed, and releases the replies that waited only for it. */
   remove(commit: Commit): void {
     this.commits.delete(commit.startTs)
     for (const name of commit.names ?? [undefined]) {
@@ -47,7 +60,10 @@ export class Unarchived {
     for (const waiter of commit.waiters) if (--waiter.left === 0 && this.waiters.delete(waiter)) waiter.resume()
   }
 
-  /** The commits that a reply about these keys can show at `readTs`. A request that names no keys can show all. */
+  /**
+   * Returns the commits that a read of these keys or ranges at `readTs` may reveal. A request that names no keys may
+   * reveal any commit.
+   */
   shownBy({ isWholeRegion, keys, ranges }: Omit<Needs, "right">, readTs: bigint): ReadonlyArray<Commit> {
     if (this.commits.size === 0) return []
     const isOfAll = isWholeRegion === true || (keys ?? ranges) === undefined
@@ -64,7 +80,7 @@ export class Unarchived {
     return [...found].filter(({ startTs }) => startTs < readTs)
   }
 
-  /** `commits` must not be empty. */
+  /** Calls `resume` when all `commits` are archived. The list must not be empty. */
   wait(commits: ReadonlyArray<Commit>, resume: Resume): void {
     if (this.waiters.size >= waitersMax) this.endWaits(`${waitersMax} replies wait for it`)
     const waiter = { left: commits.length, resume }
