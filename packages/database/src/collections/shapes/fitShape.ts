@@ -1,4 +1,7 @@
-/** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
+/**
+ * Compares a definition with the collection's stored shape. It decides whether the definition may use the collection,
+ * and what the definition's first write must add to the shape.
+ */
 
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
 import { indexNameWith, isLiteralInShape, optionsOfIndex, stepsOf } from "@reefkv/format/internal"
@@ -25,18 +28,27 @@ import { twinOf } from "./twinIndex.ts"
 
 export type { AnyCollection }
 
-/** An index of a definition. `migrations` is the oldest version in which its fields have the values of the newest. */
+/**
+ * An index that a definition declares. `migrations` is the oldest schema version from which on no migration changes the
+ * index's fields.
+ */
 export interface Need extends Freshness, IndexKind {
   readonly defaults: ReadonlyArray<FieldDefault>
 }
 
-/** What a definition needs of the shape. `defaults` also has the generated ones of fields without an index. */
+/**
+ * What a definition requires of the shape: its indexes, and the defaults of its indexed fields. `defaults` also
+ * includes the generated defaults of fields without an index.
+ */
 export interface Demands {
   readonly needs: ReadonlyArray<Need>
   readonly defaults: ReadonlyArray<FieldDefault & Pick<Freshness, "migrations">>
 }
 
-/** The first call takes more microtasks than later ones. So simulated processes must not share the results, or a seed would not repeat. */
+/**
+ * Caches the demands of each definition, separately for each simulated process. The first call takes more microtasks
+ * than a cached call, so a shared cache would make the run of a seed irreproducible.
+ */
 const demandsByProcess = new WeakMap<LocalProcess, WeakMap<AnyCollection, Promise<Demands>>>()
 
 export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
@@ -65,7 +77,7 @@ export const needsOf = async (definition: AnyCollection): Promise<ReadonlyArray<
 export const defaultsAt = (version: number, { defaults }: Demands): ReadonlyArray<FieldDefault> =>
   defaults.filter(({ migrations }) => migrations <= version)
 
-/** The default of one of the need's fields, under the name that the field has in the stored index. */
+/** Returns the default of one of the index's fields, renamed to the name that the field has in the stored index. */
 export const asStored = (own: FieldDefault, need: Need, index: string): FieldDefault => ({
   ...own,
   field: fieldsOf(index)[fieldsOf(need.field).indexOf(own.field)] ?? own.field
@@ -87,7 +99,10 @@ export const checkFit = (stored: StoredShape, definition: AnyCollection): void =
   if (stored.migrations > migrations.length) throw newerVersion(stored.migrations, migrations.length, { collection })
 }
 
-/** Without the indexes that were dropped, and those on fields that the written form does not have yet. */
+/**
+ * Returns the declared indexes that should exist now. Dropped indexes are left out, and so are indexes on fields that
+ * the written version does not have yet.
+ */
 export const dueIn = (shape: StoredShape, all: ReadonlyArray<Need>): ReadonlyArray<Need> =>
   all.filter((need) => need.migrations <= writtenVersionOf(shape) && !isDroppedIn(shape, need))
 
@@ -96,13 +111,19 @@ export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
   return migrations >= need.migrations && (hasDefault || !need.hasDefault)
 }
 
-/** Whether searches can use the stored index with the name of the need, whichever kind it has. */
+/**
+ * Returns whether searches can use the stored index that has the declared index's name, whether or not the stored index
+ * is unique.
+ */
 const isReadyIn = (shape: StoredShape, need: Need): boolean =>
   indexIn(shape, need.field)?.state === "whole" &&
   isFreshIn(shape, need) &&
   need.defaults.every((own) => isSearchableIn(shape, own))
 
-/** The names of the index's fields in an older version. Undefined unless they have the same values there. */
+/**
+ * Returns the names that the index's fields have in an older version. Returns undefined if a migration since then may
+ * change their values.
+ */
 const olderFieldsOf = (migrations: Migrations, need: Need, version: number): ReadonlyArray<string> | undefined => {
   const fields = fieldsOf(need.field).map((field) => {
     const first = stepsOf(field)?.[0] ?? field
@@ -111,7 +132,7 @@ const olderFieldsOf = (migrations: Migrations, need: Need, version: number): Rea
   return fields.every((field) => field !== undefined) ? fields : undefined
 }
 
-/** How searches can get an index that waits for `upgrade` sooner. */
+/** Returns advice on how to get an index sooner that would otherwise be built only by `upgrade`. */
 export const adviceBeforeUpgrade = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string => {
   const written = Math.max(writtenVersionOf(shape), oldestVersionOf(migrations))
   const older = olderFieldsOf(migrations, need, written)
@@ -121,7 +142,10 @@ export const adviceBeforeUpgrade = (shape: StoredShape, { migrations }: AnyColle
   return `If migration ${changing + 1} does not change its value, name it in keeps or renames`
 }
 
-/** The name of the stored index that a search can use. While an old form is written, that can be the index of a renamed field. */
+/**
+ * Returns the name of the stored index that a search can use, if there is one. While rows are written in an older
+ * version, this can be the index on a field's old name.
+ */
 export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string | undefined => {
   if (isReadyIn(shape, need)) return need.field
   const isOneForm = shape.upgradingFrom === undefined && shape.downgradingTo === undefined
@@ -143,7 +167,10 @@ export const isComplete = (shape: StoredShape, demands: Demands): boolean =>
       isReadyIn(shape, need) && (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
   )
 
-/** A new collection has the oldest form that the definition can write, so that an older program can come back. */
+/**
+ * Returns the shape of a new collection. It has the oldest version that the definition can write, so that a rollback to
+ * an older program stays possible.
+ */
 export const firstShapeOf = (definition: AnyCollection, demands: Demands): StoredShape => {
   const migrations = oldestVersionOf(definition.migrations)
   const defaulted = defaultsAt(migrations, demands).map((own) => firstDefaulted(own, migrations))
@@ -165,7 +192,10 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
   }
 }
 
-/** What must change before the definition writes, or undefined. Nothing is ever taken away: another version may need it. */
+/**
+ * Returns the changes that the shape needs before the definition can write, or undefined if it needs none. Nothing is
+ * ever removed, because another version of the program may need it.
+ */
 export const additionsTo = (
   stored: StoredShape,
   definition: AnyCollection,
@@ -196,7 +226,10 @@ export const withAdded = (
   literal: [...(shape.literal ?? []), ...literalsFor(definition, added)]
 })
 
-/** Throws KvError if one of the indexes names what a row cannot have. */
+/**
+ * Validates the added indexes, and returns their fields that are literal property names although they look like paths.
+ * Throws KvError if an index names a field that no row can have.
+ */
 const literalsFor = (definition: AnyCollection, added: ReadonlyArray<IndexKind>): ReadonlyArray<string> => {
   const names = added.map(({ field }) => field)
   checkAddedIndexes(definition, names)

@@ -1,4 +1,7 @@
-/** The fields whose gaps a definition needs listed, and what that adds to the shape; see gaps.ts in `@reefkv/format`. */
+/**
+ * Finds the fields of a definition whose gaps must be listed, and records these fields in the shape. A gap is a row
+ * that lacks a field for which a read supplies a default. See gaps.ts in `@reefkv/format`.
+ */
 
 import {
   type ConstantDefault,
@@ -17,7 +20,10 @@ import { fieldsOf } from "../definitions/indexEntries.ts"
 import { type StoredShape, writtenVersionOf } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
 
-/** A default that tosses a coin looks constant in so many calls once in 65,536 times. */
+/**
+ * How often a default is called to find out whether it is constant. A default with two equally likely values is
+ * mistaken for a constant once in 65,536 times.
+ */
 const callsMax = 16
 
 interface Tried extends ValueSource {
@@ -25,7 +31,7 @@ interface Tried extends ValueSource {
   readonly isGenerated?: boolean
 }
 
-/** The values of the field, or undefined if the row has another structure than its path. */
+/** Returns the values of the field or path in the row, or undefined if the row's structure does not fit the path. */
 export const valuesOf = (row: unknown, field: string): ReadonlyArray<unknown> | undefined =>
   orElse(() => valuesAt(row, field, stepsOf(field)), undefined)
 
@@ -36,7 +42,7 @@ export const valuesFrom = ({ steps, value }: ConstantDefault, field: string): Re
     field
   ) ?? []
 
-/** Those of the indexed fields that a read can fill, and all fields with a generated default. */
+/** Returns the defaults of the indexed fields that a read can fill in, and of all fields with a generated default. */
 export const fieldDefaultsOf = async (
   schema: Schema,
   indexed: ReadonlyArray<string>
@@ -63,12 +69,14 @@ const defaultOf = (field: string, all: ReadonlyArray<Tried>): FieldDefault | und
   const found = all.filter((source) => {
     const { isConditional, isGenerated, make, steps, value } = source
     if (!isOnPath(source, path) && !isEqual(steps, [field])) return false
-    // A read keeps what is stored, so only the transform of a parent can add the field.
+    // A read keeps stored values as they are, so a transform can add the field only if it applies to an enclosing
+    // object.
     if (make === undefined) return steps.length < path.length
     return isGenerated || isConditional || valuesFrom({ steps, value }, field).length > 0
   })
   if (found.length === 0) return undefined
-  // The names leave out those of the fields, so that they stay valid after a renaming.
+  // Name each source by its kind and depth, and not by field names, so that the names stay valid after a field is
+  // renamed.
   const names = found.map(({ make, steps }) => `${make === undefined ? "transform" : "default"} ${steps.length}`)
   const sources = names.map((name, i) => `${name}.${names.slice(0, i).filter((one) => one === name).length}`)
   const without = { field, sources, constants: [] }
@@ -88,20 +96,29 @@ type Sources = Pick<DefaultedField, "sources">
 export const covers = (one: Sources, other: Sources): boolean =>
   other.sources.every((source) => one.sources.includes(source))
 
-/** Whether each row that lacks the field is listed, if the definition could give it a value. */
+/**
+ * Returns whether the gap list is complete for this default: each row that lacks the field, and could get a value from
+ * the definition, is listed.
+ */
 export const isListedIn = (shape: StoredShape, own: FieldDefault): boolean => {
   const stored = defaultedIn(shape, own.field)
   return stored?.isListed === true && covers(stored, own)
 }
 
-/** An index that an older package has filled with the default stays in use while its gaps are listed for the first time. */
+/**
+ * Returns whether an index on this defaulted field can be searched. An index that an older ReefKV release has filled
+ * with the default stays in use while its gaps are listed for the first time.
+ */
 export const isSearchableIn = (shape: StoredShape, own: FieldDefault): boolean => {
   const stored = defaultedIn(shape, own.field)
   if (stored === undefined) return shape.listsGaps !== true
   return covers(stored, own) && (stored.isListed || !stored.isLate)
 }
 
-/** Whether a program without the default may run an older package, which lists no gaps. */
+/**
+ * Returns whether the field may have unlisted gaps, because a program without the default may be running an older
+ * ReefKV release, which lists no gaps.
+ */
 export const mayHaveUnlisted = (shape: StoredShape, { field, kind }: FieldDefault): boolean => {
   const stored = defaultedIn(shape, field)
   return shape.listsGaps !== true && stored?.isLate === true && (kind !== "transformed" || stored.isComputed)
@@ -114,7 +131,7 @@ export const firstDefaulted = (own: FieldDefault, version: number): DefaultedFie
   return { field, sources, isListed: true, isLate: false, version, constants, isComputed: needsSchema(own) }
 }
 
-/** The shape's `defaulted` with these fields, or undefined if it has them. */
+/** Returns the shape's `defaulted` extended by these defaults, or undefined if it already covers them. */
 export const defaultedWith = (
   shape: StoredShape,
   due: ReadonlyArray<FieldDefault>

@@ -1,4 +1,7 @@
-/** References in stored shapes. The child's shape has them, and the parent's shape has the names of its children. */
+/**
+ * Reads and adds the references in stored shapes. The child's shape lists its references, and the parent's shape lists
+ * the names of its child collections.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { errorIn } from "../../common/errors.ts"
 import {
@@ -33,7 +36,10 @@ export const hasReference = ({ references = [] }: StoredShape, wanted: StoredRef
     (one) => isSameReference(one, wanted) && one.migrations >= wanted.migrations && (one.isInKey || !wanted.isInKey)
   )
 
-/** The checks see only stored values, so a read must not supply a parent. */
+/**
+ * Throws if a field of a reference gets its value from a default or a transform. The reference checks see only stored
+ * values, so they would miss a parent key that a read supplies.
+ */
 export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defaults }: Demands): void => {
   for (const { stored } of references) {
     const found = stored.isInKey ? undefined : defaults.find(({ field }) => stored.fields.includes(field))
@@ -44,8 +50,9 @@ export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defau
 }
 
 /**
- * Call it before rows are written in a later version. The checks see only stored values, so they follow a migration of a
- * reference's field only if the definition declares that reference.
+ * Throws if a migration up to `version` may change the fields of a stored reference that the definition does not
+ * declare. The reference checks see only stored values, and could not follow such a migration. Must be called before
+ * rows are written in a later version.
  */
 export const refuseLostReferences = (shape: StoredShape, definition: AnyCollection, version: number): void => {
   const { migrations, name, references = [] } = definition
@@ -57,7 +64,9 @@ export const refuseLostReferences = (shape: StoredShape, definition: AnyCollecti
   }
 }
 
-/** Adds what the shapes of the child and its parents lack. A parent without a shape gets its first one. */
+/**
+ * Adds the references to the shapes of the child and its parents. If a parent has no shape yet, its shape is created.
+ */
 export const addReferences = async (
   txn: KvTransaction,
   definition: AnyCollection,
@@ -81,7 +90,10 @@ export const addReferences = async (
   }
 }
 
-/** The indexes that have the children of a parent in one range, or will when they are filled. */
+/**
+ * Returns the indexes in which the children of one parent form one range, including indexes that are still being
+ * filled.
+ */
 const indexesFor = (shape: StoredShape, { fields }: StoredReference): ReadonlyArray<StoredIndex> =>
   indexesIn(shape).filter((index) => serves(index.field, fields) && !isDroppedIn(shape, index))
 
@@ -92,7 +104,10 @@ export const readyIndexesFor = (shape: StoredShape, reference: StoredReference):
       state === "whole" && isFreshIn(shape, { field, migrations: reference.migrations, hasDefault: false })
   )
 
-/** The references that would lose their last index. One that is still being filled cannot replace a ready one. */
+/**
+ * Returns the references that would lose their last usable index. An index that is still being filled cannot replace a
+ * ready index.
+ */
 export const referencesNeeding = (
   shape: StoredShape,
   isRemoved: (index: StoredIndex) => boolean

@@ -1,7 +1,8 @@
 /**
- * A plain index becomes unique by a second, unique index on the same fields: its twin. The plain one stays and serves the searches, so a
- * program that declares it plain goes on working. The twin's name repeats the first field, which no definition can do. Released programs
- * take it for an ordinary index on several fields, and keep it as they write.
+ * A plain index is made unique by adding a second, unique index on the same fields, called its twin. The plain index
+ * stays and serves the searches, so a program that declares it as plain continues to work. The twin's name repeats the
+ * first field, which no definition can do. Earlier releases treat the twin as an ordinary index on several fields, and
+ * maintain it when they write.
  */
 import { indexNameWith, optionsOfIndex } from "@reefkv/format/internal"
 import { fieldsOf } from "../definitions/indexEntries.ts"
@@ -11,7 +12,10 @@ export const twinOf = (name: string): string => {
   return indexNameWith([...fields, ...fields.slice(0, 1)], optionsOfIndex(name))
 }
 
-/** The name by which definitions know a stored index. */
+/**
+ * Returns the name under which a definition declares a stored index. For a twin, that is the name of the original
+ * index.
+ */
 export const declaredNameOf = (name: string): string => {
   const [first = name, ...others] = fieldsOf(name)
   if (others.pop() !== first) return name

@@ -4,7 +4,10 @@ import { CollectionError } from "../../common/errors.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 
-/** Other errors are returned as they are. */
+/**
+ * Adds advice to a `taken` error of a unique index that the definition does not declare. Other errors are returned
+ * unchanged.
+ */
 export const explainIndexError = (error: unknown, { name: collection, unique }: AnyCollection): unknown => {
   if (!(error instanceof CollectionError) || error.reason !== "taken" || error.collection !== collection) return error
   const { field, key, message, position } = error

@@ -1,7 +1,8 @@
 /**
- * The option `groupCommit`. The update that holds the write permit, the leader, also runs the updates that wait directly behind it.
- * These followers keep their positions in the queue. So if the leader fails and has written nothing, each goes on with its own time
- * limit.
+ * Implements the option `groupCommit`. The update that is first in a row's write queue, the leader, also runs the
+ * updates that wait directly behind it, the followers, in its own transaction. The followers keep their positions in
+ * the queue. If the leader fails without having written anything, each follower therefore runs by itself, with its own
+ * timeout.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
@@ -19,12 +20,15 @@ import type { Body } from "../writes/RowWriter.ts"
 import { explainIndexError } from "./explainIndexError.ts"
 
 export const followersMax = 255
-/** After this time the leader commits without the remaining followers. An asynchronous schema may even be waiting for the leader. */
+/**
+ * After this time the leader commits without the remaining followers. The wait must be bounded, because a follower's
+ * asynchronous schema may itself be waiting for the leader.
+ */
 export const followersMsMax = 100
 
 const updates = new WeakMap<Uint8Array, { readonly definition: AnyCollection; readonly body: Body<unknown> }>()
 
-/** `transact` runs a body in a transaction of its own. */
+/** Returns the function that starts an update as the leader of a group. `transact` runs a body in a new transaction. */
 export const withGroupCommit = <A>(
   writes: WriteQueue,
   definition: AnyCollection,
@@ -32,7 +36,8 @@ export const withGroupCommit = <A>(
   body: Body<A>,
   transact: (permit: WritePermit, body: Body<A>) => Promise<A>
 ): Start<A> => {
-  // Such a call may wait for a lock of the calling transaction, and other callers must not fail with it.
+  // A call from inside another transaction joins no group. It may wait for a lock of that transaction, and other
+  // callers must not fail because of that.
   if (isInsideTransaction()) return (permit) => transact(permit, body)
   const inContext = process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot()
   updates.set(packed, { definition, body: (...given) => inContext(body, ...given) })
@@ -40,7 +45,7 @@ export const withGroupCommit = <A>(
     const outcomes = new Map<QueuePosition, () => unknown>()
     const lead: Body<A> = async (txn, shape) => {
       outcomes.clear()
-      // They are chosen before the first read, so that the snapshot is not older than any of the calls.
+      // Choose the followers before the first read, so that the snapshot is not older than any of their calls.
       const followers = permit.position?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
       const result = await inContext(body, txn, shape)
       if (followers.length === 0) return result
@@ -66,7 +71,7 @@ export const withGroupCommit = <A>(
       return result
     } catch (error) {
       const reason = error instanceof KvError && outcomes.size > 0 ? error.reason : undefined
-      // The value of a follower may have exceeded a limit.
+      // Retry without the followers, because the value of a follower may have exceeded a limit.
       if (reason === "refused" || reason === "invalid-argument") return transact(permit, body)
       if (reason === "undetermined")
         for (const position of outcomes.keys()) position.outcome = () => Promise.reject(error)
@@ -75,7 +80,7 @@ export const withGroupCommit = <A>(
   }
 }
 
-/** Keeps a follower's writes out of the transaction until it has succeeded. */
+/** Buffers a follower's writes, so that they reach the transaction only if the follower succeeds. */
 const staged = (txn: KvTransaction): { readonly store: RowStore; readonly apply: () => void } => {
   const written = new Map<string, { readonly key: Uint8Array; readonly value?: Uint8Array }>()
   const store: RowStore = {

@@ -35,7 +35,7 @@ const findOptions = ["cursor", "limit", "offset", "reverse", "sort", "where"]
 const rangeOptions = [...findOptions, "from", "startsWith", "to"].sort()
 const prefixOptions = [...rangeOptions, "prefix"].sort()
 
-/** The cursor of a sorted list is not for the query that finds its rows. */
+/** Returns the cursor for the underlying query. A sorted list passes none, because its cursor belongs to the sort. */
 const cursorIn = (options: Pick<FindOptions, "cursor">): unknown => (isSorted(options) ? undefined : options.cursor)
 
 type Listing = keyof Lists<Key, unknown, unknown>
@@ -47,7 +47,10 @@ interface Lists<K extends Key, O, Result> {
   listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O> & SortOptions<K, O>): Result
 }
 
-/** `writesOf` returns further methods for each list. */
+/**
+ * Builds the reading methods of a table. If `writesOf` is given, it returns the writing methods that are added to each
+ * list.
+ */
 export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writes extends object = object>(
   access: ReadAccess,
   definition: Collection<K, I, O, F>,
@@ -115,7 +118,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         await checking
       }
       const reading = read(reader, packed)
-      // Each `await` would cost a part of the time that the read takes.
+      // Await only a real promise, because an `await` is expensive compared with a synchronous read.
       const { reader: view, value: bytes } = reading instanceof Promise ? await reading : reading
       if (bytes === undefined) return undefined
       if (meter !== undefined) meter.rowsRead += 1
@@ -176,7 +179,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       const search = searchOf(definition, fields, options, options.reverse)
       return listed(queryByIndex(shapes, search, cursorIn(options)), options)
     },
-    // It stands last, because V8 adds the properties after a computed name one by one.
+    // Keep this property last, because V8 adds the properties after a computed name one by one, which is slower.
     [copySource]: source
   }
 }

@@ -29,11 +29,12 @@ export const transactionAccess = (
 ): TransactionAccess => {
   attachMeter(txn, meter)
   const calls = new CallOrder(onLateWrite)
-  // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
-  // which reads the row and its index entries first.
+  // Run all writes one at a time. The writes that a schema makes bypass `calls`, but must not overlap with another
+  // write either, because a write first reads the row and its index entries.
   const alone = makeSequence()
   const slices = new TimeSlices()
-  // V8 puts a function literal that is assigned to a property into the old generation, where it retains the transaction.
+  // Use `Object.assign`, because V8 allocates a function literal that is assigned to a property in the old generation,
+  // where it would retain the transaction.
   const reader = Object.assign(() => txn, {
     newestNow: (key: Uint8Array) => {
       calls.onRead()
@@ -63,7 +64,10 @@ export const transactionAccess = (
   }
 }
 
-/** For the rows of a queue. Their writes are steps of a call such as `send`, which the program has started earlier. */
+/**
+ * Returns the access for the rows of a queue. Their writes are never reported as late, because they are steps of a call
+ * such as `send`, which the program has started earlier.
+ */
 export const forQueueRows = (access: TransactionAccess): TransactionAccess => ({
   ...access,
   inOrder: (_space, _claim, start) => access.calls.run(() => start(permit))

@@ -1,4 +1,4 @@
-/** Changes of the rows of a collection. */
+/** Watches the changes of a collection's rows. */
 import { checkSignal, endedBy } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
@@ -28,7 +28,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
   }
   const range = tuplesWith(start)
   const changes = store.watch({ ...range, signal, ...(since === undefined ? {} : { since }) })
-  // The collection's types hold for everything that was written through it.
+  // The casts to `K` and `O` are safe, because the collection's types hold for everything that was written through it.
   const changeOf = async (
     packed: Uint8Array,
     value: Uint8Array | undefined,
@@ -54,12 +54,13 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
           const { key, revision, value } = next.value
           return { done: false, value: await changeOf(key, value, revision) }
         } catch (error) {
-          // A loop does not call `return` after an error, and a further `next` would skip the change that could not be read.
+          // End the watch here. A `for await` loop does not call `return` after an error, and a further `next` would
+          // skip the change that could not be read.
           await iterator.return?.()
           throw error
         }
       },
-      // Not a generator, whose `return` would wait for the next change.
+      // The iterator is written by hand, because the `return` of a generator would wait for the next change.
       return: async () => {
         await iterator.return?.()
         return { done: true, value: undefined }

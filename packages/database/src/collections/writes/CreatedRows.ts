@@ -38,7 +38,8 @@ export class CreatedRows {
         if (checking !== undefined)
           pending.push(checking.catch((error) => Promise.reject(withPosition(name, error, index))))
       } catch (error) {
-        // The call reports one error. The rejections of other rows must not count as unhandled.
+        // Only one error is reported, so handle the possible rejections of the other rows, which would otherwise be
+        // unhandled.
         void Promise.allSettled(pending)
         throw withPosition(name, error, index)
       }
@@ -46,7 +47,7 @@ export class CreatedRows {
     return pending.length === 0 ? undefined : Promise.all(pending)
   }
 
-  /** Returns a promise only if the schema is asynchronous. */
+  /** Validates and stores the input at `index`. Returns a promise only if the schema is asynchronous. */
   check(index: number, input: unknown, generated?: string | number): void | Promise<void> {
     const row = keyedRow(this.creation.writer, this.putting, input)
     return row instanceof Promise
@@ -54,14 +55,14 @@ export class CreatedRows {
       : this.set(index, row, generated)
   }
 
-  /** Takes over a row that is checked already, and returns it. */
+  /** Copies an already validated row from another instance, and returns the row. */
   copy(index: number, { rows, values }: CreatedRows): KeyedRow {
     const row = { ...rows.slice(index, index + 1)[0]!, output: values[index] }
     this.set(index, row)
     return row
   }
 
-  /** Returns the stored values. */
+  /** Inserts the rows, and returns their stored values. */
   async insert(txn: KvTransaction, shape: Shape, insertAll = insertRows): Promise<Array<unknown>> {
     const { creation, rows, values } = this
     const { ttlMs, writer } = creation
@@ -84,15 +85,18 @@ export class CreatedRows {
     }
   }
 
-  /** Finds the row by the error's key. Inputs can share a key, so it skips the rows before `first`, which have passed. */
+  /**
+   * Adds the position of the offending input to an error, by looking up the error's key. Several inputs can have the
+   * same key, so the search skips the rows before `first`, which were inserted without error.
+   */
   private located(error: unknown, first: number): unknown {
     const { name } = this.creation.writer.definition
     if (!isErrorOf(name, error)) return error
-    // The error of a key that is too long for a TTL does not repeat the key.
+    // The error about a key that is too long for a TTL has no `key`, so it is attributed to the current row.
     if (error.key === undefined)
       return error.reason === "invalid-key" && first >= 0 ? withPosition(name, error, first) : error
     const packed = packKey(error.key)
-    // References are checked after the last row.
+    // Search all rows for `missing-parent`, because references are checked only after the last row.
     const from = error.reason === "missing-parent" ? 0 : first
     const position = [...this.rows.keys()].findIndex((key, at) => at >= from && equalBytes(key, packed))
     return position < 0 ? error : withPosition(name, error, position)
