@@ -1,10 +1,12 @@
 /**
- * The ranges that KvDeleteRange and UnsafeDestroyRange have deleted on this store. Such a deletion leaves no versions, so the feed
- * cannot send it as rows. Instead it refuses a client whose position is older than the deletion.
+ * Records the ranges that KvDeleteRange and UnsafeDestroyRange have deleted on this store. Such a deletion leaves no
+ * versions, so the change feed cannot send it as rows. Instead the feed refuses a client whose position is older than
+ * the deletion.
  *
- * A deletion has no timestamp of its own, so the store takes one after it has applied the deletion. A snapshot at a later timestamp
- * shows the deletion. Followers keep this record too, because they may lead when the client comes back. For the same reason a region's
- * snapshot carries one range that covers the region's deletions, with the newest of their timestamps.
+ * A deletion has no timestamp of its own, so the store takes one after it has applied the deletion. A read at any later
+ * timestamp sees the deletion. Followers keep this record too, because one of them may be the leader when the client
+ * reconnects. For the same reason, a region's Raft snapshot carries one range that covers the region's deletions, with
+ * the newest of their timestamps.
  */
 import type { RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
@@ -21,16 +23,25 @@ import { Effect, Schedule } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 
-/** Beyond this number, the two oldest ranges become one that covers both. That can refuse more clients, but never fewer. */
+/**
+ * The maximum number of recorded ranges. Beyond it, the two oldest ranges are merged into one that covers both. Merging
+ * can make the feed refuse more clients, but never fewer.
+ */
 export const deletedRangesMax = 256
-/** How long the answer to a deletion waits for its timestamp, and the pause before the store asks again. */
+/**
+ * How long the reply to a deletion waits for the deletion's timestamp. It is also the interval between retries of the
+ * timestamp request.
+ */
 const timestampMsMax = 1_000
 const recordKey = new TextEncoder().encode("store/deleted-ranges")
 
 interface Deletion extends KeyRange {
-  /** Undefined until the scheduler has answered. */
+  /** The deletion's timestamp, which is undefined until the scheduler has answered. */
   ts: bigint | undefined
-  /** Readers see the deletion. A timestamp from before that would let a snapshot with the deleted keys pass as current. */
+  /**
+   * True once readers see the deletion. The timestamp must not be taken earlier, or a read at a later timestamp could
+   * still see the deleted keys.
+   */
   isVisible: boolean
 }
 
@@ -57,10 +68,16 @@ const decode = (record: Uint8Array): Array<Deletion> =>
     isVisible: true
   }))
 
-/** Giving the record up ends all watches and leaves a gap in a continuous backup, so a failed read is repeated first. */
+/**
+ * The pauses between retries of a failed read of the record. Giving up on the record would end all watches and leave a
+ * gap in a continuous backup.
+ */
 const rereadPausesMs = [10, 100, 400, 1_500, 3_000, 5_000, 10_000, 10_000]
 
-/** Without the record, any range may have been deleted until now. */
+/**
+ * Creates a deletion of all keys. It replaces a record that cannot be read, because any range may then have been
+ * deleted.
+ */
 const ofEverything = (isVisible: boolean): Deletion => ({
   start: new Uint8Array(0),
   end: new Uint8Array(0),
@@ -68,7 +85,7 @@ const ofEverything = (isVisible: boolean): Deletion => ({
   isVisible
 })
 
-/** Undefined after a failed read. */
+/** Loads the record. Returns undefined after a read failure that may be transient. */
 const load = (engine: EngineService): Array<Deletion> | undefined => {
   try {
     const record = engine.latest.get("raft", recordKey)
@@ -81,7 +98,10 @@ const load = (engine: EngineService): Array<Deletion> | undefined => {
   }
 }
 
-/** A deletion without a timestamp will get one above all others. */
+/**
+ * Compares deletions by timestamp. A deletion without a timestamp counts as newer, because it will get a timestamp
+ * above all existing ones.
+ */
 const isNewer = ({ ts }: Deletion, than: Deletion): boolean =>
   than.ts !== undefined && (ts === undefined || ts > than.ts)
 
@@ -94,23 +114,27 @@ const covering = (older: Deletion, newer: Deletion): Deletion => ({
 
 export class DeletedRanges implements RegionObserver, WriteObserver {
   private readonly parts: DeletedRangesParts
-  /** In the order of their timestamps. */
+  /** The deletions, sorted by timestamp. */
   private readonly deletions: Array<Deletion>
-  /** Defined while a deletion has no timestamp. */
+  /** The replies that wait for timestamps. The set exists only while some deletion has no timestamp. */
   private waiting: Set<() => void> | undefined
   private hasUnwritten = false
 
   constructor(parts: DeletedRangesParts) {
     this.parts = parts
     const stored = load(parts.engine)
-    // While this one has no timestamp, clients are asked to come back later.
+    // A placeholder for the case that the record could not be read. While it has no timestamp, clients are told to
+    // retry later.
     const unread = ofEverything(false)
     this.deletions = stored ?? [unread]
     if (stored === undefined) parts.fork(this.readAgain(unread))
     else if (stored.some(({ ts }) => ts === undefined)) this.startDating()
   }
 
-  /** Replaces `unread` by the record. A new deletion overwrites the record, so `unread` must stay in that case. */
+  /**
+   * Retries reading the record, and replaces the placeholder `unread` with it. If a new deletion has overwritten the
+   * record meanwhile, the placeholder must stay.
+   */
   private readAgain(unread: Deletion): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       let stored: Array<Deletion> | undefined
@@ -133,7 +157,10 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
     return found.some(({ ts }) => ts === undefined) ? "not-known-yet" : "intact"
   }
 
-  /** Delays the answer to a deletion until it has its timestamp. Then a watch that starts after the answer is not refused. */
+  /**
+   * Delays the reply to a deletion until the deletion has its timestamp, so that a watch that starts after the reply is
+   * not refused.
+   */
   whenDated(answer: () => void): void {
     const { waiting } = this
     if (waiting === undefined) {
@@ -147,7 +174,7 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
 
   readonly onApply = (regionId: RegionId, writes: ReadonlyArray<WriteCommand>, batch?: WriteBatch): void => {
     for (const write of writes) {
-      // Only the write family has what transactions have committed.
+      // Only deletions in the `write` column family matter, because it holds the commit records.
       if (write.type !== "deleteRange" || write.cf !== "write") continue
       const end = write.end.length > 0 ? write.end : (this.parts.regionEnd(regionId) ?? write.end)
       const deletion = {
@@ -182,7 +209,7 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
   }
 
   onDeletedRange({ end, start, ts }: raft_serverpb.DeletedRange, batch: WriteBatch): void {
-    // The keys are views into the received message.
+    // Copy the keys, because they are views into the received message.
     const range = { start: Uint8Array.from(start), end: Uint8Array.from(end) }
     this.add({ ...range, ts: ts === 0n ? undefined : ts, isVisible: true }, batch)
     if (ts === 0n) this.startDating()
@@ -199,7 +226,7 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
   private startDating(): void {
     if (this.waiting !== undefined) return
     this.waiting = new Set()
-    // The work must not run within an iteration of the store's loop.
+    // Yield first, because this work must not run within an iteration of the store's loop.
     this.parts.fork(Effect.andThen(Effect.yieldNow, this.date()))
   }
 
@@ -222,7 +249,8 @@ export class DeletedRanges implements RegionObserver, WriteObserver {
   private save(): Effect.Effect<void> {
     const batch = new WriteBatch()
     batch.put("raft", recordKey, encode(this.deletions))
-    // If this write is lost, the next start takes a later timestamp. The store's next write reports a failed disk.
+    // Ignore a failure. If this write is lost, the store takes a later timestamp after its next start. A failed disk is
+    // reported by the store's next write.
     return Effect.ignore(this.parts.engine.write(batch, { sync: true }))
   }
 }

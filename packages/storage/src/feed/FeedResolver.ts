@@ -11,7 +11,7 @@ import type { FeedStream, Registration } from "./FeedStream.ts"
 
 const idleMs = 1_000
 const idleWhileAskingMs = 10_000
-/** Between two rounds, while regions change all the time. */
+/** The pause between two rounds of resolving, which applies while regions change continuously. */
 const roundGapMs = 5
 /** A region is resolved again after this time, if a client waits and nothing else happens there. */
 const retryMs = 50
@@ -25,7 +25,7 @@ export interface FeedResolverParts {
   readonly monotonicMs: () => number
   readonly fork: Fork
   readonly regions: ReadonlyMap<RegionId, { readonly registrations: ReadonlySet<Registration> }>
-  /** Calls `run` when the rows of all commits that readers see now are on their way. */
+  /** Calls `run` once the rows of all commits that are visible now have been queued for the clients. */
   readonly whenSent: (run: () => void) => void
 }
 
@@ -33,11 +33,14 @@ export class FeedResolver {
   private readonly parts: FeedResolverParts
   private readonly due = new Set<RegionId>()
   private readonly retrying = new Set<RegionId>()
-  /** Regions whose read has outlasted its round. */
+  /** The regions whose read from an earlier round is still running. */
   private readonly slow = new Set<RegionId>()
-  /** Regions that may have locks. A client that dies after its prewrite can have committed, and no row tells a watch to wait for it. */
+  /**
+   * The regions that may have locks. They are checked periodically, because a client that crashes after its prewrite
+   * may have committed, and no row makes a watch ask for that commit.
+   */
   private readonly locked = new Set<RegionId>()
-  /** Streams in `resolveFor`. */
+  /** The streams for which `resolveFor` is running. */
   private readonly offering = new Set<FeedStream>()
   private isResolving = false
   private isIdling = false
@@ -53,12 +56,15 @@ export class FeedResolver {
     this.parts.fork(this.rounds)
   }
 
-  /** The region is resolved at each interval until its locks are gone, which finds the expired ones. */
+  /**
+   * Marks a region as having locks. It is then resolved periodically until the locks are gone, which also finds expired
+   * locks.
+   */
   onLocked(regionId: RegionId): void {
     this.locked.add(regionId)
   }
 
-  /** From now on idle regions are resolved at intervals, as long as there are any. */
+  /** Starts the loop that periodically resolves idle regions. The loop runs while any region is watched. */
   startIdling(): void {
     if (this.isIdling) return
     this.isIdling = true
@@ -80,8 +86,9 @@ export class FeedResolver {
   })
 
   /**
-   * Resolves the regions for which a client waits with a timestamp that it has from the scheduler, which this store may not reach.
-   * Other clients do not get the result: they would lose changes if the timestamp were wrong.
+   * Resolves the regions for which a client is waiting, at a timestamp that this client has supplied. That works even
+   * if this store cannot reach the scheduler. Other clients do not get the result, because they would lose changes if
+   * the timestamp were wrong.
    */
   resolveFor(stream: FeedStream, ts: bigint): void {
     if (this.offering.has(stream)) return
@@ -98,7 +105,10 @@ export class FeedResolver {
     })
   }
 
-  /** A region without a quorum answers only after seconds. Its read then goes on alone, so that it delays no other region. */
+  /**
+   * Resolves one region. A region without a quorum answers only after seconds, so a slow read continues in the
+   * background instead of delaying other regions.
+   */
   private readonly resolve = Effect.fnUntraced(
     { self: this },
     function* (regionId: RegionId, ts: bigint, only: FeedStream | undefined) {
@@ -108,9 +118,10 @@ export class FeedResolver {
         [...(watched?.registrations ?? [])].filter((one) => this.isDue(one)).map(({ range }) => range)
       const read = Effect.map(this.parts.resolved.resolve(regionId, ts, ranges), (resolved) => {
         if (resolved !== undefined && resolved.ts < ts) this.onLocked(regionId)
-        // The region may have become due while it was left out.
+        // Retry a slow region, because it may have become due again while later rounds skipped it.
         if (this.slow.delete(regionId)) this.later(regionId)
-        // A merge ends all registrations of the region. The result must not reach later ones, whose range may have more locks.
+        // Discard the result if the registrations were replaced meanwhile, as after a merge. The range of the new
+        // registrations may contain more locks.
         if (resolved === undefined || this.parts.regions.get(regionId) !== watched) this.later(regionId)
         else this.parts.whenSent(() => this.onResolved(regionId, resolved, only))
       })

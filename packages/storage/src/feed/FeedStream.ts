@@ -1,16 +1,19 @@
 /**
- * One client's stream of the change feed: its registrations, and the events that wait for room in the connection.
+ * One client's stream of the change feed: its registrations, and the events that are queued until the connection can
+ * take them.
  *
- * A registration has one region, and one request id of the client:
+ * A registration is identified by a region and a request id of the client. Its phases are:
  *
  *   register ─▶ scanning ──INITIALIZED──▶ live ──region error, congestion or deregister──▶ over
  *
- * A client that asks for each resolved timestamp cannot use rows before the next one. It gets the first rows after a resolved
- * timestamp at once, so it knows that it must ask. Further rows are held until another kind of event follows or they fill a message,
- * because a message for each commit would cost both sides more than the rows do.
+ * An on-demand client asks for each resolved timestamp, and cannot use rows until it gets the next one. The first rows
+ * after a resolved timestamp are sent to it immediately, so that it knows that it must ask. Further rows are held back
+ * until another kind of event follows or they fill a message, because a message for each commit would cost both sides
+ * more than the rows do.
  *
- * A client that reads too slowly loses registrations (`congested`) instead of filling this store's memory. It registers again,
- * from the last resolved timestamp, and gets the rest from the data. Source: tikv `components/cdc/src/{channel,delegate}.rs`.
+ * If a client reads too slowly, its registrations end with `congested`, so that it cannot fill this store's memory. The
+ * client registers again from its last resolved timestamp, and the initial scan supplies what it missed. Source: tikv
+ * `components/cdc/src/{channel,delegate}.rs`.
  */
 
 import { cdcpb, type errorpb, type KeyRange, type metapb, type RegionId, regionError } from "@reefkv/wire"
@@ -18,14 +21,22 @@ import { codeOfText } from "@reefkv/wire/internal"
 import type { ReplyAccount } from "@reefkv/wire/internal/replies"
 import { bytesOf, type RowForm } from "./changes.ts"
 
-/** Bytes of rows that wait for one client. */
+/** The maximum size of the rows that are queued for one client. */
 export const waitingBytesMax = 8 * 1_048_576
-/** A scan pauses above it, so that the rest is left for new changes. */
+/**
+ * An initial scan pauses while more bytes than this are queued, so that the rest of the queue is left for new changes.
+ */
 const scanBytesMax = 2 * 1_048_576
 const messageBytesMax = 1_048_576
-/** Rows are not held beyond this size. It is below `scanBytesMax`, so held rows cannot stop a scan. */
+/**
+ * The maximum size of the rows that are held back for an on-demand client. It is below `scanBytesMax`, so that held
+ * rows cannot stall a scan.
+ */
 export const heldBytesMax = 128 * 1_024
-/** Events that wait for one client. They have a bound of their own, because most have no rows. */
+/**
+ * The maximum number of events that are queued for one client. The limit on bytes is not enough, because most events
+ * have no rows.
+ */
 const waitingEventsMax = 65_536
 
 const { ChangeDataEvent, Event, Event_Entries, Event_LogType, Event_Row } = cdcpb
@@ -35,15 +46,18 @@ export interface Registration {
   readonly regionId: RegionId
   readonly requestId: number
   readonly version: number
-  /** In stored form. */
+  /** The watched range, in stored form. */
   readonly range: KeyRange
   readonly sinceTs: bigint
   readonly form: RowForm
-  /** See DeletedRanges.ts. */
+  /** True if the client wants an error when keys of its range are removed by a range deletion. See DeletedRanges.ts. */
   readonly wantsRangeDeletions: boolean
-  /** The positions that the client has returned. Undefined if it wants none. */
+  /**
+   * The Raft log positions that the client received earlier and has sent back with this registration. It is undefined
+   * if the client wants no positions.
+   */
   readonly seen?: ReadonlyArray<metapb.LogPosition> | undefined
-  /** The region's current position, once the registration gets its writes. */
+  /** Returns the region's current log position. It is set once the registration receives the region's writes. */
   position?: (() => metapb.LogPosition | undefined) | undefined
   /** The index of the last position that the client got. */
   sentIndex?: number | undefined
@@ -52,44 +66,56 @@ export interface Registration {
   resolvedTs: bigint
   /** The client waits until this timestamp is resolved. */
   owedTs: bigint
-  /** When it gets a resolved timestamp also without a change. */
+  /** The time at which the client is due a resolved timestamp even if nothing has changed. */
   idleDueMs: number
 }
 
 export const isOver = ({ phase }: Registration): boolean => phase === "over"
 
 export interface FeedOutput {
-  /** False: there is no room for more now; `writable` must be called later. */
+  /**
+   * Sends a message. Returns false to apply backpressure, and the output must then call `writable` when it can take
+   * more.
+   */
   write(message: cdcpb.ChangeDataEvent): boolean
   /** Ends the stream. */
   fail(why: string): void
-  /** Counts the events that wait, if they go to a socket. */
+  /** Accounts for the memory of the queued events, if they go to a socket. */
   readonly account?: ReplyAccount | undefined
 }
 
 interface Waiting {
-  /** Made when it is sent, because a store's loop that ends a registration cannot look at other regions. */
+  /**
+   * The event, or a function that builds it when it is sent. An error is built late because the store's loop cannot
+   * look at other regions while it ends a registration.
+   */
   readonly event: cdcpb.Event | (() => cdcpb.Event)
   readonly bytes: number
 }
 
 export class FeedStream {
   readonly registrations = new Map<string, Registration>()
-  /** The client says when it waits for a timestamp, so idle regions need few. See ChangeFeed.ts. */
+  /**
+   * True if the client announces when it waits for a resolved timestamp, so that idle regions can be resolved less
+   * often. See ChangeFeed.ts.
+   */
   isAsking = false
-  /** The client gets no resolved timestamp after a commit unless it asks for one. */
+  /** True if the client gets a resolved timestamp after a commit only when it asks for one. */
   isOnDemand = false
   private readonly output: FeedOutput
   private readonly onEvent: (stream: FeedStream) => void
   private waiting: Array<Waiting> = []
   private waitingBytes = 0
   private hasRoom = true
-  /** The client is on demand, and its last event had rows. */
+  /** True if further rows are held back, because the client is on demand and its last event had rows. */
   private isHolding = false
   private waitingScans: Array<() => void> = []
   private isClosed = false
 
-  /** `onEvent`: `flush` must be called in a later event-loop tick. */
+  /**
+   * `onEvent` is called when there are events to send. It must arrange for `flush` to be called in a later event-loop
+   * tick.
+   */
   constructor(output: FeedOutput, onEvent: (stream: FeedStream) => void) {
     this.output = output
     this.onEvent = onEvent
@@ -110,7 +136,7 @@ export class FeedStream {
     if (entries.length === 0 || registration.phase === "over") return
     let bytes = 0
     for (const row of entries) bytes += bytesOf(row)
-    // Held rows are no sign of a slow client.
+    // Rows that this stream holds back on purpose do not mean that the client is slow.
     const isBehind = this.waitingBytes > (this.isHolding ? heldBytesMax : 0)
     if (isBehind && (this.waitingBytes + bytes > waitingBytesMax || this.isShortOfMemory)) {
       const { regionId } = registration
@@ -131,7 +157,7 @@ export class FeedStream {
     this.pushWithPosition(registration, { case: "resolvedTs", value: ts }, false)
   }
 
-  /** Does nothing if the registration is over. */
+  /** Ends a registration, and sends the error to the client. Does nothing if the registration is already over. */
   end(registration: Registration, error: () => cdcpb.Error): void {
     if (registration.phase === "over") return
     this.drop(registration)
@@ -145,7 +171,7 @@ export class FeedStream {
     })
   }
 
-  /** Without an answer. */
+  /** Ends a registration without sending anything to the client. */
   drop(registration: Registration): void {
     registration.phase = "over"
     this.registrations.delete(idOf(registration))
@@ -175,7 +201,7 @@ export class FeedStream {
     this.flush()
   }
 
-  /** Calls `resume` when a scan may add rows: at once, or later. */
+  /** Calls `resume`, synchronously or later, once the queue is short enough for a scan to add rows. */
   onRoom(resume: () => void): void {
     if (this.hasRoomForScan) resume()
     else this.waitingScans.push(resume)
@@ -188,11 +214,14 @@ export class FeedStream {
     this.count(-this.waitingBytes)
   }
 
-  /** The client is behind, and has used up its share of the process's memory for replies. */
+  /** True if the client is behind, and has used up its share of the process's memory for replies. */
   private get isShortOfMemory(): boolean {
     return !this.hasRoom && this.waitingBytes > heldBytesMax && this.output.account?.isOverShare === true
   }
-  /** A scan pauses while its rows would be refused for lack of memory. */
+  /**
+   * True if a scan may add rows. It must pause while the queue is long, or while its rows would be refused for lack of
+   * memory.
+   */
   private get hasRoomForScan(): boolean {
     return this.waitingBytes <= scanBytesMax && !this.isShortOfMemory
   }
@@ -208,7 +237,8 @@ export class FeedStream {
     const { regionId, requestId, sentIndex } = registration
     const current = registration.position?.()
     registration.sentIndex = current?.index
-    // One commit resolves all regions of a watch, and most of them have not changed.
+    // Omit an unchanged position. One commit triggers resolved timestamps for all regions of a watch, and most of those
+    // regions have not changed.
     const position = current?.index === sentIndex ? undefined : current
     this.enqueue({ event: Event.create({ regionId, requestId, event, position, historyKept }), bytes: 0 })
   }
@@ -234,9 +264,13 @@ export class FeedStream {
 const idOf = ({ regionId, requestId }: { readonly regionId: RegionId; readonly requestId: number }): string =>
   `${regionId} ${requestId}`
 
-/** The errors of this protocol are few. After any other, the client looks for the region again. Source: tikv `cdc/src/errors.rs`. */
+/**
+ * Converts a region error to an error of the change feed. That protocol has few errors, so all others become
+ * RegionNotFound, which makes the client look up the region again. Source: tikv `cdc/src/errors.rs`.
+ */
 export const feedErrorOf = (regionId: RegionId, error: errorpb.Error): cdcpb.Error => {
-  // Of the feed's errors only ServerIsBusy has a text. A client that does not know this one waits and asks again.
+  // Report damage as ServerIsBusy, which is the only error of the feed that carries a text. A client that does not
+  // recognize the text backs off and retries.
   const { epochNotMatch, notLeader, serverIsBusy } =
     codeOfText(error.message) === "damaged" ? regionError.serverIsBusy(error.message) : error
   const isOther = epochNotMatch === undefined && notLeader === undefined && serverIsBusy === undefined

@@ -23,9 +23,9 @@ import type { FeedResolver } from "./FeedResolver.ts"
 import { feedErrorOf, isOver, type Registration } from "./FeedStream.ts"
 import type { CommitsSince, CommitTally, RecentCommits } from "./RecentCommits.ts"
 
-/** Scans at the same time. Each has an engine snapshot. */
+/** The maximum number of concurrent scans. Each holds an engine snapshot. */
 const scansMax = 8
-/** A scan whose client has no room for so long gives its snapshot back. */
+/** A scan is aborted, and releases its snapshot, if its client's queue stays full for this long. */
 const scanPatienceMs = 5_000
 
 export interface InitialScansParts {
@@ -47,16 +47,16 @@ export interface InitialScansParts {
 interface Attached {
   readonly view: ReadView
   readonly region: metapb.Region
-  /** The commits that the view should have. */
+  /** Tallies the commits that a complete scan of the view must find (RecentCommits.ts). */
   readonly commitsSince: CommitsSince | undefined
-  /** The region has provably kept all positions that the client has returned. */
+  /** True if the region's log provably still contains all positions that the client has sent back. */
   readonly isKept: boolean
 }
 
 export class InitialScans {
   private readonly parts: InitialScansParts
   private readonly scans = Semaphore.makeUnsafe(scansMax)
-  /** How to close the snapshots of the scans that are under way. */
+  /** The Effect that closes the snapshot, for each scan in progress. */
   private readonly snapshots = new Map<Registration, Effect.Effect<void>>()
 
   constructor(parts: InitialScansParts) {
@@ -94,7 +94,8 @@ export class InitialScans {
       const header = { regionId, epoch: epoch ?? { confVer: 0, version: 0 }, peer: undefined, term: 0, deadlineMs: 0 }
       const checked = yield* router.readEffect({ header, keys: [], replicaRead: false }, () => undefined)
       if (checked !== undefined) return toErrorpb(checked)
-      // After that read, this store has applied every deletion that was answered. Later ones end the registration.
+      // The read above guarantees that this store has applied every acknowledged range deletion. A later deletion will
+      // end the registration.
       const history = registration.wantsRangeDeletions ? this.parts.deletedRanges.since(sinceTs, range) : "intact"
       if (history !== "intact") {
         const error = history === "deleted" ? { rangeDeleted: { regionId } } : { congested: { regionId } }
@@ -126,7 +127,8 @@ export class InitialScans {
         )
         if (failure !== undefined) return failure
       }
-      // Backups and SQL copies read on demand. They use no row before the next resolved timestamp.
+      // Verify the digests for on-demand clients, such as backups and SQL copies. It is not too late after sending the
+      // rows, because these clients use no row before the next resolved timestamp.
       if (stream.isOnDemand && this.parts.rowChecks.canCheck) {
         const failure = yield* this.checkScan(regionId, scan, () => attached.commitsSince?.(sinceTs, clipped))
         if (failure !== undefined) return failure
@@ -139,7 +141,7 @@ export class InitialScans {
     }
   )
 
-  /** Returns an error if the scan may have missed a commit because of a mismatch. */
+  /** Verifies the digests of the scanned rows. Returns an error if a mismatch may have made the scan miss a commit. */
   private checkScan(
     regionId: RegionId,
     scan: ChangeScan,
@@ -154,7 +156,10 @@ export class InitialScans {
     })
   }
 
-  /** From now on the registration gets the region's writes. The snapshot has all before them. */
+  /**
+   * Takes a snapshot, and subscribes the registration to the region's writes. The snapshot contains exactly the writes
+   * that precede the subscription.
+   */
   private attach(registration: Registration): Attached | errorpb.Error {
     const { regionId, seen, sinceTs, version } = registration
     const status = this.parts.router.region(regionId)
@@ -164,7 +169,7 @@ export class InitialScans {
     const history = seen && this.parts.router.history?.(regionId)
     const verdicts = history && seen?.map((one) => history.judge(one, this.parts.ledAt(regionId, sinceTs)))
     if (verdicts?.includes("lost")) this.parts.end(registration, () => cdcpb.Error.create({ historyLost: true }))
-    // The client, or the storage, can also have closed meanwhile.
+    // Stop if the registration has ended, or if the client or the storage has closed meanwhile.
     if (isOver(registration) || !this.snapshots.has(registration)) return regionError.regionNotFound(regionId)
     const snapshot = snapshotNow(this.parts.engine)
     if (snapshot === undefined) return regionError.serverIsBusy("the store cannot take a snapshot")

@@ -1,10 +1,12 @@
 /**
- * The keys of the newest commits that this store has applied. They let a continuous backup go on when the region's only copy has a
- * mismatch. Its writer registers again after each start and each split, and needs the commits since its position. A scan of damaged
- * rows can miss some, but it is complete if it has found exactly the commits that are noted here.
+ * Remembers the keys of the newest commits that this store has applied, so that a continuous backup can continue when a
+ * region's only copy has a digest mismatch. The backup's writer registers again after each restart and each split, and
+ * needs the commits since its position. A scan of damaged rows can miss commits, but the scan is known to be complete
+ * if it has found exactly the commits that are remembered here.
  *
- * That needs proof that no earlier commit is after the writer's position. So each batch with commits also stores the highest commit
- * timestamp, in the record `store/newest-commit`. Releases up to 0.6 do not update it, but the scan then finds their commits.
+ * That also requires proof that no commit from before the store's start is later than the writer's position. So each
+ * batch with commits also stores the highest commit timestamp, in the record `store/newest-commit`. Releases up to 0.6
+ * do not update that record, but the scan then finds their commits.
  */
 import type { RegionChange, RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import type { EngineService, WriteBatch } from "@reefkv/engine"
@@ -23,12 +25,15 @@ import {
 import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import { isStoredChange } from "../mvcc/WriteRecord.ts"
 
-/** The store keeps the chunk that it fills, and the one before. A chunk holds about 25,000 keys of a usual length. */
+/**
+ * The size of a chunk, which holds about 25,000 keys of typical length. The store keeps the current chunk and the
+ * previous one.
+ */
 export const chunkBytes = 1_048_576
 const lengthBytes = 4
 const recordKey = new TextEncoder().encode("store/newest-commit")
 
-/** A set of versioned keys, which can be compared with another one. */
+/** A count and an order-independent hash of versioned keys, for comparing two sets of commits. */
 export class CommitTally {
   private count = 0
   private sum = 0
@@ -43,14 +48,14 @@ export class CommitTally {
   }
 }
 
-/** Versioned keys, each after its length. Bytes are only appended. */
+/** An append-only buffer of versioned keys, each preceded by its length. */
 interface Chunk {
   readonly bytes: Buffer
   used: number
   newestTs: bigint
 }
 
-/** The commits in a range after a timestamp. Undefined if the store does not know all of them. */
+/** Tallies the commits in a range after a timestamp. Returns undefined if the store does not remember all of them. */
 export type CommitsSince = (sinceTs: bigint, range: KeyRange) => CommitTally | undefined
 
 const load = (engine: EngineService): bigint | undefined => {
@@ -63,7 +68,9 @@ const load = (engine: EngineService): bigint | undefined => {
   }
 }
 
-/** Writes the timestamp of a versioned key in big-endian form. The key has its complement. */
+/**
+ * Copies the timestamp of a versioned key into `record`, in big-endian form. The key stores it with all bits inverted.
+ */
 const fillRecord = (record: Uint8Array, versioned: Uint8Array): void => {
   const start = versioned.length - TIMESTAMP_BYTES
   for (let at = 0; at < TIMESTAMP_BYTES; at++) record[at] = ~versioned[start + at]!
@@ -73,7 +80,10 @@ export class RecentCommits implements RegionObserver, WriteObserver {
   private readonly storeId: StoreId
   private filling: Chunk | undefined
   private full: Chunk | undefined
-  /** The chunks have every commit after this timestamp. It is undefined until the next commit if the store cannot know. */
+  /**
+   * The chunks contain every commit after this timestamp. If the store cannot know such a timestamp, it is undefined
+   * until the next commit.
+   */
   private floorTs: bigint | undefined
   private newestTs: bigint
   /** The last batch with commits, and the value of its record. */
@@ -86,19 +96,23 @@ export class RecentCommits implements RegionObserver, WriteObserver {
     this.newestTs = this.floorTs ?? 0n
   }
 
-  /** True if no commit is after `sinceTs`. The record alone cannot prove that, because a restore does not write it. */
+  /**
+   * Returns true if there is certainly no commit after `sinceTs`. That also requires `sinceTs` to be after
+   * `startLimitMs`, because a restore adds commits without updating the stored record.
+   */
   hasNoneSince(sinceTs: bigint, startLimitMs = Number.POSITIVE_INFINITY): boolean {
     return physicalMsOf(sinceTs) > startLimitMs && sinceTs >= this.newestTs
   }
 
-  /** What the store knows at this moment. Later commits do not change the result. */
+  /** Returns a function that tallies the commits known at this moment. Later commits do not affect it. */
   capture(): CommitsSince {
     const { floorTs } = this
     const chunks = [this.full, this.filling].flatMap((chunk) => (chunk ? [chunk.bytes.subarray(0, chunk.used)] : []))
     return (sinceTs, { end, start }) => {
       if (floorTs === undefined || sinceTs < floorTs) return undefined
       const tally = new CommitTally()
-      // A commit record is written again if another transaction is rolled back at its timestamp.
+      // Skip duplicates. A commit record is written a second time if another transaction is rolled back at its
+      // timestamp.
       const seen = new Set<string>()
       for (const bytes of chunks) {
         for (let at = 0; at < bytes.length; ) {
@@ -123,7 +137,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
       if (key.length <= TIMESTAMP_BYTES || !isStoredChange(write.value)) continue
       const { filling } = this
       const chunk = this.add(key)
-      // The keys of one commit share their timestamp.
+      // Decode the timestamp only once for consecutive keys of the same commit.
       if (chunk === filling && previous !== undefined && haveSameTimestamp(previous, key)) continue
       previous = key
       const ts = timestampOf(key)
@@ -135,7 +149,8 @@ export class RecentCommits implements RegionObserver, WriteObserver {
     if (newest === undefined) return
     this.floorTs ??= this.newestTs
     if (batch === undefined) return
-    // A memtable keeps every put. So a batch gets one, whose value changes until the batch is written.
+    // Add only one put to each batch, because a memtable keeps every put. Its value is updated in place until the batch
+    // is written.
     if (batch !== this.batch) {
       this.batch = batch
       this.record = new Uint8Array(TIMESTAMP_BYTES)
@@ -146,7 +161,10 @@ export class RecentCommits implements RegionObserver, WriteObserver {
 
   readonly onWritten = (): void => {}
 
-  /** A snapshot brings commits that this store has not applied. Only a region with another voter can have sent one. */
+  /**
+   * Resets `floorTs` if a Raft snapshot may have brought commits that this store has not applied itself. A newly
+   * created replica can only have received a snapshot if its region has another voter.
+   */
   readonly onChange = (change: RegionChange): void => {
     if (change.type !== "created" && change.type !== "replaced") return
     const isOtherVoter = ({ role, storeId }: metapb.Peer) =>

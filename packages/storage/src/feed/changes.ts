@@ -1,6 +1,7 @@
 /**
- * What writes of transactions mean for readers of the change feed. A write in the lock family can be a prewrite, one in the write
- * family the end of a transaction on a key. All other writes change no data that a transaction can read.
+ * Translates applied writes into the rows of the change feed. A put in the `lock` column family can be a prewrite. A
+ * put in the `write` column family is the commit or rollback of a key. No other write changes data that a transaction
+ * can read.
  *
  * Source: tikv `components/cdc/src/delegate.rs` (`decode_lock`, `decode_write`).
  */
@@ -22,16 +23,22 @@ export type Change =
       readonly key: Uint8Array
       readonly write: WriteRecord
       readonly commitTs: bigint
-      /** The reader gets no prewrite of this transaction: there was none, it was before the scan, or the reader wants none. */
+      /**
+       * True if the row must be complete in itself, because the client gets no prewrite for it: there was none, it came
+       * before the scan, or the client wants none.
+       */
       readonly isWhole: boolean
-      /** A long value, if the same log entry has stored it. That saves a read after a commit in one phase. */
+      /** The long value, if the same log entry stored it. This saves a read after a one-phase commit. */
       readonly value: Uint8Array | undefined
     }
   | { readonly type: "rollback"; readonly key: Uint8Array; readonly startTs: bigint }
 
 /** What a reader of the feed wants. */
 export interface RowForm {
-  /** Only commits, each with its value. Otherwise also prewrites and rollbacks, and a long value is in the prewrite alone. */
+  /**
+   * If true, the client gets only commits, each with its value. Otherwise it also gets prewrites and rollbacks, and a
+   * long value is sent only with the prewrite.
+   */
   readonly commitsOnly: boolean
   readonly oldValues: boolean
 }
@@ -39,8 +46,8 @@ export interface RowForm {
 type Put = Extract<WriteCommand, { type: "put" }>
 
 /**
- * Adds the changes in the writes of one log entry to `changes`, which has those of earlier entries. `view` shows none of them yet.
- * With `commitsOnly`, no reader wants prewrites or rollbacks.
+ * Appends the changes of one log entry to `changes`, which holds the changes of earlier entries. `view` must not show
+ * any of these entries yet. If `commitsOnly` is true, prewrites and rollbacks are left out.
  */
 export const addChanges = (
   changes: Array<Change>,
@@ -63,7 +70,7 @@ export const addChanges = (
       const key = keyOfVersioned(put.key)
       if (write.type === "rollback" && !commitsOnly) changes.push({ type: "rollback", key, startTs: write.startTs })
       if (!isChange(write)) continue
-      // A commit record that is written again, because another transaction was rolled back at its timestamp.
+      // Skip a commit record that is only being rewritten because another transaction was rolled back at its timestamp.
       if (write.hasOverlappedRollback && view.get("write", put.key) !== undefined) continue
       const isWhole = commitsOnly || !(isLocked(view, key, write) || hasPrewrite(changes, earlier, key, write))
       const value = isValueOf(values[usedValues], key, write) ? values[usedValues++]?.value : undefined
@@ -72,24 +79,27 @@ export const addChanges = (
   }
 }
 
-/** Undefined for a lock that will not change the key. */
+/** Decodes a lock as a prewrite. Returns undefined if the lock will not change the key. */
 export const prewriteIn = (key: Uint8Array, bytes: Uint8Array): Change | undefined => {
   const lock = locksIn(decodeStoredLock(bytes)).find(({ type }) => type === "put" || type === "delete")
   return lock === undefined ? undefined : { type: "prewrite", key, lock }
 }
 
-/** No stored key is a prefix of another one, so the prefix and the timestamp identify the value. */
+/**
+ * Returns true if `put` stores the long value of this commit record. No stored key is a prefix of another, so comparing
+ * the prefix and the timestamp is enough.
+ */
 const isValueOf = (put: Put | undefined, key: Uint8Array, { startTs }: WriteRecord): boolean =>
   put !== undefined && startsWith(put.key, key) && timestampOf(put.key) === startTs
 
-/** False for a transaction that commits in one phase. */
+/** Returns true if the key has a prewrite lock of the record's transaction. A one-phase commit has none. */
 const isLocked = (view: ReadView, key: Uint8Array, { startTs }: WriteRecord): boolean => {
   const bytes = view.get("lock", key)
   const lock = bytes === undefined ? undefined : decodeStoredLock(bytes)
   return lock !== undefined && lock.type !== "shared" && lock.type !== "pessimistic" && lock.startTs === startTs
 }
 
-/** Looks among the first `count` changes. */
+/** Returns true if the first `count` changes include the prewrite of this commit record. */
 const hasPrewrite = (changes: ReadonlyArray<Change>, count: number, key: Uint8Array, write: WriteRecord): boolean => {
   for (let i = 0; i < count; i++) {
     const change = changes[i] as Change
@@ -98,7 +108,10 @@ const hasPrewrite = (changes: ReadonlyArray<Change>, count: number, key: Uint8Ar
   return false
 }
 
-/** Undefined if the reader does not want such rows. `reader` must show the change. */
+/**
+ * Builds the row for a change, or returns undefined if the client does not want that kind of row. The change must be
+ * visible in `reader`.
+ */
 export const rowOf = (
   reader: MvccReader,
   change: Change,
@@ -116,7 +129,7 @@ export const rowOf = (
   const value =
     !isPut || (isInPrewrite && record.shortValue === undefined) ? EMPTY : (known ?? reader.valueOf(key, record))
   const previous = oldValues && !isInPrewrite ? reader.newestPut(key, timestampBefore(change)) : undefined
-  // COMMITTED: a commit with its value, whose prewrite the reader does not know.
+  // The row type COMMITTED is a commit that includes its value, for a client that has not seen the prewrite.
   const isWhole = commitsOnly || (change.type === "commit" && change.isWhole)
   return Row.create({
     type: change.type === "prewrite" ? LogType.PREWRITE : isWhole ? LogType.COMMITTED : LogType.COMMIT,
@@ -129,12 +142,12 @@ export const rowOf = (
   })
 }
 
-/** About how much memory and bandwidth a row takes. */
+/** Estimates the bytes of memory and bandwidth that a row takes. */
 export const bytesOf = ({ key, oldValue, value }: cdcpb.Event_Row): number =>
   key.length + value.length + oldValue.length + rowBytes
 const rowBytes = 128
 
-/** A read at this timestamp finds the old value. */
+/** Returns the timestamp at which a read finds the value from before the change. */
 const timestampBefore = (change: Exclude<Change, { type: "rollback" }>): bigint =>
   change.type === "commit" ? change.commitTs - 1n : max(change.lock.startTs, change.lock.forUpdateTs)
 

@@ -1,15 +1,16 @@
 /**
- * Deletes raw values some time after their expiry, in the regions that this store leads. The deletes go through the log, so
- * all replicas stay equal.
+ * Deletes raw values some time after their expiry, in the regions that this store leads. The deletes go through the
+ * Raft log, so all replicas stay equal. One pass over all regions is called a lap:
  *
  *   at each interval: for each led region with an expired value (KnownExpiries.ts)
  *     ─▶ search some entries ─▶ latch the keys with expired values ─▶ read them again ─▶ delete ─▶ pause ─▶ search on …
  *
- * A key can be written again at any time. The sweep is exclusive (SweepPlan), so no write comes between its read and its delete.
+ * A key can be written again at any time. The sweep is exclusive (SweepPlan), so no write comes between its read and
+ * its delete.
  *
- * Each store judges by its own clock whether a value has expired. A value is deleted when it has expired for `expiryMarginSeconds`,
- * by the clock of this store and by that of the scheduler. So other stores do not return it any more, unless their clocks are
- * slower by more than the margin.
+ * Each store judges by its own clock whether a value has expired. A value is deleted only `expiryMarginSeconds` after
+ * its expiry, by both this store's clock and the scheduler's. By then no other store returns the value, unless its
+ * clock is behind by more than that margin.
  */
 import type { RouterService, WriteCommand } from "@reefkv/core"
 import { type ReadView, rawFamilies } from "@reefkv/engine"
@@ -35,16 +36,19 @@ import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
 import type { RegionExpiries } from "./KnownExpiries.ts"
 import type { Progress } from "./Progress.ts"
 
-/** Entries that are searched at once. */
+/** The number of entries that one step searches. */
 const entriesAtOnce = 2_048
 /** Keys that are latched at once, and deleted in one proposal. */
 const keysAtOnce = 512
-/** After each of these steps and after each region. It leaves most of the time to requests. */
+/** The pause after each step and after each region, which leaves most of the time to requests. */
 const pauseMs = 20
-/** An embedded store begins so soon after its start, when its regions have their leader. */
+/** The delay of an embedded store's first lap. By then its regions have a leader. */
 const firstLapMs = 50
 
-/** Where raw values are. In V2 transactions use the same column family, with other keys. */
+/**
+ * The column families and key ranges that hold raw values. In V2, transactions share the column family, so the range
+ * covers only raw keys.
+ */
 const places: Readonly<Record<ApiVersion, { readonly families: ReadonlyArray<DataFamily>; readonly range: KeyRange }>> =
   {
     V1: { families: [], range: { start: EMPTY, end: EMPTY } },
@@ -54,7 +58,7 @@ const places: Readonly<Record<ApiVersion, { readonly families: ReadonlyArray<Dat
   }
 
 export class ExpiredKeys {
-  /** Since the start. */
+  /** The number of values that were deleted since the store's start. */
   deleted = 0
   private readonly router: RouterService
   private readonly runner: Runner
@@ -76,7 +80,8 @@ export class ExpiredKeys {
     const firstMs = cleanAtCloseMs > 0 ? Math.max(firstLapMs, this.progress.restMs) : ttlCheckPollIntervalMs
     for (let waitMs = firstMs; ; waitMs = ttlCheckPollIntervalMs) {
       yield* Effect.sleep(Math.min(waitMs, ttlCheckPollIntervalMs))
-      // A lap takes a timestamp, for which an embedded store writes to its disk.
+      // An embedded store skips the lap if nothing can have expired, because taking the lap's timestamp would write to
+      // its disk.
       if (cleanAtCloseMs === 0 || !this.isDone || this.mayHaveExpired()) yield* this.lap(timestamp)
     }
   })
@@ -92,14 +97,14 @@ export class ExpiredKeys {
       )
   }
 
-  /** Goes on with the lap without pauses, until `endMs`. For a store that closes, after `run` has ended. */
+  /** Continues the current lap without pauses until `endMs`. A closing store calls this after `run` has ended. */
   hurry(timestamp: TakeTimestamp, endMs: number): Effect.Effect<void> {
     return this.isDone || this.progress.restMs > 0 ? Effect.void : this.lap(timestamp, endMs)
   }
 
   private readonly lap = Effect.fnUntraced({ self: this }, function* (timestamp: TakeTimestamp, endMs?: number) {
     const { config, expiries } = this.runner
-    // Without an answer nothing has expired.
+    // If the scheduler does not answer, use the time 0, at which nothing has expired.
     const schedulerMs = physicalMsOf(yield* Effect.orElseSucceed(timestamp, () => 0n))
     const nowSeconds = Math.min(this.clocks.nowSeconds(), Math.floor(schedulerMs / 1_000)) - config.expiryMarginSeconds
     if (nowSeconds <= 0) return
@@ -124,7 +129,10 @@ export class ExpiredKeys {
     yield* this.progress.endLap()
   })
 
-  /** Undefined if the region could not be searched to its end, for example because it has split. */
+  /**
+   * Deletes the expired values in a range of a region, and returns how many values it found and deleted. Returns
+   * undefined if it could not finish, for example because the region has split.
+   */
   private readonly search = Effect.fnUntraced(
     { self: this },
     function* (
@@ -147,7 +155,7 @@ export class ExpiredKeys {
           this.deleted += sweep.deleted - before.deleted
           if (!isDone) return undefined
           if (sweep.next === undefined) break
-          // Nearly all values are in the first family.
+          // Save the progress only for the first column family, which holds nearly all values.
           const wasted = sweep.values - before.values - (sweep.deleted - before.deleted)
           if (cf === families[0]) yield* this.progress.reach(sweep.next, wasted)
           if (endMs === undefined) yield* Effect.sleep(pauseMs)
@@ -170,7 +178,7 @@ export class ExpiredKeys {
   }
 }
 
-/** The sweep through one column family of a region. Each run of it is one step. */
+/** The sweep through one column family of a region. Each `sweepRegion` call with it performs one step. */
 class FamilySweep implements SweepPlan<true> {
   readonly type = "sweep"
   readonly isExclusive = true
@@ -178,7 +186,7 @@ class FamilySweep implements SweepPlan<true> {
   next: Uint8Array | undefined
   values = 0
   deleted = 0
-  /** Deletes that are proposed. The sweep goes on only after they are applied. */
+  /** The number of deletes that are proposed but not yet applied. The sweep continues only after they are applied. */
   private proposed = 0
   private readonly api: ApiVersion
   private readonly bytesMax: number

@@ -1,12 +1,15 @@
 /**
- * Deletes old versions that no read can see any more, in the regions that this store leads. The deletes go through the log, so
- * all replicas stay equal.
+ * Deletes old versions that no read can see any more, in the regions that this store leads. The deletes go through the
+ * Raft log, so all replicas stay equal.
  *
- * A search reads this store's own data, so it wakes no region unless it finds garbage. It also notes at which safe point the next
- * record becomes garbage. The region is searched again when a safe point has reached that, or a write since the search.
+ * A search reads this store's local data, so it wakes a hibernating region only if it finds garbage. It also notes the
+ * safe point at which the next record will become garbage. The region is searched again when the safe point reaches
+ * that value. If the region was written after the search, it is also searched again once the safe point passes the time
+ * of the search.
  *
- * Two lanes search, each one region after the other. The `busy` lane has the regions in which the last search was worth its cost:
- * it must keep up with clients that overwrite. The `quiet` lane has all others, and leaves most of the time to requests.
+ * Two loops, called lanes, search concurrently. Each takes its regions one after another, and one such pass is called a
+ * lap. The `busy` lane has the regions whose last search found enough garbage to be worth its cost, and must keep up
+ * with clients that overwrite keys. The `quiet` lane has all other regions, and leaves most of the time to requests.
  */
 
 import type { RegionStatus, RouterService } from "@reefkv/core"
@@ -19,32 +22,32 @@ import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { sweepBytesMax } from "../region/sizeLimits.ts"
 import type { Progress } from "./Progress.ts"
 
-/** A search is worth its cost if one of so many records is garbage. */
+/** A search is worth its cost if more than one in this many records is garbage. */
 const worthwhileShare = 8
-/** After a step its lane pauses for so many times the duration of the step. */
+/** After each step, a lane pauses for the duration of the step multiplied by this factor. */
 const pauseFactors = { busy: 0.5, quiet: 4 } as const
-/** The pause is longer by this for each record that was read in vain. */
+/** The additional pause for each record that was read without finding enough garbage. */
 const pauseMsPerWasted = 0.01
 const pauseMsMax = 200
-/** After a lap in which a search failed, for example because its region has split. */
+/** The delay before a lap is repeated because a search failed, for example after a region split. */
 const retryMs = 1_000
 
 type Lane = keyof typeof pauseFactors
 
-/** What a complete search has found out. It holds for one range of one peer. */
+/** The result of a complete search of a region. It is only valid for the same peer and epoch version. */
 interface Searched {
   readonly peerId: number
   readonly version: number
   readonly points: SafePoints
   readonly due: ReadonlyMap<number, bigint>
-  /** The state of the region and the newest timestamp when the search began. */
+  /** The region's applied index when the search began. `ts` is the newest timestamp at that time. */
   readonly appliedIndex: number
   readonly ts: bigint
   readonly lane: Lane
 }
 
 export class GarbageCollector {
-  /** Since the start: versions that were deleted, and records that were read to find them. */
+  /** Counters since the store's start: the versions that were deleted, and the records that were read to find them. */
   deleted = 0
   searchedRecords = 0
   /** True if no lap of the quiet lane is due or under way. */
@@ -64,7 +67,7 @@ export class GarbageCollector {
     this.progress = progress
     this.nowMs = nowMs
     this.points = runner.txnMemory.noSafePoints
-    // A store that begins to lead a region may find garbage that the leader before has left.
+    // Search again when this store gains a region or its leadership, because the previous leader may have left garbage.
     router.observe({
       onRole: (_, { isLeader }) => {
         this.hasNewRegions ||= isLeader
@@ -77,7 +80,10 @@ export class GarbageCollector {
   }
   private hasNewRegions = false
 
-  /** Versions below these safe points may be deleted. To be called at intervals, also if they have not changed. */
+  /**
+   * Allows the deletion of versions below these safe points. Call this periodically, even if the safe points have not
+   * changed.
+   */
   allow(points: SafePoints): void {
     if (points === this.points && !this.hasNewRegions) return
     this.points = points
@@ -98,12 +104,12 @@ export class GarbageCollector {
     }
   })
 
-  /** Goes on with the quiet lane without pauses, until `endMs`. For a store that closes, after `run` has ended. */
+  /** Continues the quiet lane without pauses until `endMs`. A closing store calls this after `run` has ended. */
   hurry(endMs: number): Effect.Effect<void> {
     return this.progress.restMs > 0 ? Effect.void : Effect.asVoid(this.lap("quiet", endMs))
   }
 
-  /** False if something was left. */
+  /** Searches each region that is due in this lane. Returns false if some part could not be searched. */
   private readonly lap = Effect.fnUntraced({ self: this }, function* (lane: Lane, endMs?: number) {
     const { points } = this
     const from = lane === "quiet" ? this.progress.position : EMPTY
@@ -125,7 +131,7 @@ export class GarbageCollector {
     return isWhole
   })
 
-  /** Undefined if the region needs no search now. */
+  /** Returns the lane that should search the region, or undefined if the region needs no search now. */
   private laneOf({ lastWriteIndex, peerId, region, role }: RegionStatus): Lane | undefined {
     if (role !== "leader" || this.searching.has(region.id)) return undefined
     const last = this.searched.get(region.id)
@@ -155,7 +161,7 @@ export class GarbageCollector {
           walk.step(view, runner.config.scanSliceEntries, sweepBytesMax(runner.config), onDamage)
         )
         if (batch === undefined) return false
-        // The latches keep out a rollback, which can read a record and write it again.
+        // Hold the keys' latches, because a concurrent rollback can read a record and write it back.
         if (batch.garbage > 0 && !(yield* runner.writeLatched(region, batch.keys, batch.writes))) return false
         this.deleted += batch.garbage
         this.searchedRecords += batch.records
@@ -173,7 +179,8 @@ export class GarbageCollector {
       const { version } = epochOf(region)
       const next = allWasted < 0 ? "busy" : "quiet"
       this.searched.set(region.id, { peerId, version, points, due: walk.due, appliedIndex, ts, lane: next })
-      // The lap for newer safe points may have passed this region meanwhile.
+      // If the safe points advanced during this search, request another lap. The lap that they triggered may have
+      // skipped this region.
       if (points !== this.points) this.wanted[next].openUnsafe()
       return true
     }

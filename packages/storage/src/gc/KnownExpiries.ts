@@ -1,19 +1,25 @@
 /**
- * What this store knows about the expiries in the regions that it leads: for each region the earliest one. It learns them
- * from a search (ExpiredKeys.ts), and after that from every write, because all writes of a region go through its leader.
+ * Tracks the earliest expiry time in each region that this store leads. The store first learns it from a search
+ * (ExpiredKeys.ts). It then updates it from every write, because all writes of a region go through its leader.
  */
 import type { RegionId } from "@reefkv/wire"
 
-/** A region is searched again at the next round if at least one of so many of its values had expired. */
+/** A region may be searched again in the next round if at least one in this many of its values had expired. */
 const worthwhileShare = 16
-/** Otherwise it is left out for twice as many rounds as before, but at most for so many. */
+/**
+ * The maximum number of rounds between two searches of a region. The gap doubles after each search that finds too few
+ * expired values.
+ */
 const roundsMax = 16
 
-/** All expiries are in seconds since the epoch. */
+/** The expiry times of one region, in seconds since the epoch. */
 export class RegionExpiries {
-  /** Infinite if no value expires, 0 if the region must be searched to know. */
+  /**
+   * The earliest expiry time in the region. It is infinite if no value expires, and 0 if it is unknown until the region
+   * is searched.
+   */
   earliest = 0
-  /** The earliest among the writes since the last search began. */
+  /** The earliest expiry time among the writes since the last search began. */
   private written = Number.POSITIVE_INFINITY
   /** The first round in which the region may be searched again. */
   fromRound = 0
@@ -24,7 +30,10 @@ export class RegionExpiries {
     if (expirySeconds < this.written) this.written = expirySeconds
   }
 
-  /** The search may miss the newest writes, because they are not applied yet. So they count once more. */
+  /**
+   * Resets `earliest` at the start of a search. It starts from the expiries of the recent writes, because the search
+   * may miss writes that are not applied yet.
+   */
   onSearch(): void {
     this.earliest = this.written
     this.written = Number.POSITIVE_INFINITY
@@ -44,13 +53,16 @@ export class RegionExpiries {
 export class KnownExpiries {
   private readonly regions = new Map<RegionId, RegionExpiries>()
 
-  /** Another store may have led the region before, and received writes. */
+  /** Forgets the region's expiries when this store's role changes, because another leader may have accepted writes. */
   onRole(regionId: RegionId, isLeader: boolean): void {
     if (isLeader) this.regions.set(regionId, new RegionExpiries())
     else this.regions.delete(regionId)
   }
 
-  /** A merge has added keys, whose writes went through another region. */
+  /**
+   * Marks the region's expiries as unknown after a merge, because the writes of the added keys went through another
+   * region.
+   */
   onGrown(regionId: RegionId): void {
     const known = this.regions.get(regionId)
     if (known === undefined) return
@@ -58,7 +70,7 @@ export class KnownExpiries {
     known.fromRound = 0
   }
 
-  /** A value that expires was received, and will perhaps be written. */
+  /** Records the expiry of a value in a write request, whether or not the write will succeed. */
   onWrite(regionId: RegionId, expirySeconds: number): void {
     this.regions.get(regionId)?.onWrite(expirySeconds)
   }

@@ -1,9 +1,10 @@
 /**
- * Ends the transactions whose locks hold back the safe point, a resolved timestamp or a rollback. Their primary key decides, as for a
- * client that meets a lock (mvcc/txnStatus.ts); it can be on another store. A transaction with live heartbeats
- * keeps its locks, until the scheduler's orders say that it has held the safe point for too long.
+ * Resolves the locks that hold back the GC safe point, a resolved timestamp or a rollback. The status at the
+ * transaction's primary key decides the outcome, as it does for a client that meets a lock (mvcc/txnStatus.ts). The
+ * primary key can be on another store. A transaction that still sends heartbeats keeps its locks, until the scheduler
+ * reports that it has held back the safe point for too long.
  *
- * Whatever fails is tried again in the next round, because the lock is still there.
+ * After a failure the lock remains, so the next round retries.
  */
 import type { RegionWithLeader, RouterService } from "@reefkv/core"
 import {
@@ -31,7 +32,10 @@ import type { LockSample } from "./ResolvedRanges.ts"
 
 export type FindRegion = (key: Uint8Array) => Effect.Effect<RegionWithLeader | undefined, unknown>
 
-/** A commit timestamp, or 0n for a rollback. Undefined: the transaction is running, or its state is not known now. */
+/**
+ * The outcome of a transaction: its commit timestamp, or 0n for a rollback. It is undefined if the transaction is
+ * running or its status is unknown.
+ */
 type End = bigint | undefined
 
 /**
@@ -45,7 +49,7 @@ interface Reply {
 }
 
 export class OldLocks {
-  /** Since the start: how often the locks of a transaction in a region were resolved. */
+  /** How often the locks of a transaction in a region were resolved since the store's start. */
   resolved = 0
   private readonly router: RouterService
   private readonly runner: Runner
@@ -59,7 +63,10 @@ export class OldLocks {
     this.findRegion = findRegion
   }
 
-  /** Resolves the transaction's locks in the region. At `TIMESTAMP_MAX` every lock has expired. */
+  /**
+   * Resolves the transaction's locks in the region if it has ended, or has expired by `currentTs`. Passing
+   * `TIMESTAMP_MAX` makes every lock count as expired.
+   */
   readonly resolve = Effect.fnUntraced(
     { self: this },
     function* (region: metapb.Region, lock: LockSample, currentTs: bigint): Effect.fn.Return<void> {
@@ -70,7 +77,10 @@ export class OldLocks {
     }
   )
 
-  /** As `resolve`, for the region of a key. Another store may lead it. False if the locks may still be there. */
+  /**
+   * Like `resolve`, but for the region that contains `key`, which another store may lead. Returns false if the locks
+   * may still exist.
+   */
   readonly resolveAt = Effect.fnUntraced(
     { self: this },
     function* (key: Uint8Array, lock: LockSample, currentTs: bigint): Effect.fn.Return<boolean> {
@@ -79,16 +89,20 @@ export class OldLocks {
     }
   )
 
-  /** Ends the transaction at its primary key, even if it is running. If `filter` excludes that key, it only looks. */
+  /**
+   * Ends the transaction at its primary key, even if it is still running, and returns its outcome. If `filter` excludes
+   * the primary key, it only reads the status.
+   */
   private end(lock: LockSample, ifLocked: IfLocked, searchMsMax: number, filter?: KeyFilter): Effect.Effect<End> {
-    // At timestamp 0 no lock has expired.
+    // Passing the timestamp 0 makes no lock count as expired, so the check changes nothing.
     const search = this.endOf(lock, filter?.(lock.primary) === false ? 0n : TIMESTAMP_MAX, false, ifLocked)
     return Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
   }
 
   /**
-   * As `end`, and resolves the transaction's locks in the region of `key`. The rollback of a commit in two phases is left to the
-   * caller's request, because such a transaction can have very many locks. `filter` is that of the caller's request.
+   * Like `end`, but also resolves the transaction's locks in the region of `key`. If a two-phase transaction was rolled
+   * back, its locks are left to the caller's request, because there can be very many. `filter` is the key filter of
+   * that request.
    */
   readonly decide = Effect.fnUntraced(
     { self: this },
@@ -139,14 +153,16 @@ export class OldLocks {
         primaryKey,
         lockTs,
         currentTs,
-        // Until the lock expires, the request that locks the primary key may still be on its way.
+        // Roll back a missing primary lock only if this lock has expired. Until then, the request that locks the
+        // primary key may still be in flight.
         rollbackIfNotExist: isExpired(lock.ttlMs),
         forceSyncCommit,
         resolvingPessimisticLock: isPessimistic,
         verifyIsPrimary: true
       })
       if (status === undefined) return undefined
-      // After a mismatch the transaction has chosen another primary key, and this pessimistic lock is a leftover.
+      // `primaryMismatch` means that the transaction has chosen another primary key, so this pessimistic lock is a
+      // leftover and can be rolled back.
       if (status.error !== undefined) return isPessimistic && status.error.primaryMismatch ? 0n : undefined
       const primary = status.lockInfo
       if (primary === undefined) return status.commitVersion
@@ -156,7 +172,10 @@ export class OldLocks {
     }
   )
 
-  /** With async commit all keys decide: if each has its lock, the transaction has committed. "twoPhases": the primary key decides. */
+  /**
+   * Determines the outcome of an async commit, which has committed if every key has its lock. Returns "twoPhases" if
+   * the primary key alone must decide.
+   */
   private readonly endOfAsyncCommit = Effect.fnUntraced(
     { self: this },
     function* (primary: kvrpcpb.LockInfo, ifLocked: IfLocked): Effect.fn.Return<End | "twoPhases"> {
@@ -169,7 +188,7 @@ export class OldLocks {
         if (keys[0] !== first) return undefined
         const reply = yield* this.send(place, kvCheckSecondaryLocks, { keys, startVersion: primary.lockVersion })
         if (reply === undefined || reply.error !== undefined) return undefined
-        // Without locks the reply has the end of the transaction.
+        // A reply without locks contains the transaction's outcome.
         if (reply.locks.length === 0) return reply.commitTs
         for (const { minCommitTs, useAsyncCommit } of reply.locks) {
           if (!useAsyncCommit) isInTwoPhases = true
@@ -182,8 +201,9 @@ export class OldLocks {
   )
 
   /**
-   * The client's rollback can arrive at any time, and begins at the primary key. So the commit begins there too, and the first of
-   * the two decides. Otherwise a secondary key could be committed while the primary key is rolled back.
+   * Commits the primary key of an async commit, and returns the outcome that is then recorded there. The client's
+   * rollback can arrive at any time, and it begins at the primary key. The commit must begin there too, so that
+   * whichever comes first decides. Otherwise a secondary key could be committed while the primary key is rolled back.
    */
   private readonly commitPrimary = Effect.fnUntraced(
     { self: this },
@@ -207,7 +227,10 @@ export class OldLocks {
       : Effect.orElseSucceed(this.findRegion(stored), () => undefined)
   }
 
-  /** Undefined after a region error too. */
+  /**
+   * Runs a command on the region's leader, which may be another store. Returns undefined after any failure to reach it,
+   * including a region error.
+   */
   private send<Request extends CommandRequest, Response extends Reply>(
     place: RegionWithLeader | undefined,
     command: Command<Request, Response>,
@@ -226,7 +249,7 @@ export class OldLocks {
     })
     const request = command.method.request.create({ ...fields, context })
     if (filter !== undefined) {
-      // Another store would not get the filter.
+      // Give up if the leader is on another store, because a key filter cannot be sent with a request.
       if (peer.storeId !== this.router.storeId()) return Effect.succeed(undefined)
       setKeyFilter(request, filter)
     }

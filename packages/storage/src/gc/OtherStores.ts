@@ -8,7 +8,10 @@ export type UnaryMethod<Request, Response> = Method<Request, Response> & {
 }
 
 export interface OtherStores {
-  /** Undefined: there was no answer within a short time. The next round of the work calls again. */
+  /**
+   * Calls a method on a store. Returns undefined if no response arrives within a short timeout. The background work
+   * retries in its next round.
+   */
   call<Request, Response>(
     storeId: StoreId,
     method: UnaryMethod<Request, Response>,

@@ -6,7 +6,10 @@ import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** The delay of the first pass after a restart, per live record that the last pass scanned: several times the cost of that scan. */
+/**
+ * How long the first pass after a restart is delayed for each live record that the last pass scanned. It is several
+ * times the cost of scanning a record.
+ */
 const restMsPerRecord = 0.1
 const restMsMax = 3_600_000
 const restBytes = 8
@@ -74,7 +77,8 @@ export class Progress {
     record.set(this.position, restBytes)
     const batch = new WriteBatch()
     batch.put("raft", this.key, record)
-    // If this write fails, some keys are only scanned twice. The store's next write reports the failed disk.
+    // Ignore a failure, which only means that some keys are scanned twice. The store's next write reports a failed
+    // disk.
     return Effect.ignore(this.engine.write(batch, { sync: false }))
   }
 }

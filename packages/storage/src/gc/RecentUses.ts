@@ -1,10 +1,10 @@
 /**
- * The oldest timestamps at which clients have read lately. Clients do not say when a snapshot ends, so its timestamp holds the safe
- * point for one life time after each read.
+ * Tracks the oldest timestamps at which clients have read recently. Clients do not announce the end of a snapshot, so
+ * its timestamp holds back the GC safe point for one GC life time after each read.
  */
 import type { pdpb } from "@reefkv/wire"
 
-/** The life time is divided into so many periods, and the oldest timestamp of each is kept. */
+/** The GC life time is divided into this many periods, and only the oldest timestamp of each period is kept. */
 const periodsPerLife = 8
 
 interface Period {
@@ -16,7 +16,10 @@ interface Period {
 export class RecentUses {
   private periods: Array<Period> = []
 
-  /** `ts`: the oldest one since the last call. Returns what holds the safe point now. */
+  /**
+   * Records `ts`, the oldest timestamp that was read since the last call. Returns the timestamps that hold back the
+   * safe point now.
+   */
   note(ts: bigint | undefined, nowMs: number, lifeMs: number): Array<pdpb.TimestampUse> {
     const last = this.periods.at(-1)
     if (ts !== undefined && (last === undefined || nowMs - last.beganMs >= lifeMs / periodsPerLife)) {
