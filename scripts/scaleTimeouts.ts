@@ -2,7 +2,7 @@
  * Applies `TEST_TIME_SCALE` to the timeouts that tests and hooks name themselves, which take precedence over
  * `--timeout`.
  */
-import * as bunTest from "bun:test"
+import type * as bunTest from "bun:test"
 import { scaled } from "../packages/process/src/testing/deadlines.ts"
 
 type Callable = (...args: ReadonlyArray<unknown>) => unknown
@@ -25,12 +25,11 @@ const scaling = (value: unknown, owner?: unknown): unknown =>
       })
     : value
 
-export const scaleTimeouts = (): void => {
-  const real = { ...bunTest }
+/** The exports of `bun:test` that take a timeout, with that timeout scaled. */
+export const withScaledTimeouts = (real: typeof bunTest): Readonly<Record<string, unknown>> => {
   const names = ["test", "it", "beforeAll", "beforeEach", "afterAll", "afterEach"] as const
-  void real.mock.module("bun:test", () => ({
-    ...real,
+  return {
     ...Object.fromEntries(names.map((name) => [name, scaling(real[name])])),
     setDefaultTimeout: (ms: number) => real.setDefaultTimeout(scaled(ms))
-  }))
+  }
 }

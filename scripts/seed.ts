@@ -3,19 +3,25 @@
  * tested. `bun run hunt` sets a new one.
  */
 
+import * as bunTest from "bun:test"
 import { devNull } from "node:os"
 import fc from "fast-check"
 import { timeScale } from "../packages/process/src/testing/deadlines.ts"
-import { scaleTimeouts } from "./scaleTimeouts.ts"
-import { refuseErrorsOfBrokenCode } from "./strictErrors.ts"
+import { withScaledTimeouts } from "./scaleTimeouts.ts"
+import { strictExpect } from "./strictErrors.ts"
 import { seedOr } from "./testSeed.ts"
 
 fc.configureGlobal({ seed: seedOr(20261226) })
 
-if (timeScale !== 1) scaleTimeouts()
-refuseErrorsOfBrokenCode()
+const real = { ...bunTest }
+void real.mock.module("bun:test", () => ({
+  ...real,
+  ...(timeScale !== 1 && withScaledTimeouts(real)),
+  expect: strictExpect(real.expect)
+}))
 
-// `expect().rejects` waits in a nested event loop, which can sleep until the test times out unless a timer wakes it.
+// On Bun 1.4, `expect().rejects` waits in a nested event loop, which can sleep until the test times out unless a timer
+// wakes it.
 const wakeUpMs = 100
 if (process.env["BUN_GC_TIMER_DISABLE"] !== undefined) setInterval(() => {}, wakeUpMs).unref()
 

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { setImmediate as nextTurn } from "node:timers/promises"
 import { testSources } from "./seeds.ts"
 
 const engine = {}
@@ -21,11 +22,27 @@ test.each([
   const message = messageOf(call)
   expect(message.includes("splitKeys")).toBe(true)
   expect(messageOf(() => expect(call).toThrow("splitKeys"))).toInclude(refusal)
-  expect(messageOf(() => expect(async () => call()).toThrow(/splitKeys/))).toInclude(refusal)
+  const throwingLater = async () => await expect(async () => call()).toThrow(/splitKeys/)
+  expect(await throwingLater().catch((error) => error.message)).toInclude(refusal)
   expect(messageOf(() => expect(message).toContain("splitKeys"))).toInclude(refusal)
   expect(messageOf(() => expect(message).toMatch(/splitKeys/))).toInclude(refusal)
   const rejecting = async () => await expect(Promise.resolve().then(call)).rejects.toThrow("splitKeys")
   expect(await rejecting().catch((error) => error.message)).toInclude(refusal)
+  const resolving = async () => await expect(nextTurn(message)).resolves.toContain("splitKeys")
+  expect(await resolving().catch((error) => error.message)).toInclude(refusal)
+})
+
+test("an awaited matcher waits for a promise that is still pending", async () => {
+  const steps = []
+  const failLater = async () => {
+    steps.push(await nextTurn("failed"))
+    throw new Error("late")
+  }
+  await expect(failLater()).rejects.toThrow("late")
+  expect(steps).toEqual(["failed"])
+  await expect(failLater()).rejects.not.toThrow("other")
+  await expect(failLater()).rejects.toMatchObject({ message: "late" })
+  expect(steps).toHaveLength(3)
 })
 
 test("other errors are matched as usual, and so is a TypeError that the test names", async () => {
@@ -44,6 +61,7 @@ test("other errors are matched as usual, and so is a TypeError that the test nam
 
 test("a failure keeps its label", () => {
   expect(messageOf(() => expect("text", "row 7").toContain("other"))).toInclude("row 7")
+  expect(messageOf(() => expect(() => {}, "row 8").toThrow("other"))).toInclude("row 8")
 })
 
 test("a matcher returns nothing, so a property may return its result", () => {
@@ -68,6 +86,8 @@ test("an expectation that is not met still fails", async () => {
     () => expect("text").toMatch(/other/),
     () => expect("text").not.toMatch(/text/),
     async () => await expect(Promise.resolve().then(throwing)).rejects.toThrow("other"),
+    async () => await expect(nextTurn().then(throwing)).rejects.toThrow("other"),
+    async () => await expect(nextTurn("text")).resolves.not.toContain("text"),
     async () => await expect(Promise.resolve()).rejects.toThrow("other")
   ]) {
     const outcome = await Promise.try(unmet).then(

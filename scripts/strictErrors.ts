@@ -3,7 +3,7 @@
  * contain the very word that the test expects of an error. The matchers that search a text therefore refuse such errors
  * of the runtime, unless the test names their class.
  */
-import { expect } from "bun:test"
+import type { expect } from "bun:test"
 
 /** The runtime's own wording. The product's TypeErrors for bad arguments have another, and stay expectable. */
 const brokenCode = new RegExp(
@@ -30,69 +30,91 @@ const namesClass = (expected: unknown): boolean =>
   expected === ReferenceError ||
   ((typeof expected === "string" || expected instanceof RegExp) && /(Type|Reference)Error/.test(String(expected)))
 
-type Matcher = (this: unknown, ...expected: ReadonlyArray<unknown>) => void
-
-interface Subject {
-  /** After `rejects` or `resolves`, the promise's result. */
+/** A chain such as `expect(received, label).rejects.not`, before its matcher is called. */
+interface Chain {
   readonly received: unknown
-  readonly isNot: boolean
-  readonly isOfPromise: boolean
+  readonly label: string | undefined
+  readonly modifiers: ReadonlyArray<string>
 }
 
-/** `native` is Bun's own matcher, and `self` the result of `expect`. */
-type StrictMatcher = (native: Matcher, self: unknown, subject: Subject, expected: ReadonlyArray<unknown>) => void
+const modifierNames: ReadonlySet<string | symbol> = new Set(["not", "rejects", "resolves"])
+const textMatchers: ReadonlySet<string | symbol> = new Set(["toContain", "toMatch"])
+const errorMatchers: ReadonlySet<string | symbol> = new Set(["toThrow", "toThrowError"])
 
-const ofText: StrictMatcher = (native, self, { isNot, received }, expected) => {
-  // With `not`, a test searches a log for exactly such errors, or for a secret.
-  if (!isNot && !namesClass(expected[0])) refuseBrokenCode(received)
-  Reflect.apply(native, self, expected)
-}
+/** Stands in for the promise, and passes its value or its error to `see`. */
+const observePromise = (promise: Promise<unknown>, see: (outcome: unknown) => void): Promise<unknown> =>
+  promise.then(
+    (value) => {
+      see(value)
+      return value
+    },
+    (error: unknown) => {
+      see(error)
+      throw error
+    }
+  )
 
-const ofThrown: StrictMatcher = (native, self, { isNot, isOfPromise, received }, expected) => {
-  if (namesClass(expected[0])) return Reflect.apply(native, self, expected)
-  if (isOfPromise || typeof received !== "function") {
-    refuseBrokenCode(received)
-    return Reflect.apply(native, self, expected)
-  }
-  let thrown: unknown
+/** Stands in for the function, and passes the error that it throws or rejects with to `see`. */
+const observeCall = (call: CallableFunction, see: (error: unknown) => void) => {
   const rethrow = (error: unknown): never => {
-    thrown = error
+    see(error)
     throw error
   }
-  const observed = expect(() => {
+  return (): unknown => {
     try {
-      const result: unknown = received()
+      const result: unknown = Reflect.apply(call, undefined, [])
       return result instanceof Promise ? result.catch(rethrow) : result
     } catch (error) {
       return rethrow(error)
     }
-  })
-  Reflect.apply(native, isNot ? observed.not : observed, expected)
-  refuseBrokenCode(thrown)
-}
-
-export const refuseErrorsOfBrokenCode = (): void => {
-  // Only an extension can see what `expect` was given.
-  expect.extend({
-    passSubject(received, take: (subject: Subject) => void) {
-      take({ received, isNot: this.isNot, isOfPromise: this.promise !== "" })
-      return { pass: !this.isNot, message: () => "" }
-    }
-  })
-  const matchers: Record<string, Matcher> = Object.getPrototypeOf(expect(undefined))
-  const strict = { toContain: ofText, toMatch: ofText, toThrow: ofThrown, toThrowError: ofThrown }
-  for (const [name, check] of Object.entries(strict)) {
-    const native = matchers[name]!
-    matchers[name] = function matcher(...expected) {
-      try {
-        let subject!: Subject
-        Reflect.apply(matchers["passSubject"]!, this, [(given: Subject) => (subject = given)])
-        check(native, this, subject, expected)
-      } catch (error) {
-        // A failure must show the line of the test.
-        if (error instanceof Error) Error.captureStackTrace(error, matcher)
-        throw error
-      }
-    }
   }
 }
+
+/** Calls Bun's matcher, and then checks the text or the error that the matcher has examined. */
+const matchStrictly = (native: typeof expect, chain: Chain, name: string, expected: ReadonlyArray<unknown>) => {
+  const { label, modifiers, received } = chain
+  let examined = received
+  const see = (outcome: unknown): void => {
+    examined = outcome
+  }
+  let subject = received
+  if (modifiers.some((modifier) => modifier !== "not")) {
+    if (received instanceof Promise) subject = observePromise(received, see)
+  } else if (errorMatchers.has(name) && typeof received === "function") subject = observeCall(received, see)
+  const matchers = modifiers.reduce<object>((last, modifier) => Reflect.get(last, modifier), native(subject, label))
+  const result: unknown = Reflect.apply(Reflect.get(matchers, name), matchers, expected)
+  // For a promise, a matcher of Bun 1.4 blocks until the promise settles. A matcher of Bun 1.5 returns a promise.
+  return result instanceof Promise ? result.then(() => refuseBrokenCode(examined)) : refuseBrokenCode(examined)
+}
+
+const strictMatchers = (native: typeof expect, matchers: object, chain: Chain): object =>
+  new Proxy(matchers, {
+    get: (target, name) => {
+      const member: unknown = Reflect.get(target, name)
+      if (modifierNames.has(name)) {
+        return strictMatchers(native, Object(member), { ...chain, modifiers: [...chain.modifiers, String(name)] })
+      }
+      if (typeof member !== "function") return member
+      // With `not`, a test searches a log for exactly such errors, or for a secret.
+      const isStrict = errorMatchers.has(name) || (textMatchers.has(name) && !chain.modifiers.includes("not"))
+      if (!isStrict) return member.bind(target)
+      return function matcher(...expected: ReadonlyArray<unknown>): unknown {
+        try {
+          if (namesClass(expected[0])) return Reflect.apply(member, target, expected)
+          return matchStrictly(native, chain, String(name), expected)
+        } catch (error) {
+          // A failure must show the line of the test.
+          if (error instanceof Error) Error.captureStackTrace(error, matcher)
+          throw error
+        }
+      }
+    }
+  })
+
+/** Wraps Bun's `expect`. The wrapper only calls public matchers, and changes no object of Bun. */
+export const strictExpect = (native: typeof expect): typeof expect =>
+  new Proxy(native, {
+    get: (target, name) => Reflect.get(target, name),
+    apply: (target, _, [received, label]) =>
+      strictMatchers(target, target(received, label), { received, label, modifiers: [] })
+  })

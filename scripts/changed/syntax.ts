@@ -7,6 +7,7 @@ export interface Node {
   readonly span: { readonly start: number; readonly end: number }
   readonly value?: unknown
   readonly operator?: string
+  readonly async?: boolean
   readonly isStatic?: boolean
   readonly typeOnly?: boolean
   readonly alternate?: Node | null
@@ -25,6 +26,8 @@ export interface Node {
   readonly key?: Node
   readonly left?: Node
   readonly local?: Node
+  readonly object?: Node
+  readonly property?: Node
   readonly right?: Node
   readonly source?: Node
   readonly specifiers?: ReadonlyArray<Node>

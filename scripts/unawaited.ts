@@ -1,0 +1,36 @@
+/**
+ * Finds expectations about promises that are not awaited. Bun 1.4 blocks in such a matcher, but Bun 1.5 returns a
+ * promise. Without `await`, the next lines of the test then run before the call under test has ended.
+ */
+import { forFields, type Node, parse, startOf } from "./changed/syntax.ts"
+
+/** A file without these words is not parsed. */
+const mayConcernPromise = /\.(rejects|resolves)\b|\bexpect\(\s*async\b/
+
+/** Whether the node is the call of a matcher after `rejects`, `resolves` or `expect(async …)`. */
+const isPromiseMatcher = (node: Node): boolean => {
+  if (node.type !== "CallExpression" || node.callee?.type !== "MemberExpression") return false
+  let start = node.callee
+  let hasModifier = false
+  for (; start.object !== undefined; start = start.object) {
+    hasModifier ||= start.property?.value === "rejects" || start.property?.value === "resolves"
+  }
+  return start.callee?.value === "expect" && (hasModifier || start.arguments?.[0]?.expression?.async === true)
+}
+
+/** A function that returns the matcher's promise leaves the waiting to its caller. */
+const takesPromise = new Set(["AwaitExpression", "ReturnStatement", "ArrowFunctionExpression"])
+
+/** The numbers of the lines on which such expectations begin. */
+export const unawaitedLines = (text: string): ReadonlyArray<number> => {
+  if (!mayConcernPromise.test(text)) return []
+  const lines: Array<number> = []
+  const visit = (node: Node, parent?: Node): void => {
+    if (isPromiseMatcher(node) && !takesPromise.has(parent?.type ?? "")) {
+      lines.push(Buffer.from(text).subarray(0, startOf(node)).toString().split("\n").length)
+    }
+    forFields(node, (child) => visit(child, node))
+  }
+  for (const statement of parse(text)) visit(statement)
+  return lines
+}
