@@ -6,7 +6,7 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /reefkv
 COPY . .
-RUN npm install --global "$(node -p 'require("./package.json").packageManager')" \
+RUN npm install --global --allow-scripts=bun "$(node -p 'require("./package.json").packageManager')" \
   && bun install --frozen-lockfile \
   && bun run executable "linux-$(node -p process.arch)" out/reefkv
 
