@@ -6,8 +6,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { testSources } from "../../../../scripts/seeds.ts"
-import { filesOf, root } from "../../../../scripts/tiers.ts"
+import { root, tierOf } from "../../../../scripts/tiers.ts"
 import { run } from "../installable.ts"
 import { gitInstalls, readmeCommands, runExample } from "../readmeCommands.ts"
 import { Newcomer, type Terminal } from "./Newcomer.ts"
@@ -130,9 +129,8 @@ test(
     }
     await inClone.run("bun install")
     console.log(await inClone.run(`ls node_modules/.bun | grep -E '^(${peers})@'`))
-    const sources = testSources()
-    const importsPeer = new RegExp(`from "(${peers})["/]`)
-    const files = filesOf("quick").filter((file) => importsPeer.test(sources.get(file) ?? ""))
+    const importers = run(["git", "grep", "-lE", `from "(${peers})["/]`, "--", "*.test.ts"], clone)
+    const files = importers.split("\n").filter((file) => file !== "" && tierOf(file) === "quick")
     expect(files).not.toBeEmpty()
     await inClone.run(`bun run test ${files.map((file) => `./${file}`).join(" ")}`)
   },
