@@ -1,6 +1,6 @@
 /**
- * Damaged files of an embedded store. There is no other replica, so calls that need them fail with the reason. Without it the client
- * would ask again until its time is over.
+ * Tracks and reports the damage of an embedded store. There is no other replica, so calls that need damaged data fail
+ * at once with the reason. Otherwise the client would retry until its timeout.
  */
 
 import type { StoreEvent } from "@reefkv/core"
@@ -13,14 +13,17 @@ import { DATA_DAMAGED } from "@reefkv/wire/internal"
 import { Effect, Fiber, type Scope } from "effect"
 import { checksToClearNote, deleteDamageNote, writeDamageNote } from "../directory/damageNote.ts"
 
-/** The message of an engine's error for a store that is not in a cluster. */
+/** Returns the message of an engine's error, with advice that fits a store without other replicas. */
 export const embeddedMessage = (error: { readonly message: string }, engineKind: string): string =>
   adviceForEngine(asOnlyCopy(withFinalAdvice(error.message, error, rejoinAdvice)), engineKind)
 
 export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
   reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined
 
-/** The open waits this long for the check of an old note, so that a short run can delete the note too. */
+/**
+ * `open` waits at most this long for the check of an old damage note, so that even a short-lived program can clear the
+ * note.
+ */
 const oldNoteWaitMs = 1_000
 
 export class Damage {
@@ -43,7 +46,7 @@ export class Damage {
     this.report(DATA_DAMAGED + reason, { isDamage: true })
   }
 
-  /** The store keeps serving, because its rows are not in these records. */
+  /** Reports damage to the scheduler's records. The store keeps serving, because these records contain no user data. */
   onSchedulerRecords({ message }: EngineError): void {
     this.report(`${DATA_DAMAGED}in the scheduler's records, ${withOnlyCopyAdvice(message, this.engineKind)}`, {
       isDamage: true
@@ -51,8 +54,9 @@ export class Damage {
   }
 
   /**
-   * Deletes an earlier run's note of a failed read. The digests of `engines` must pass, and `isStoreReadable` with the
-   * checks that the note needs. A corrupt page keeps its note.
+   * Deletes the damage note that an earlier run wrote for a failed read, if the data is readable now. For that,
+   * `engines` must match their digests, and `isStoreReadable` must pass the checks that the note requires. The note of
+   * proven corruption is never deleted.
    */
   checkOldNote(
     engines: ReadonlyArray<Pick<EngineService, "digests">>,
@@ -65,7 +69,7 @@ export class Damage {
       const checks = yield* Effect.try(() => checksToClearNote(directory))
       if (checks === undefined) return
       for (const engine of engines) if ((yield* verifyRows(engine)).length > 0) return
-      // A failure keeps the note, and the store reports it by itself.
+      // If the check fails, keep the note. The store reports the failure itself.
       if (!(yield* Effect.orElseSucceed(isStoreReadable(checks), () => false))) return
       if (!this.hasReported) yield* Effect.try(() => deleteDamageNote(directory))
     })
@@ -104,7 +108,7 @@ export class Damage {
       : new KvError({ reason: "refused", code: "damaged", message: DATA_DAMAGED + reason })
   }
 
-  /** The reason, if no region can be used. */
+  /** Returns the reason for the damage if all regions are unusable, otherwise undefined. */
   ofAll(regionCount: number): string | undefined {
     const [reason] = this.regions.values()
     return this.regions.size === regionCount ? reason : undefined

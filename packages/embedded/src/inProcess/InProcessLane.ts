@@ -1,6 +1,7 @@
 /**
- * Passes requests to the embedded store. Writes wait in their order while the store works on many bytes, as they would wait for a
- * full socket. Otherwise a burst of large values would take each step together, and reach its deadline with nothing answered.
+ * Passes requests to the embedded store, with backpressure: writes queue in order while the store has many bytes in
+ * flight, as they would behind a full socket. Otherwise all writes of a large burst would advance together, and time
+ * out before any of them is answered.
  */
 
 import type { BatchedRequest, Lane, Ticket } from "@reefkv/network-client/internal"
@@ -9,7 +10,10 @@ import { requestBytes } from "@reefkv/wire"
 import { STORE_FEATURES } from "@reefkv/wire/internal"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 
-/** The store uses its own limit; the dispatcher enforces the caller's timeout. */
+/**
+ * Passes no deadline to the store, which then uses its own request timeout. The dispatcher enforces the caller's
+ * timeout.
+ */
 export const noDeadline = 0
 
 /** Writes wait while the store has this many bytes of unanswered writes. */
@@ -17,17 +21,20 @@ const writingBytesMax = 4 * 1024 * 1024
 
 /** The raw writes of BatchCommands. */
 export const rawWrites = ["rawPut", "rawBatchPut", "rawDelete", "rawBatchDelete", "rawDeleteRange"] as const
-/** Requests with values, and deletes, which stay in order with them. Reads, commits and heartbeats do not wait behind a burst. */
+/**
+ * The requests that are queued: those that carry values, and deletes, which must stay in order with them. Reads,
+ * commits and heartbeats bypass the queue.
+ */
 const writes: ReadonlySet<BatchedRequest["case"]> = new Set([...rawWrites, "prewrite"])
 
-/** A guest's request, whose reply counts against the memory for replies. */
+/** A request from another process (a guest). Its reply counts against the memory budget for replies. */
 export interface GuestTicket extends Ticket {
   readonly reservation?: Reservation
 }
 
 export class InProcessLane implements Lane {
   private readonly storage: Pick<Storage, "runBatched">
-  /** In the order of `send`. The dispatcher's `openCallsMax` bounds it. */
+  /** The queued writes, in the order of `send`. The dispatcher's `openCallsMax` bounds their number. */
   private readonly waiting = new Set<Ticket>()
   private writingBytes = 0
   private isDraining = false
@@ -67,7 +74,8 @@ export class InProcessLane implements Lane {
   }
 
   private drain(): void {
-    // The store can answer within the call, and a recursion for each waiting write would overflow the stack.
+    // Prevent recursion: the store can answer synchronously, and one nested call per queued write would overflow the
+    // stack.
     if (this.isDraining) return
     this.isDraining = true
     for (const ticket of this.waiting) {

@@ -1,6 +1,6 @@
 /**
- * Answers the client's requests to the scheduler from the embedded store. It has all regions, and learns of a split
- * before the scheduler does.
+ * The scheduler client of an embedded store. It looks regions up in the store instead of the scheduler, because the
+ * store has all regions, and learns of a split first.
  */
 import type { RegionStatus, RouterService } from "@reefkv/core"
 import { KvError, type PdClient, type RegionInfo } from "@reefkv/network-client/internal"
@@ -14,7 +14,7 @@ const infoOf = ({ leaderPeerId, region }: RegionStatus): RegionInfo => ({
   leader: findPeerById(region, leaderPeerId)
 })
 
-/** A key below `key`, which must not be empty. Few region bounds can lie between the two. */
+/** Returns a key slightly below `key`, which must not be empty. Few region boundaries can lie between the two keys. */
 const shortlyBefore = (key: Uint8Array): Uint8Array =>
   key.at(-1) === 0 ? key.subarray(0, -1) : Uint8Array.of(...key.subarray(0, -1), key.at(-1)! - 1, 0xff, 0xff)
 
@@ -31,7 +31,10 @@ export const makeInProcessPd = (
     const status = router.regionByKey(key)
     return status === undefined ? undefined : infoOf(status)
   }
-  /** The regions have no gaps. */
+  /**
+   * Returns the regions that overlap the range. It walks from each region's end key to the next region, because there
+   * are no gaps.
+   */
   const overlapping = (start: Uint8Array, end: Uint8Array, limit: number): ReadonlyArray<RegionInfo> => {
     const found: Array<RegionInfo> = []
     for (let info = at(start); info !== undefined && found.length < limit; info = at(info.region.endKey)) {

@@ -31,7 +31,8 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     readNow: (request) => {
       let response: kvrpcpb.ReadResponse | undefined
       if (damage.ofStore() !== undefined) return undefined
-      // Only the gate of a durable backup answers later. That answer is dropped.
+      // The store normally answers synchronously. Only the gate of a durable backup can answer later: that answer is
+      // dropped, and the result is undefined.
       storage.run(kvRead, request, noDeadline, (answer) => {
         response = answer
       })

@@ -14,14 +14,17 @@ import {
 import { Effect, type Scope } from "effect"
 import type { EmbeddedVersion } from "../directory/admit.ts"
 
-/** A directory of the first release has two: see Host.ts. */
+/** One store of a directory. A directory of the first release has two stores, and all others have one: see Host.ts. */
 export interface StorePart {
   readonly apiVersion: EmbeddedVersion
   readonly pd: PdClient
   readonly stores: Stores
 }
 
-/** An embedded store has a single keyspace. With API version V2 raw keys have TTLs, and transactions have keys of their own. */
+/**
+ * An embedded store has a single keyspace. With API version V2, its raw keys can have TTLs, and are separate from its
+ * transactional keys.
+ */
 const keyspaceId = 0
 
 export const formOf = ({ apiVersion, pd }: StorePart): KeyForm =>
@@ -38,7 +41,9 @@ export const clientsOfPart = (
     options
   })
 
-/** The first part has the raw keys, the last one the transactions. */
+/**
+ * Creates the clients of a directory: the raw client uses the first part, and the transactional client the last part.
+ */
 export const clientsOf = Effect.fnUntraced(function* (
   parts: ReadonlyArray<StorePart>,
   options: Partial<ClientOptions>

@@ -1,6 +1,7 @@
 /**
- * Writes the rows of a damaged store into the engine of a new one, with their versions and locks, in the form of API version V2.
- * A row whose value is lost gets a placeholder. The journal and the Raft log may replace or delete it, and `finish` lists the rest.
+ * Writes the rows of a damaged store into the engine of a new store, with their versions and locks, converted to API
+ * version V2. A row whose value is lost gets a placeholder. Replaying the journal and the Raft log may overwrite or
+ * delete a placeholder. `finish` reports the remaining placeholders as losses.
  */
 import type { ColumnFamily, KeyRange, WriteOp } from "@reefkv/engine"
 import type { Finding, LoadedFamilies, Mismatch } from "@reefkv/engine-sqlite/internal/salvage"
@@ -33,22 +34,28 @@ import {
 import { firstKeyFrom } from "@reefkv/wire/internal"
 import { isVersioned } from "./Source.ts"
 
-/** Its keys begin with the prefix of their keyspace, as in requests of V2. */
+/**
+ * A key or key range that the salvage could not copy reliably. The keys begin with their keyspace's prefix, as in V2
+ * requests.
+ */
 export interface Loss extends KeyRange {
-  /** `lost`: the one key `start` is absent. `doubtful`: keys of the range may be absent, older, or back after their deletion. */
+  /**
+   * `lost` means that the single key `start` is missing. `doubtful` means that keys of the range may be missing, have
+   * an older value, or have reappeared after their deletion.
+   */
   readonly type: "lost" | "doubtful"
   readonly cause: string
 }
 
 const lostVersion = encodeWrite({ type: "put", startTs: 0n })
-/** A raw value of V2 has at least its flags. */
+/** The placeholder for a lost raw value. A real V2 raw value is never empty, because it includes its flags. */
 const lostRawValue = EMPTY
 const prefixes = { raw: keyspacePrefix("raw", KEYSPACE_ID_DEFAULT), txn: keyspacePrefix("txn", KEYSPACE_ID_DEFAULT) }
 const damagedValue = "its value is damaged"
 const otherDigest = "the rows do not match their digest, so the disk has lost or damaged a write"
 const noDigest = "damage prevents the comparison with a digest"
 
-/** A version or a lock. */
+/** The fields that a version record and a lock have in common. */
 interface Change {
   readonly type: string
   readonly startTs: bigint
@@ -68,11 +75,12 @@ export class Copy {
   private readonly to: LoadedFamilies
   /** The keys that have lost a value. */
   private readonly damaged = new Map<string, Uint8Array>()
-  /** The raw keys of families that V2 lacks. */
+  /** The raw keys that were not copied, because V2 lacks their column family. */
   private readonly leftOut = new Map<string, Loss>()
   /**
-   * The start timestamps of the records that refer to a long value, minus those of the long values. Unless it is 0, `finish` looks up
-   * every value: a page whose last write the disk has dropped lacks values, and looks intact.
+   * A checksum for missing long values: the sum of the start timestamps of all records that refer to a long value,
+   * minus the sum for the long values that were found. If it is not 0, `finish` looks up every value. This is needed
+   * because a page whose last write the disk has dropped lacks values, but looks intact.
    */
   private valueBalance = 0n
 
@@ -92,7 +100,8 @@ export class Copy {
     for (const mode of this.modesOf(cf)) {
       const range = this.rangeOf(mode, withoutVersion(start), end)
       if (range === undefined) continue
-      // A version names its long value, so `finish` finds out exactly which of those are missing.
+      // Missing long values do not make the range doubtful: each version refers to its value, so `finish` finds exactly
+      // which values are missing.
       const lacksValues = type === "lacksRows" && cf === "default" && mode === "txn"
       if (type === "unverified" || lacksValues) this.unverified.push({ type: "doubtful", ...range, cause: noDigest })
       else this.losses.push({ type: "doubtful", ...range, cause: otherDigest })
@@ -115,7 +124,7 @@ export class Copy {
     }
   }
 
-  /** The range has the form of a region's bounds. */
+  /** Records a range as doubtful, by default all keys. The range's keys are encoded like region boundaries. */
   doubt(
     cause: string,
     { end, start }: KeyRange = { start: EMPTY, end: EMPTY },
@@ -147,7 +156,10 @@ export class Copy {
     return this.api === "V1" || (this.api === "V2" && cf === "default") ? ["raw", "txn"] : ["txn"]
   }
 
-  /** V1 does not keep the two kinds of keys apart, so only their form tells. */
+  /**
+   * Returns whether a stored key is raw or transactional. V1 mixes both kinds in the same families, so there the kind
+   * is guessed from the key's encoding.
+   */
   private modeOf(cf: ColumnFamily, key: Uint8Array): KeyMode {
     if (this.api === "V2") return keyModeOf(key) ?? "txn"
     if (this.api !== "V1") return this.modesOf(cf)[0]!
@@ -159,7 +171,7 @@ export class Copy {
     return cf === "default" || cf === "raw" ? this.to.default : undefined
   }
 
-  /** The key of a request for a stored key without a version, or for a bound. */
+  /** Converts a stored key without a timestamp, or a range bound, to the key that a V2 request would use. */
   private requestKey(mode: KeyMode, stored: Uint8Array): Uint8Array {
     if (this.api === "V2") return firstKeyFrom(stored)
     return concatBytes(prefixes[mode], mode === "raw" ? stored : firstKeyFrom(stored))
@@ -181,7 +193,10 @@ export class Copy {
     return compareBytes(start, end) < 0 ? { start, end } : undefined
   }
 
-  /** Both neighbours are included, because the gap may have had other versions of them. */
+  /**
+   * Records the gap between two readable keys as doubtful. Both keys are included, because the gap may have held other
+   * versions of them.
+   */
   private doubtBetween(cf: ColumnFamily, after: Uint8Array, before: Uint8Array): void {
     const isOrdered = before.length === 0 || compareBytes(after, before) <= 0
     const range = { start: withoutVersion(after), end: before.length === 0 ? EMPTY : nextKey(before) }
@@ -189,7 +204,10 @@ export class Copy {
     this.doubt(cause, isOrdered ? range : undefined, this.modesOf(cf))
   }
 
-  /** An undefined `value` is lost, unless its row was copied before. */
+  /**
+   * Copies one row. An undefined `value` means that it is damaged: the row gets a placeholder, unless it was already
+   * copied.
+   */
   private put(cf: ColumnFamily, key: Uint8Array, value: Uint8Array | undefined): void {
     const mode = this.modeOf(cf, key)
     const family = this.familyOf(cf, mode)
@@ -198,7 +216,8 @@ export class Copy {
       this.leftOut.set(`${cf} ${mapKey(key)}`, { type: "lost", ...only(this.requestKey(mode, key)), cause })
       return
     }
-    // A wrong pointer or a misplaced page can lead to the rows of another table.
+    // A key of the wrong form belongs to another table, reached through a wrong pointer or a misplaced page. The whole
+    // family is then doubtful.
     if (mode === "txn" && cf !== "default" && !(cf === "lock" ? isMemcomparable(key) : isVersioned(key))) {
       return void this.doubtBetween(cf, EMPTY, EMPTY)
     }
@@ -230,7 +249,7 @@ export class Copy {
 
   private putLock(stored: Uint8Array, value: Uint8Array): void {
     const lock = decodeStoredLock(value)
-    // Such a lock changes no value.
+    // Skip shared locks, which change no value.
     if (lock.type === "shared") return
     this.noteReference(lock)
     this.noteTimestamp(lock.startTs)
@@ -246,7 +265,7 @@ export class Copy {
     return hasLongValue(change) && this.to.default.get(appendTimestamp(stored, change.startTs)) === undefined
   }
 
-  /** Such a version becomes a deletion, so that no older value takes its place. */
+  /** Turns each version whose long value is missing into a deletion, so that no older value reappears in its place. */
   private deleteVersionsWithoutValue({ end, start }: KeyRange): void {
     const deletions: Array<readonly [key: Uint8Array, startTs: bigint]> = []
     const storedEnd = encodeMemcomparable(end)
@@ -265,7 +284,10 @@ export class Copy {
     this.to.write.flush()
   }
 
-  /** The first reader resolves a lock by the other keys of its transaction, and those may be damaged. */
+  /**
+   * Reports the keys of unfinished commits as doubtful. The first reader resolves such a lock by looking at the other
+   * keys of its transaction, which may be damaged.
+   */
   private checkLocks(): void {
     for (const [stored, , value] of [...this.to.lock.rowsFrom(EMPTY)]) {
       const lock = decodeStoredLock(value)

@@ -20,12 +20,12 @@ import { changeFiles } from "../directory/fileErrors.ts"
 import { hasStage } from "../directory/staging.ts"
 import { load } from "../engines/builtIn.ts"
 
-/** A small family with its journal. */
+/** The contents of a small column family, held in memory, with its journal applied. */
 export interface Records {
-  /** By their keys as text. */
+  /** The rows, indexed by their key as a string. */
   readonly rows: ReadonlyMap<string, readonly [key: Uint8Array, value: Uint8Array]>
   readonly isWhole: boolean
-  /** The readable rows do not match their digest, so any of them may be older than it should be. */
+  /** True if the readable rows do not match their digest, so any of them may be older than it should be. */
   readonly isOutdated: boolean
 }
 
@@ -68,7 +68,7 @@ const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Recor
   return { rows, isWhole: isWhole && !isOutdated, isOutdated }
 }
 
-/** An embedded store has V2, in which every key has a certain form, or else V1TTL. */
+/** Guesses the API version of an embedded store from its keys: V2 if all keys have V2's encoding, otherwise V1TTL. */
 const embeddedVersionOf = ({ read }: Remains): ApiVersion => {
   for (const found of read("default")) {
     if (found.type !== "row") continue
@@ -78,12 +78,15 @@ const embeddedVersionOf = ({ read }: Remains): ApiVersion => {
 }
 
 const hasAny = (folder: string, ...names: ReadonlyArray<string>) => names.some((name) => existsSync(join(folder, name)))
-/** The marker of the engine may be damaged too, so the files decide. A custom engine has `data.lock`, and may use LevelDB. */
+/**
+ * Recognises RocksDB by its files, because the engine marker may be damaged too. `data/CURRENT` counts only without
+ * `data.lock`, because a custom engine has that lock file, and may use LevelDB, which also writes `CURRENT`.
+ */
 const isRocksdb = (folder: string): boolean =>
   hasAny(folder, "raft/pair", "data/pair") || (hasAny(folder, "data/CURRENT") && !hasAny(folder, "data.lock"))
 const isStore = (folder: string): boolean => isRocksdb(folder) || hasAny(folder, "data.db", "raft.db")
 
-/** A store that closes removes its journals and write-ahead logs, and its SQLite files do not need them. */
+/** True if the store was closed cleanly. A clean close leaves no content in journals and write-ahead logs. */
 const isClosed = (folder: string): boolean =>
   existsSync(folder) &&
   !wasLeftOpen(folder) &&
@@ -110,7 +113,7 @@ const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: Api
   const scheduler = yield* openRemains(join(folder, "../scheduler"))
   return yield* changeFiles(`cannot salvage ${folder}`, (): SourceStore => {
     const records = readRecords(remains, "raft")
-    // The scheduler of a node has a Raft log.
+    // The store is embedded if its scheduler has no Raft log, because the scheduler of a node has one.
     const isEmbedded =
       basename(folder) === "store" &&
       hasAny(folder, "../scheduler") &&
@@ -134,7 +137,10 @@ const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: Api
   })
 })
 
-/** `directory` is that of a database or a node, or the folder of a store. A database of the first release has two stores. */
+/**
+ * Opens the stores to salvage. `directory` belongs to a database or a node, or is the folder of a store. A database of
+ * the first release has two stores.
+ */
 export const openSource = Effect.fnUntraced(function* (directory: string, apiVersion: ApiVersion | undefined) {
   const marker = yield* changeFiles(`cannot salvage ${directory}`, () => readMarkerFile(directory))
   const isUnfinishedCopy = typeof marker === "object" && marker.state === "unfinished"

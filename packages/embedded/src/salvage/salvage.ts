@@ -1,9 +1,12 @@
 /**
- * Copies what is readable of a damaged store into a new embedded database:
+ * Copies what is readable of a damaged store into a new embedded database, in this order:
  *
- *   rows of the engine ─▶ batches of its journal ─▶ entries of the Raft log that were not applied ─▶ the scheduler's records and time
+ * 1. the rows of the engine
+ * 2. the batches of the engine's journal
+ * 3. the entries of the Raft log that were not applied
+ * 4. the scheduler's records and time
  *
- * The log also has the writes of a damaged batch, unless it was truncated since.
+ * The writes of a damaged journal batch are recovered from the Raft log, unless the log was truncated since.
  */
 import { existsSync, realpathSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
@@ -21,11 +24,14 @@ import { openLoader } from "../host/openLoader.ts"
 import { Copy } from "./Copy.ts"
 import { openSource, type Records, refusal, type SourceStore } from "./Source.ts"
 
-/** After each step the copy is committed, and the process can be interrupted. */
+/** The copy is committed after each this many bytes, and the process can be interrupted there. */
 const stepBytes = 16 * 2 ** 20
 const timeRecords = ["scheduler/time", "scheduler/tso-window"]
 const backupRecords = "scheduler/record/backup/"
-/** Keyspaces and the keys of etcd's API. The other records describe the old cluster and its place in an archive. */
+/**
+ * The scheduler's records that are copied: keyspaces and the keys of etcd's API. The records about backups, GC and the
+ * cluster describe only the old database.
+ */
 const keptRecords = /^scheduler\/(etcd\/|record\/(?!backup\/|gc\/|cluster\/))/
 
 /** Runs `work` on the closed engine in `folder`, and commits whenever it yields. */
@@ -68,14 +74,16 @@ function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Cop
   for (const write of writes) copy.apply(write)
   for (const range of incomplete) copy.doubt("recent writes may be missing from the journals and the Raft log", range)
   if (remains.doubt !== undefined) copy.doubt(remains.doubt)
-  // The records decide which entries of the log are replayed, and whether a node has the only replicas.
+  // Outdated records matter because they decide which log entries are replayed, and whether a node has the only
+  // replicas.
   if (records.isOutdated && (writes.length > 0 || !isEmbedded)) copy.doubt("the store's own records are outdated")
-  // Records can be missing because they are lost, but an embedded store is alone in any case.
+  // An embedded store has no other replicas, so if its records are incomplete, missing regions only mean that their
+  // records are lost.
   const hasAllRecords = records.isWhole && records.rows.size > 0
   if (needsOtherStores && (hasAllRecords || !isEmbedded)) copy.doubt("other stores of its cluster may have more data")
   if (scheduler.rows.has(`${backupRecords}restore`)) copy.doubt("a restore into the source was not finished")
   copy.finish()
-  // The TTLs of raw keys count by this record.
+  // Copy the store's time record, against which the TTLs of raw keys are measured.
   const time = records.rows.get("store/time")
   if (time !== undefined) to.raft.put(...time)
   return copy
@@ -106,7 +114,10 @@ const notesOn = ({ apiVersion, isEmbedded, scheduler }: SourceStore): ReadonlyAr
 const realPath = (path: string): string =>
   existsSync(path) || dirname(path) === path ? realpathSync(path) : join(realPath(dirname(path)), basename(path))
 
-/** Both paths are absolute. The target cannot be opened until the caller publishes the stage. */
+/**
+ * Salvages `source` into a staging folder of `target`. Both paths must be absolute. The target cannot be opened until
+ * the caller publishes the stage.
+ */
 export const salvageToStage = Effect.fnUntraced(function* (source: string, target: string, apiVersion?: ApiVersion) {
   yield* changeFiles(`cannot salvage into ${target}`, () => {
     if ((realPath(target) + sep).startsWith(realPath(source) + sep)) throw new Error("it is inside the source")
@@ -117,11 +128,12 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
   if (stage === undefined) return yield* refusal(`another program has created a database in ${target}`)
   yield* stage.clear
   yield* Effect.scoped(makeEmbeddedClient({ directory: stage.path }))
-  // The store of the raw keys is the last, so that its time stays.
+  // Copy the store with the raw keys last, so that its time record overwrites that of the other store.
   const copies = yield* Effect.forEach(stores.toReversed(), (store) =>
     fill(join(stage.path, "store"), (to) => copyStore(store, to))
   )
-  // With these records the time goes on as at an open of the source. They may be lost or old, so it is also raised.
+  // Copy the scheduler's time records, so that time continues as if the source were opened. They may be lost or
+  // outdated, so the time is also raised above all copied timestamps afterwards.
   yield* fill(join(stage.path, "scheduler"), function* (to) {
     for (const { scheduler } of stores) {
       const rows = [...scheduler.rows].filter(([name]) => timeRecords.includes(name))
@@ -139,7 +151,7 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
       for (const [name, row] of scheduler.rows) if (scheduler.isWhole && keptRecords.test(name)) to.default.put(...row)
       yield
     }
-    // Lost old versions are not listed, so clients must refuse to read the past.
+    // Let the history start now, so that clients refuse to read the past: lost old versions are not reported as losses.
     to.default.put(Buffer.from(backupRecords + historyStartName(KEYSPACE_ID_DEFAULT)), Buffer.from(String(now)))
   })
   return {

@@ -1,13 +1,19 @@
-/** Tracks what a guest reports to the next owner: unanswered raw writes, transactions with locks, and reads of old versions. */
+/**
+ * Tracks what a guest must report to the directory's next owner: unanswered raw writes, transactions with locks, and
+ * reads of old versions. A guest is a process that uses a shared directory through the process that owns it.
+ */
 
 import type { BatchedReply, BatchedRequest } from "@reefkv/network-client/internal"
 import { RecentUses } from "@reefkv/storage/internal"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import type { Registration, WriteHeader, WriteOutcome } from "../protocol/messages.ts"
 
-/** Only the most recently active transactions are tracked. Another one may have to run again after a takeover. */
+/**
+ * The maximum number of tracked transactions; the least recently active are dropped. An untracked transaction may have
+ * to run again after a change of owner.
+ */
 const transactionsMax = 16_384
-/** Reads are noted together, so that each one costs only a comparison. */
+/** Read timestamps are recorded in batches at this interval, so that a single read costs only a comparison. */
 const noteReadsEveryMs = 100
 
 export class InFlight {
@@ -15,7 +21,9 @@ export class InFlight {
   id: string | undefined
   private readonly nowMs: () => number
   private readonly historyMs: () => number
-  /** The open writes by their number, in rising order. The clients' `openCallsMax` bounds them. */
+  /**
+   * The callbacks of the unanswered writes, by ascending write number. The clients' `openCallsMax` bounds their number.
+   */
   private readonly writes = new Map<number, (outcome: WriteOutcome) => void>()
   private nextWrite = 1
   private readonly transactions = new Set<bigint>()
@@ -29,14 +37,17 @@ export class InFlight {
     this.historyMs = historyMs
   }
 
-  /** `onOutcome` is called only if the write is still open when the next owner answers the registration. */
+  /**
+   * Registers a raw write, and returns its header. `onOutcome` is called only if the write is still unanswered when
+   * `settle` is called after a change of owner.
+   */
   beginWrite(onOutcome: (outcome: WriteOutcome) => void): WriteHeader {
     const write = this.nextWrite++
     this.writes.set(write, onOutcome)
     return { write, oldestOpen: this.writes.keys().next().value ?? write }
   }
 
-  /** False if the write has ended before. */
+  /** Removes an answered write. Returns false if it had already ended. */
   endWrite(write: number): boolean {
     return this.writes.delete(write)
   }
@@ -58,7 +69,9 @@ export class InFlight {
     }
   }
 
-  /** Once a transaction is decided, any process can end it. */
+  /**
+   * Stops tracking a transaction once it is committed or rolled back, because any process can then resolve its locks.
+   */
   onReply(request: BatchedRequest, reply: BatchedReply | undefined): void {
     if (reply?.case === "read" && reply.value.version !== 0n) this.onRead(reply.value.version)
     const isCommitted =
@@ -68,7 +81,7 @@ export class InFlight {
       this.transactions.delete(request.value.startVersion)
   }
 
-  /** Call it before any request to the new owner. */
+  /** Builds the registration for a new owner. Call it before sending any request to that owner. */
   registration(lastOwner: Registration["lastOwner"]): Registration {
     const { id, nextWrite } = this
     this.noteReads()
@@ -83,7 +96,10 @@ export class InFlight {
     }
   }
 
-  /** Ends the writes. A write without an entry in `outcomes` has the outcome `unknown`. */
+  /**
+   * Ends the writes with the outcomes that the new owner has reported. A write without an entry in `outcomes` ends as
+   * `unknown`.
+   */
   settle(writes: Iterable<number> = [...this.writes.keys()], outcomes: ReadonlyArray<WriteOutcome> = []): void {
     for (const [i, write] of [...writes].entries()) {
       const onOutcome = this.writes.get(write)

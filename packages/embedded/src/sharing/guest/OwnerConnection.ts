@@ -13,28 +13,36 @@ import {
   type WriteHeader
 } from "../protocol/messages.ts"
 
-/** One of the three is called at the end; `onReply` also for each event of a feed. */
+/**
+ * The callbacks of a request. Exactly one of them is called when the request ends. For a change feed, `onReply` is
+ * called for each event.
+ */
 export interface Waiter {
   readonly onReply: (body: Uint8Array) => void
   readonly onFailure: (failure: Failure) => void
-  /** `mayHaveRun` is false if the owner has said that it did not begin with the request. */
+  /**
+   * Called if the connection ends first. `mayHaveRun` is false if it is certain that the owner did not start the
+   * request.
+   */
   readonly onLost: (mayHaveRun: boolean) => void
 }
 
 export const ownerLost = "the process that owned the directory has closed it or has ended"
 
-/** The `cause` of a scheduler request that the next owner can answer. */
+/**
+ * The `cause` of the error of a scheduler request that was lost with the owner, and can be retried at the next owner.
+ */
 export const lostWithOwner = Symbol("lostWithOwner")
 
-/** The dispatcher's form of a failure, after which it does not send the request again. */
+/** Converts a failure to a gRPC error that the dispatcher does not retry. */
 export const refusalOf = (failure: Failure): GrpcError =>
   new GrpcError({ code: GrpcCode.failedPrecondition, message: failure.message, cause: new KvError(failure) })
 
 export class OwnerConnection {
-  /** Grows with each frame from the owner, and whenever the socket drains. */
+  /** A counter that increases with each frame from the owner, and whenever the socket drains. */
   progressCount = 0
   isEnded = false
-  /** The owner has closed the store, and was not killed. */
+  /** True if the owner has closed the store cleanly, as opposed to being killed. */
   hasLeft = false
   private readonly link: Link
   /** The open requests, in the order of sending. The clients' `openCallsMax` bounds them. */
@@ -47,7 +55,7 @@ export class OwnerConnection {
       writable: () => void this.progressCount++,
       ended: () => {
         this.isEnded = true
-        // This comes first, so that the retries of the lost requests wait for the next owner.
+        // Call `onEnded` first, so that the retries of the lost requests wait for the next owner.
         onEnded()
         this.loseAll(() => true)
       }
@@ -60,7 +68,7 @@ export class OwnerConnection {
     return this.waiting.size
   }
 
-  /** Returns the id of the request. The waiter may be called before that. */
+  /** Sends a request, and returns its id. The waiter may be called before this method returns. */
   ask(kind: number, part: number, body: Uint8Array, waiter: Waiter, writeHeader?: WriteHeader): number {
     if (body.length > bodyBytesMax) {
       waiter.onFailure({ reason: "refused", code: "too-large", message: requestTooLarge(body.length, bodyBytesMax) })
@@ -88,7 +96,7 @@ export class OwnerConnection {
     if (!this.isEnded) this.link.send(kind, part, id, body)
   }
 
-  /** False if the request has ended. */
+  /** Stops waiting for the request. Returns false if it had already ended. */
   forget(id: number): boolean {
     return this.waiting.delete(id)
   }
@@ -107,7 +115,8 @@ export class OwnerConnection {
       this.hasLeft = true
       this.isEnded = true
       this.link.destroy()
-      // Ids wrap around, so they are compared by their distance.
+      // The frame's id is the last request that the owner began, so later requests have not run. Ids wrap around, so
+      // they are compared by their distance.
       this.loseAll((own) => (id - own + idMax) % idMax < idMax / 2)
       return
     }

@@ -1,4 +1,4 @@
-/** Connects to the owner of a directory. It is imported when the directory is found to be locked. */
+/** Connects to the owner of a directory. This module is imported lazily, once the directory is found to be locked. */
 
 import type { KvError } from "@reefkv/network-client/internal"
 import { Deferred, Effect, type Scope } from "effect"
@@ -14,23 +14,27 @@ import { remoteParts } from "./remoteParts.ts"
 export interface OwnerSession {
   readonly owner: OwnerConnection
   readonly pid: number
-  /** False for an owner of an earlier release; see Welcome. */
+  /** False if the owner runs an earlier release that does not know guest registrations; see `Welcome`. */
   readonly acceptsRegistration: boolean
   readonly parts: ReadonlyArray<StorePart>
-  /** Ends with the connection. */
+  /** Completes when the connection ends. */
   readonly ended: Effect.Effect<void>
 }
 
-/** No process listens, or it has just stopped, or has too many connections to accept. */
+/** The connection errors that are worth a retry: no process listens, or it has just stopped, or its backlog is full. */
 const transientCodes: ReadonlyArray<unknown> = ["ENOENT", "ECONNREFUSED", "ECONNRESET", "EPIPE", "EAGAIN", "ENOTSOCK"]
 
 /**
- * A pipe that has only the connections of the last owner is busy, and Windows would wait 30 s for it, although the next owner listens
- * under another name. Source: libuv `src/win/pipe.c`, `pipe_connect_thread_proc`.
+ * The connect timeout on Windows. A named pipe that only has leftover connections of the previous owner counts as busy.
+ * Windows would wait 30 s for it, although the next owner listens under another name. Source: libuv `src/win/pipe.c`,
+ * `pipe_connect_thread_proc`.
  */
 const busyPipeMsMax = 250
 
-/** Undefined if no owner listens. It waits for the greeting of an owner that is busy, so the caller needs a timeout. */
+/**
+ * Connects to the owner, or returns undefined if no owner listens. The caller needs a timeout, because this waits
+ * indefinitely for the greeting of a busy owner.
+ */
 export const connectToOwner = Effect.fnUntraced(function* (
   directory: string,
   inFlight: InFlight

@@ -1,4 +1,4 @@
-/** The scheduler and the store of the owner, as a guest's clients call them over the connection. */
+/** Proxies through which a guest's clients call the scheduler and the store in the owner's process. */
 import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import {
   KvError,
@@ -23,7 +23,7 @@ import { lostWithOwner, type OwnerConnection, ownerLost, refusalOf, type Waiter 
 const lostError = (mayHaveRun: boolean): GrpcError =>
   new GrpcError({ code: GrpcCode.unavailable, message: mayHaveRun ? ownerLost : `${notConnected}: ${ownerLost}` })
 
-/** The reply to a raw write has only errors, so an empty reply is a success. */
+/** The reply to a successful raw write. Such a reply has no fields other than errors. */
 const written = { regionError: undefined, error: "" }
 
 interface Connection {
@@ -33,8 +33,9 @@ interface Connection {
 }
 
 /**
- * Returns the function that withdraws the request; it is false if the request has ended. A raw write has `onApplied`. If its answer is
- * lost, it stays open until the next owner tells its outcome.
+ * Sends a request to the owner. Returns a function that withdraws the request, and returns false if it has already
+ * ended. `onApplied` is set for a raw write. If the reply to such a write is lost, the write stays open until the next
+ * owner reports its outcome.
  */
 const ask = (
   { owner, part, inFlight }: Connection,

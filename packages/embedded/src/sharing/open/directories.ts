@@ -1,6 +1,6 @@
 /**
- * The directories that this thread has open. All `open` calls for one of them use one store, or one connection to its owner, which
- * closes with the last of them.
+ * The directories that this thread has open. All `open` calls for the same directory share one store, or one connection
+ * to its owner. That store or connection is closed when its last user closes.
  */
 
 import { realpathSync } from "node:fs"
@@ -25,11 +25,14 @@ interface Entry {
   readonly users: Set<User>
   readonly opened: Effect.Effect<SharedDirectory, KvError>
   readonly close: Effect.Effect<void>
-  /** False if the files were deleted or replaced since. */
+  /** False if the store's files were deleted or replaced since it was opened. */
   readonly isCurrent: () => boolean
 }
 
-/** On the global object, because hot reload evaluates this module again. Change the number with `Entry` or anything in it. */
+/**
+ * The key of the registry on the global object, where it survives a hot reload of this module. Increase the number
+ * whenever `Entry` or anything in it changes.
+ */
 const key = Symbol.for("reefkv/directories/2")
 const entries = (): Map<string, Entry> => {
   const holder: typeof globalThis & { [key]?: Map<string, Entry> } = globalThis
@@ -37,7 +40,7 @@ const entries = (): Map<string, Entry> => {
   return holder[key]
 }
 
-/** Works also for a path that does not exist yet. */
+/** Resolves symbolic links, even in a path whose last components do not exist yet. */
 const realPath = (path: string): string => {
   try {
     return realpathSync(path)
@@ -46,14 +49,17 @@ const realPath = (path: string): string => {
   }
 }
 
-/** The owner keeps the lock file open. `data.db` cannot identify a store, because the engine replaces it to give disk space back. */
+/**
+ * Identifies a store by its lock file, which the owner keeps open. `data.db` would not do, because the engine replaces
+ * that file to reclaim disk space.
+ */
 const storeIdentity = (directory: string) =>
   ["data.lock", "store.lock"].map((name) => fileIdentity(join(directory, "store", name))).join()
 
 type Options = HostOptions &
   Pick<User, "givenHistoryMs"> & { readonly directory: string; readonly engine: EngineFactory }
 
-/** An owner stays the owner, so its clients call the store directly. */
+/** The `SharedDirectory` of an owner. An owner never loses the ownership, so its clients call the store directly. */
 export const ownedAlone = (parts: ReadonlyArray<HostedPart>): SharedDirectory => ({
   parts,
   access: () => ({ role: "owner", parts }),
@@ -76,7 +82,10 @@ const openShared = Effect.fnUntraced(function* (
   return yield* followOwner(options, inFlight, first, own)
 })
 
-/** An engine reports a failed sync when it closes. Users get a KvError, as from every other call. */
+/**
+ * Closes the store. An engine reports a failed sync when it closes, and that error is converted to a KvError, as for
+ * every other call.
+ */
 const closeStore = (scope: Scope.Closeable, directory: string): Effect.Effect<void> =>
   Effect.catchDefect(Scope.close(scope, Exit.void), (cause) => {
     if (!(cause instanceof EngineError)) return Effect.die(cause)
@@ -109,7 +118,7 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
       identity = storeIdentity(first.directory)
     })
   )
-  // The fiber belongs to none of the users: the first one may give up while others wait.
+  // Open in a detached fiber, because the first user may give up while other users still wait.
   const fiber = yield* Effect.forkDetach(opening)
   return {
     users,
@@ -120,7 +129,10 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
   }
 })
 
-/** `waitMs`: how long to wait for another process that has the directory and does not answer. */
+/**
+ * Opens the directory, or joins the users that already have it open. `waitMs` is the timeout for another process that
+ * holds the directory and does not answer.
+ */
 export const useDirectory = (
   options: Options,
   waitMs: number
@@ -136,14 +148,14 @@ export const useDirectory = (
     })
     const leave = (entry: Entry) =>
       Effect.suspend(() => {
-        // The last user stays, because the store can report damage while it closes.
+        // The last user is not removed from the set, because the store can still report damage to it while closing.
         if (entry.users.size > 1) return Effect.sync(() => void entry.users.delete(options))
         if (entries().get(path) === entry) entries().delete(path)
         return entry.close
       })
     const { gate, opened } = yield* Effect.acquireRelease(enter, leave)
     const shared = yield* opened
-    // Another call may have opened the store, with its own engine.
+    // Check the engine, because another `open` call may have opened the store with a different engine.
     yield* Effect.try({
       try: () => checkDirectoryMarker(join(options.directory, "store"), options.engine.kind),
       catch: (cause) => cannotOpen(options.directory, (cause as Error).message, cause)

@@ -1,9 +1,10 @@
 /**
- * The store as a guest sees it. Its clients stay while the owner changes:
+ * The store as a guest sees it: a process that uses a directory through the process that owns it. The guest's clients
+ * stay valid when the owner changes:
  *
- *    guest ──the owner closes or is killed──▶ calls wait ──▶ guest of the next owner, or owner
+ *    guest ──the owner closes or is killed──▶ calls wait ──▶ guest of the next owner, or the owner itself
  *
- * Reads and the requests of transactions that were in flight are retried. The next owner reports the outcome of raw writes.
+ * Reads and transactional requests that were in flight are retried. The next owner reports the outcome of raw writes.
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
@@ -23,7 +24,7 @@ const resolveMs = 5_000
 /** The timeout of one search for an owner. After it, the guest starts another search. */
 const searchMs = 60_000
 
-/** `firstScope` holds the connection of `first`. */
+/** Follows the changes of owner, starting with the connection `first`, whose scope is `firstScope`. */
 export const followOwner = Effect.fnUntraced(function* (
   options: DirectoryOptions,
   inFlight: InFlight,
@@ -37,7 +38,7 @@ export const followOwner = Effect.fnUntraced(function* (
   const { register, sendHistory } = yield* makeRegistrar(options, inFlight)
   register(first, undefined)
   let current: Access | undefined = first
-  /** Ends when `current` is set again. */
+  /** Completes when the next owner is found and `current` is set again. */
   let next = Deferred.makeUnsafe<void, KvError>()
   const access = (): Access | undefined => (current?.role === "guest" && current.owner.isEnded ? undefined : current)
   const settled: Effect.Effect<Access, KvError> = Effect.suspend(() => {
@@ -58,7 +59,7 @@ export const followOwner = Effect.fnUntraced(function* (
   })
 
   const search: Effect.Effect<Access, KvError, Scope.Scope> = Effect.suspend(() =>
-    // Otherwise an empty store would be created.
+    // Fail if the store's folder is gone, because opening it would create an empty store.
     existsSync(join(directory, "store")) ? openOrConnect(options, searchMs, inFlight, true) : Effect.fail(replaced)
   ).pipe(
     Effect.catchIf(
@@ -97,7 +98,10 @@ export const followOwner = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Deferred.fail(next, closed))
   yield* Effect.forkScoped(Effect.catch(follow, giveUp))
 
-  /** With `durable`, a guest uses the store only of an owner that has the option too. */
+  /**
+   * The last owner that was confirmed to have `backup.durable`. A guest with that option uses only an owner that has it
+   * too.
+   */
   let durableOwner: Access | undefined
   const mayUse = (one: Access | undefined): boolean =>
     options.gate.barrier === undefined || one?.role === "owner" || one === durableOwner

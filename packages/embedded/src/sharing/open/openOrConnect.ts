@@ -14,7 +14,10 @@ export type Access =
   | { readonly role: "owner"; readonly parts: ReadonlyArray<HostedPart>; readonly ownership: Ownership }
   | ({ readonly role: "guest" } & OwnerSession)
 
-/** The least pause between two attempts. It has jitter, because each process that tries the lock holds it for a moment. */
+/**
+ * The minimum pause between two attempts. Jitter is added, because each process that tries the lock holds it for a
+ * moment, and could block the other processes.
+ */
 const retryMs = 15
 
 /** Runs `attempt` in a scope that stays open only if it has a result. */
@@ -48,7 +51,10 @@ const noAnswer = (directory: string, waitedMs: number): KvError =>
     message: `cannot open the store in ${directory}: another process has this directory open, and has not answered within ${waitedMs} ms. It is blocked or stopped, on another machine, or of an earlier version that does not share a directory; stop it first`
   })
 
-/** `waitMs` bounds the wait for another process, not the recovery of the store. */
+/**
+ * Opens the directory as its owner or as a guest. `waitMs` bounds the wait for another process, but not the recovery of
+ * the store.
+ */
 export const openOrConnect = Effect.fnUntraced(function* (
   options: DirectoryOptions,
   waitMs: number,
@@ -80,7 +86,8 @@ export const openOrConnect = Effect.fnUntraced(function* (
       if (owned !== undefined) return owned
     }
   }).pipe(
-    // Other guests repeat their connect request. A file that cannot be removed only makes the owner listen for a moment.
+    // Remove the connect request; other waiting guests create it again. If the file cannot be removed, the owner only
+    // listens needlessly for a moment.
     Effect.ensuring(
       Effect.andThen(Fiber.interrupt(deadline), Effect.ignore(Effect.try(() => removeConnectRequest(directory))))
     )

@@ -1,4 +1,7 @@
-/** A guest registers with each new owner before its first request. It does so also if it has become the owner itself. */
+/**
+ * Registers a guest with each new owner before the guest's first request. A guest that has become the owner registers
+ * with itself.
+ */
 
 import { Effect, Result, type Scope } from "effect"
 import type { InFlight } from "../guest/InFlight.ts"
@@ -10,11 +13,11 @@ import type { Access } from "./openOrConnect.ts"
 
 export interface Registrar {
   readonly register: (access: Access, lastOwner: Registration["lastOwner"]) => void
-  /** `access` is undefined between two owners. */
+  /** Tells the owner how long this guest needs old versions. `access` is undefined while there is no owner. */
   readonly sendHistory: (access: Access | undefined, isOpening: boolean) => void
 }
 
-/** The guest holds its lock file until the scope closes. */
+/** Creates the registrar. The guest's lock file is held until the scope closes. */
 export const makeRegistrar = Effect.fnUntraced(function* (
   options: DirectoryOptions,
   inFlight: InFlight
@@ -27,7 +30,8 @@ export const makeRegistrar = Effect.fnUntraced(function* (
     inFlight.id = next?.id
   }
   yield* Effect.addFinalizer(() => Effect.sync(() => setGuestLock(undefined)))
-  // On a full disk a guest must still be able to read and to delete.
+  // Only warn if the lock file cannot be created, because on a full disk a guest must still be able to read and to
+  // delete.
   const tryToLock = (): GuestLock | undefined =>
     Result.getOrElse(
       Result.try(() => createGuestLock(directory)),
@@ -57,7 +61,7 @@ export const makeRegistrar = Effect.fnUntraced(function* (
       access.owner.ask(Kind.registration, 0, encodeJson(registration), {
         onReply: (reply) => inFlight.settle(registration.lostWrites, decodeJson(reply)),
         onFailure: () => inFlight.settle(registration.lostWrites),
-        // The guest asks the next owner for the outcomes of these writes.
+        // Leave the writes open: the guest asks the next owner for their outcomes.
         onLost: () => {}
       })
     } else {
