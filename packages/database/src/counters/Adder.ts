@@ -1,4 +1,7 @@
-/** `db.add`. Additions that wait at a counter share one position in its queue and one commit, so they succeed or fail together. */
+/**
+ * Implements `db.add`. Additions that are waiting for the same counter are batched: they share one position in the
+ * write queue and one commit, so they succeed or fail together.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, WritePermit, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
@@ -18,9 +21,12 @@ interface Caller {
 interface Batch {
   readonly caller: Caller | undefined
   readonly space: Space
-  /** All additions happen at one timestamp, so only the first one can create the counter and set its TTL. */
+  /**
+   * The sum of the batch's additions. They all happen at one timestamp, so only the first addition can create the
+   * counter and set its TTL.
+   */
   sum: Change
-  /** What the counter was before. */
+  /** The counter's value before the batch. */
   readonly before: Promise<bigint>
 }
 
@@ -30,7 +36,7 @@ const totalAfter = ({ before, sum: { amount } }: Batch): Promise<bigint> => befo
 export class Adder {
   private readonly store: ByteStore
   private readonly writes: WriteQueue
-  /** The last batch of each counter, until it begins. */
+  /** The batch of each counter that has not begun yet, and that further additions can join. */
   private readonly waiting = new Map<string, Batch>()
   private readonly spaces = new WeakMap<Caller, Space>()
 
@@ -39,7 +45,10 @@ export class Adder {
     this.writes = writes
   }
 
-  /** Each call counts as one open write: the first of a batch by its position in the queue, and the others by `track`. */
+  /**
+   * Adds to a counter, and returns the new total. Each call counts as one open write: the first call of a batch through
+   * its position in the queue, and later calls through `track`.
+   */
   async add(key: Key, amount: bigint, options: AddOptions | undefined, caller: Caller | undefined): Promise<bigint> {
     const change = checkedChange(key, amount, options)
     const [id, space] = [mapKey(change.packed), this.spaceOf(caller)]
@@ -53,7 +62,10 @@ export class Adder {
     })
   }
 
-  /** A caller that holds locks or a write permit does not wait for the calls of others, which may be waiting for it. */
+  /**
+   * Returns the queue space in which the caller's additions are ordered. A caller that holds locks or a write permit
+   * gets a space of its own, because waiting behind other callers, which may be waiting for it, could deadlock.
+   */
   private spaceOf(caller: Caller | undefined): Space {
     if (caller?.blocksOthers !== true) return counters
     const space = this.spaces.get(caller) ?? Symbol("counters of one caller")
@@ -69,7 +81,8 @@ export class Adder {
       seal()
       permit.begin()
       if (this.writes.snapshots !== undefined) await this.writes.snapshots
-      // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
+      // Read without a lock. A lock is worth its extra request only if another process writes the counter concurrently,
+      // and in that case the retry takes the lock.
       return this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))
     }
     this.waiting.set(id, batch)

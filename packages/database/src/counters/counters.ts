@@ -35,7 +35,7 @@ export const checkedChange = (key: Key, amount: bigint, options: AddOptions | un
 }
 
 export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
-  // Without the lock, transactions that add at the same time would run again and again.
+  // Lock the counter, because concurrent transactions that add to it would otherwise conflict and retry repeatedly.
   (await changeCounter(txn, txn.getForUpdate, checkedChange(key, amount, options))) + amount
 
 export const total = async (source: ReadSource, key: Key): Promise<bigint> => {

@@ -1,7 +1,10 @@
 /**
- * The keys of a counter. One that expires has its time in a second key, because programs that know no ttl read the counter's value as
- * a bigint and write a plain one back. Its value has a mark, which tells an `add` without a ttl to look for the time. Such a program
- * drops the mark, so reads and each `add` with a ttl look for the time in any case.
+ * The stored form of a counter. An expiring counter keeps its expiry time in a second key, because programs without TTL
+ * support read the counter's value as a plain bigint and write a plain bigint back.
+ *
+ * The value of an expiring counter begins with a mark, which makes an `add` without a TTL read the expiry time. A
+ * program without TTL support drops the mark. Reads, and each `add` with a TTL, therefore read the expiry time even if
+ * the mark is missing.
  */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import {
@@ -23,11 +26,11 @@ import { type ExpiryReader, onAlive, onOwnExpiry } from "../common/expiries.ts"
 import type { ReadSource } from "../common/ReadSource.ts"
 import { tryRead } from "../common/read.ts"
 
-/** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
+/** The mark is the CBOR tag 55799, which does not change the meaning of the value (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
 const never = Number.POSITIVE_INFINITY
 
-/** False for a key so long that the keys of its expiry would be too long. */
+/** Returns false if the counter's key is so long that its expiry keys would exceed the key size limit. */
 export const canExpire = (packed: Uint8Array): boolean => packed.length + counterDueExtraBytes <= keyBytesMax
 
 const totalIn = (bytes: Uint8Array): bigint => {
@@ -40,20 +43,24 @@ const expiryIn = (bytes: Uint8Array | undefined): number => (bytes === undefined
 
 export interface Counter {
   readonly total: bigint
-  /** Undefined if the counter does not expire. */
+  /** The milliseconds until the counter expires, or undefined if it does not expire. */
   readonly leftMs: number | undefined
 }
 
 const absent: Counter = { total: 0n, leftMs: undefined }
 
-/** The counters, by `mapKey`, that a transaction has changed without reading their time, and the function that has read them. */
+/**
+ * For each transaction, the counters that it has changed without reading their expiry time. Maps the `mapKey` of each
+ * counter to the function with which the counter was read.
+ */
 const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, KvTransaction["get"]>>()
 
-/** Like a row, a counter expires at the timestamp of its reader. */
+/** Reads a counter. Like a row, a counter counts as expired if its expiry time is not after the reader's timestamp. */
 export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uint8Array): Promise<Counter> => {
   const [value, found] = await reader.getMany(canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
   if (value === undefined) return absent
-  // After `add`, the value can be newer than the snapshot, whose time then belongs to an earlier counter with this key.
+  // Read the expiry time again after an `add` in this transaction. The locked value can be newer than the snapshot, and
+  // the snapshot's expiry time would then belong to an earlier counter with this key.
   const readAgain = found && changedWithoutTime.get(reader.inner ?? reader)?.get(mapKey(packed))
   const expiry = readAgain && value[0] !== mark[0] ? await readAgain(counterExpiryKey(packed)) : found
   const leftMs = expiry === undefined ? undefined : expiryIn(expiry) - msOf(await reader.timestamp())
@@ -62,7 +69,10 @@ export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uin
   return { total: totalIn(value), leftMs }
 }
 
-/** The total of a counter that does not expire, if the store can tell it within the call. That takes a fraction of `readCounter`. */
+/**
+ * A fast path that returns the total of a counter without a TTL, if the store can answer synchronously. Otherwise
+ * returns undefined. It is much faster than `readCounter`.
+ */
 export const plainTotalNow = (source: ReadSource, packed: Uint8Array): bigint | undefined => {
   const counter = tryRead(source, packed)
   if (counter?.value === undefined) return counter && 0n
@@ -80,8 +90,8 @@ export interface Change {
 }
 
 /**
- * Returns what the counter was before. `read` is `get` or `getForUpdate` of the transaction. Each write of the time also writes the
- * counter, so the lock or the conflict of that key covers both.
+ * Applies the change, and returns the counter's previous value. `read` is the transaction's `get` or `getForUpdate`.
+ * Each write of the expiry time also writes the counter's key, so a lock or a conflict on that key protects both.
  */
 export const changeCounter = async (
   txn: KvTransaction,
@@ -104,7 +114,7 @@ export const changeCounter = async (
   }
   if (isNew && expiresMs !== never) {
     txn.put(counterExpiryKey(packed), encodeValue(expiresMs))
-    // A value cannot be empty.
+    // Store null, because the store does not accept an empty value.
     txn.put(counterDueKey(expiresMs, packed), encodeValue(null))
   }
   const sum = encodeValue(before + amount)
@@ -114,9 +124,10 @@ export const changeCounter = async (
 
 export const dueCounters: ExpiryList = {
   between: countersDueBetween,
-  // The parts are "", 0 and those of the counter's key.
+  // The owner is the first part of the counter's key, which follows the fixed parts "" and 0.
   ownerOf: (entry) => String(unpackKey(counterOfDue(entry), [])[2]),
-  // An `add` that begins a counter anew deletes its entry, so the counter of each entry has expired.
+  // The counter need not be checked. An `add` that restarts a counter deletes its old entry, so every due entry belongs
+  // to an expired counter.
   remove: (txn, entry) => {
     const packed = counterOfDue(entry)
     for (const key of [packed, counterExpiryKey(packed), entry]) txn.delete(key)
@@ -124,6 +135,8 @@ export const dueCounters: ExpiryList = {
   }
 }
 
-/** Deletes the counters that have expired since `fromMs`. Returns the time up to which it has done so. */
+/**
+ * Deletes the counters that have expired since `fromMs`. Returns the time up to which all due counters were processed.
+ */
 export const deleteExpiredCounters = (store: ByteStore, fromMs: number, isEnded: () => boolean): Promise<number> =>
   deleteDue(store, dueCounters, fromMs, isEnded)

@@ -1,4 +1,7 @@
-/** The last layer between a program and its database. It gives errors the caller's lines, and reports slow calls. */
+/**
+ * The outermost wrapper around the methods of a database. It adds the caller's frames to the stack traces of errors,
+ * and reports slow calls.
+ */
 import { shown } from "@reefkv/format"
 import { CallMeter, startWith } from "../common/CallMeter.ts"
 import type { Clock } from "../common/Clock.ts"
@@ -8,11 +11,14 @@ import type { OnEvent } from "../common/events.ts"
 
 type Method = (...args: ReadonlyArray<unknown>) => unknown
 
-/** These run a function of the program. */
+/** The methods that run a callback of the program. Their errors must be passed on without being copied. */
 const passOn: ReadonlySet<string> = new Set(["lock", "transaction"])
-/** These end only when the program says so, or report their own progress. */
+/**
+ * The methods that are never reported as slow, because they run as long as the program wants, or report their own
+ * progress.
+ */
 const untimed: ReadonlySet<string> = new Set(["consume", "live", "load", "lock", "watch"])
-/** The most names in the event of a transaction. */
+/** The most collection names in the `slow-call` event of a transaction. */
 const collectionsMax = 8
 
 export const checkSlowMs = (where: string, slowMs: unknown): void => {
@@ -20,12 +26,12 @@ export const checkSlowMs = (where: string, slowMs: unknown): void => {
   throw errorIn(where, `slowMs must be a non-negative number of milliseconds, got ${shown(slowMs)}`)
 }
 
-/** Replaces each method of `calls`, none of which may use `this`. */
+/** Replaces each method of `calls` by its wrapper, in place. The methods must not use `this`. */
 const wrapping = <A extends object>(calls: A, wrap: (name: string, method: Method) => Method): A => {
-  // `Reflect.set` would take several times as long as an assignment.
+  // Cast so that plain assignments can be used, because `Reflect.set` would take several times as long.
   const methods = calls as Record<string, unknown>
   for (const name of Object.keys(methods)) {
-    // A list's `cursor` is a getter.
+    // Skip a list's `cursor`, because reading it would run its getter.
     const method = name === "cursor" ? undefined : methods[name]
     if (typeof method === "function") methods[name] = wrap(name, method as Method)
   }
@@ -38,7 +44,10 @@ const isList = (result: unknown): result is AsyncIterable<unknown> =>
 const isLoop = (result: unknown): result is AsyncIterable<unknown> =>
   typeof result === "object" && result !== null && Symbol.asyncIterator in result
 
-/** For the methods of `calls`, and of the lists that they return. The calls of a transaction share its error. */
+/**
+ * Wraps the methods of `calls`, and of the lists that they return, so that their errors get the caller's frames. Errors
+ * in a transaction are not copied, because its calls share the transaction's error.
+ */
 export const withCallers = <A extends object>(calls: A, isInTransaction = false): A =>
   wrapping(calls, (name, method) => (...args) => {
     const result = method(...args)
@@ -57,23 +66,23 @@ export class ObservedCalls {
     this.onEvent = onEvent
   }
 
-  /** A table, a queue or the raw keys outside a transaction. */
+  /** Wraps the methods of a table, a queue or the raw keys, for use outside a transaction. */
   table<A extends object>(collection: string, calls: A): A {
     return withCallers(this.slowMs === undefined ? calls : this.timedAll(collection, "", calls))
   }
 
-  /** The calls of `db` itself. Its transactions have meters of their own. */
+  /** Wraps the methods of `db` itself. `transaction` is not timed here, because it creates its own meter. */
   database<A extends { readonly transaction: unknown }>(calls: A): A {
     const { transaction } = calls
     return withCallers(this.slowMs === undefined ? calls : { ...this.timedAll("db", "", calls), transaction })
   }
 
-  /** The transaction that has the meter uses the collection. */
+  /** Records in a transaction's meter that the transaction uses this collection. */
   onTableIn(meter: CallMeter | undefined, collection: string): void {
     if (meter !== undefined && meter.collections.size < collectionsMax) meter.collections.add(collection)
   }
 
-  /** `run` gets the meter, if slow calls are reported. */
+  /** Times a transaction. `run` receives its meter, or undefined if slow calls are not reported. */
   transaction<A>(run: (meter: CallMeter | undefined) => Promise<A>): Promise<A> {
     if (this.slowMs === undefined) return run(undefined)
     const meter = new CallMeter()
@@ -102,7 +111,7 @@ export class ObservedCalls {
     }
   }
 
-  /** Only the waits for the next row count, and not the body of the loop. */
+  /** Times a `for await` loop over a list. Only the waits for the next row count, and not the body of the loop. */
   private timedLoop(collection: string, call: string, list: AsyncIterable<unknown>): AsyncIterable<unknown> {
     const iterate = list[Symbol.asyncIterator]
     const loop = (): AsyncIterableIterator<unknown> => {

@@ -1,4 +1,4 @@
-/** The steps that the writing calls of a table share. makeTable.ts makes them. */
+/** The helper functions that all writing methods of a table share. makeTable.ts creates them. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
 import type { CollectionErrorDetails } from "../../common/errors.ts"
@@ -15,21 +15,33 @@ export type Mode = "put" | "insert"
 export interface RowWriter {
   readonly access: ReadAccess
   readonly definition: AnyCollection
-  /** What the stored keys of the rows begin with. */
+  /** The byte prefix of the collection's row keys. */
   readonly rows: Uint8Array
   /** Encodes an output of the schema. Throws CollectionError. */
   readonly encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
-  /** Runs a schema outside of a `Body`. */
+  /**
+   * Runs code that calls the schema outside a `Body`. In a transaction, calls that the schema makes count as a part of
+   * the write.
+   */
   readonly withSchema: <A>(work: () => A) => A
-  /** Gives an asynchronous schema its time limit outside of a `Body`. The limit grows with the `count` of rows. */
+  /**
+   * Applies the timeout of a write to an asynchronous schema that runs outside a `Body`. The timeout grows with the
+   * `count` of rows.
+   */
   readonly wait: <A>(checking: Promise<A>, count?: number) => Promise<A>
   /** Runs `body` after the earlier writes of the claimed keys. */
   readonly write: <A>(claim: Claim, body: Body<A>) => Promise<A>
-  /** Works like `write`, but may share a commit. Then `body` gets a `store`, which must take its writes. */
+  /**
+   * Works like `write`, but the write may join a group commit. In that case `body` receives a `store`, and must write
+   * to that store instead of the transaction.
+   */
   readonly update: <A>(packed: Uint8Array, body: Body<A>) => Promise<A>
-  /** Works like `write`, while an asynchronous schema is still checking the values. */
+  /** Works like `write`, but takes its queue position while an asynchronous schema is still validating the values. */
   readonly writeChecked: <A>(claim: Claim, checking: Promise<Body<A>>) => Promise<A>
-  /** `row` is in the written form; see inWrittenForm.ts. With "absent", the transaction knows that the key has no row. */
+  /**
+   * Writes one row, which must already be in the written schema version; see inWrittenForm.ts. The mode "absent" means
+   * that the transaction already knows that the key has no row.
+   */
   readonly putRow: (
     txn: RowStore,
     shape: Shape,

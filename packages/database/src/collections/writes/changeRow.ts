@@ -12,7 +12,7 @@ import { expiryIn, ttlOf } from "./rowExpiry.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
-/** Resolves with undefined if there is no such row. */
+/** Rewrites a row, and resolves with its new value, or with undefined if there is no such row. */
 export const updateRow = (writer: RowWriter, key: Key, rewrite: Rewrite): Promise<unknown> => {
   const { definition, rows, update } = writer
   const packed = packedKey(rows, definition, key)

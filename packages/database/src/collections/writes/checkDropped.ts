@@ -1,4 +1,7 @@
-/** Compares a written row with what the program has given and what the row replaces. It uses only what the write has read anyway. */
+/**
+ * Detects stored fields that a write has dropped, by comparing the written row with the program's input and with the
+ * replaced row. It causes no additional reads.
+ */
 import { decodeValue, type Row } from "@reefkv/format"
 import { CollectionError } from "../../common/errors.ts"
 import { droppedFields } from "../../schemas/droppedFields.ts"
@@ -11,7 +14,10 @@ import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import { noteDropped } from "./droppedFieldEvents.ts"
 
-/** `stored` is the decoded value of the row, and may be changed. Undefined if a migration fails, because a put can replace such a row. */
+/**
+ * Migrates the decoded value `stored` to the newest version, possibly in place. Returns undefined if a migration fails,
+ * because a put may replace such a row.
+ */
 const newestFormOf = ({ migrations, name }: AnyCollection, version: number, stored: unknown): unknown => {
   if (version === migrations.length) return stored
   try {
@@ -22,7 +28,10 @@ const newestFormOf = ({ migrations, name }: AnyCollection, version: number, stor
   }
 }
 
-/** Adds the row that a write has read for its index entries, unless it has no unknown part. `value` is its decoded value. */
+/**
+ * Adds the replaced row to `origin`, if the row may have parts that the schema does not know. The write has read that
+ * row for its index entries, and `value` is its decoded value.
+ */
 export const withReplaced = (
   definition: AnyCollection,
   origin: Origin | undefined,
@@ -34,7 +43,7 @@ export const withReplaced = (
   return overValue(definition, origin, replaced)
 }
 
-/** The same for a value in the newest form. */
+/** Like `withReplaced`, for a replaced value that is already in the newest version. */
 export const overValue = (
   { schema }: AnyCollection,
   origin: Origin | undefined,
@@ -44,7 +53,10 @@ export const overValue = (
   return origin !== undefined || mayHaveUnknowns(schema, replaced) ? { ...origin, replaced } : undefined
 }
 
-/** Call it after the row is written. `version` is that of `encoded`. */
+/**
+ * Records the fields that the write has dropped. Must be called after the row is written. `version` is the schema
+ * version of `encoded`.
+ */
 export const checkDropped = async (
   store: RowStore,
   definition: AnyCollection,

@@ -1,4 +1,7 @@
-/** `create`: inserts a value under the key in its fields, and generates the last of them if it is left out. */
+/**
+ * Implements `create`, which inserts a value under the key in its key fields. The last key field is generated if it is
+ * left out.
+ */
 import { unpackKey } from "@reefkv/format"
 import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
 import type { PutOptions } from "../contract/Table.ts"
@@ -33,11 +36,13 @@ export const createRow = async (
     const id = uuidv7()
     return createWithKey(creation, withBaseOf(value, { ...value, [field]: id }), id)
   }
-  // The schema can run only when the id is known, and the program may change its value until then.
+  // Copy the value, because the schema can run only once the id is known, and the program may change its value before
+  // then.
   const given = takenCopyOf({ ...value }) ?? value
   const [id, output] = await writer.write(claimOfNewIds(writer), async (txn, shape) => {
     const id = await nextId(txn, collection, await lockLastId(txn, collection))
-    // A transform may change its input in place, and the transaction may run again.
+    // Copy the value for each attempt, because a transform may change its input in place, and the transaction may be
+    // retried.
     const input = withBaseOf(value, { ...(takenCopyOf(given) ?? given), [field]: id })
     const row = await keyedRow(writer, { mode: "insert", fresh: creation.fresh }, input)
     const output = await inserting(creation, row, id)(txn, shape)
@@ -58,7 +63,9 @@ const createWithKey = (creation: Creation, value: unknown, generated?: string): 
   return writer.writeChecked(keyBeforeCheck(definition, value) ?? allKeys, checking.then(bodyOf))
 }
 
-/** An id that the program has chosen is not generated later either. */
+/**
+ * Inserts a row with a serial id that the program has chosen, and records the id, so that it is never generated later.
+ */
 const insertingSerial =
   (creation: Creation, row: KeyedRow): Body<unknown> =>
   async (txn, shape) => {

@@ -1,4 +1,7 @@
-/** `createMany`: gives the values the ids that a loop over `create` would, and inserts them in one transaction. */
+/**
+ * Implements `createMany`. It gives the values the same ids as a loop over `create` would, and inserts them in one
+ * transaction.
+ */
 import type { Claim } from "@reefkv/client/internal"
 import { unpackKey } from "@reefkv/format"
 import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
@@ -14,7 +17,7 @@ import type { Body } from "./RowWriter.ts"
 
 type Values = Array<unknown>
 
-/** May change the array `inputs`, but none of its values. */
+/** Creates the rows. It may replace elements of the array `inputs`, but does not change the values themselves. */
 export const createRows = (creation: Creation, inputs: Values): Promise<Values> => {
   const { field, writer } = creation
   const { definition } = writer
@@ -25,7 +28,8 @@ export const createRows = (creation: Creation, inputs: Values): Promise<Values> 
   const check = (index: number): void | Promise<void> => {
     const value = inputs[index]
     if (!needsId(creation, value)) return keyed.check(index, value)
-    // The schema can run only when the id is known, and the program may change its value until then.
+    // Copy the value, because the schema can run only once the id is known, and the program may change its value before
+    // then.
     if (isSerial) return void withoutId.set(index, copyOfInput(value))
     const id = nextUuid()
     inputs[index] = withId(value, field, id)
@@ -54,17 +58,20 @@ export const createRows = (creation: Creation, inputs: Values): Promise<Values> 
 const withId = (value: Fields, field: string, id: string | number): Fields =>
   withBaseOf(value, { ...value, [field]: id })
 
-/** Most rows are flat, and need no deep copy. */
+/** Copies an input value. A flat value, as most rows are, gets only a shallow copy. */
 const copyOfInput = (value: Fields): Fields => {
   const copy = withBaseOf(value, { ...value })
   for (const name in copy) if (typeof copy[name] === "object") return takenCopyOf(copy) ?? copy
   return copy
 }
 
-/** A generator may reuse its object for the next row. */
+/** Copies a value that a generator has yielded, because the generator may reuse the object for the next row. */
 export const asYielded = (value: unknown): unknown => (isFields(value) ? copyOfInput(value) : value)
 
-/** `keyed` has the rows with ids of their own, and `withoutId` has the other inputs by their indexes. */
+/**
+ * Returns the transaction body that assigns serial ids and inserts the rows. `keyed` holds the rows that came with an
+ * id, and `withoutId` holds the other inputs by their positions.
+ */
 const insertingSerial =
   (
     creation: Creation,
@@ -74,7 +81,8 @@ const insertingSerial =
   async (txn, shape) => {
     const { keyTypes, name, schema } = creation.writer.definition
     const { length } = keyed.rows
-    // A transform may change its input in place, and the transaction may run again.
+    // A schema with transforms gets copies, because a transform may change its input in place, and the transaction may
+    // be retried.
     const needsCopies = !isUnchecked(schema) && hasTransforms(schema)
     const storedId = await lockLastId(txn, name)
     let lastId = withoutId.size === 0 ? storedId : await highestId(txn, name, storedId)
@@ -83,7 +91,7 @@ const insertingSerial =
     await all.fill((index) => {
       const value = withoutId.get(index)
       if (value === undefined) {
-        // An id that the program has chosen is not generated later.
+        // Record an id that the program has chosen, so that it is never generated later.
         const { packed } = all.copy(index, keyed)
         lastId = Math.max(lastId, Math.floor(Number(unpackKey(packed, keyTypes)[0])))
         return
@@ -92,7 +100,8 @@ const insertingSerial =
       const input = needsCopies ? copyOfInput(value) : value
       return all.check(index, withId(input, creation.field, lastId), lastId)
     })
-    // The scan for the highest id has found no row at any generated id.
+    // If all ids are generated, the rows need not be read: the scan for the highest id has shown that no row has such
+    // an id.
     const values = await all.insert(txn, shape, withoutId.size === length ? insertAbsentRows : insertRows)
     if (lastId > storedId) storeLastId(txn, name, lastId)
     return { lastId, values }

@@ -30,7 +30,10 @@ export const creationOf = (call: Creation["call"], writer: RowWriter, options: P
   return { call, writer, field, ttlMs: ttlOf(collection, options), fresh: freshIn(collection, options) }
 }
 
-/** Throws CollectionError if the value needs a generated id, but cannot hold one. */
+/**
+ * Returns whether the value needs a generated id. Throws CollectionError if it does, but is not an object that can hold
+ * the id.
+ */
 export const needsId = ({ call, field, writer: { definition } }: Creation, value: unknown): value is Fields => {
   if (definition.generate === undefined || fieldOf(value, field) !== undefined) return false
   if (isFields(value)) return true
@@ -49,7 +52,10 @@ export const allKeys: Range = tuplesWith(new Uint8Array())
 /** The last serial id that each table of a database has generated. */
 export const lastIds = new WeakMap<RowWriter, number>()
 
-/** New serial ids will lie in this range, so a call keeps its order with the writes of keys that it can get. */
+/**
+ * Returns the write queue claim for new serial ids. All new ids will lie in this range, so the call is ordered with
+ * other writes of any key that it may generate.
+ */
 export const claimOfNewIds = (writer: RowWriter) => ({
   start: packKey([(lastIds.get(writer) ?? 0) + 1]),
   end: allKeys.end,
@@ -57,8 +63,8 @@ export const claimOfNewIds = (writer: RowWriter) => ({
 })
 
 /**
- * A write takes its queue position at the call, when an asynchronous schema has not given the key yet.
- * Undefined if the input does not tell the key.
+ * Returns the encoded key that the input will have, or undefined if only the schema can determine it. A write needs the
+ * key at its call to take its queue position, before an asynchronous schema has finished.
  */
 export const keyBeforeCheck = (definition: AnyCollection, value: unknown): Uint8Array | undefined => {
   const key = hasTransforms(definition.schema) ? undefined : keyInInput(definition, value)

@@ -1,6 +1,7 @@
 /**
- * Sends the events `field-dropped` and `send-dropped`. A transaction collects the fields that its writes drop, and each path is reported once after the
- * commit. So a run that is repeated or rolled back reports nothing, and neither does a call that fails.
+ * Sends the events `field-dropped` and `send-dropped`. A transaction collects the fields that its writes drop, and each
+ * path is reported once after the commit. An attempt that is retried or rolled back therefore reports nothing, and
+ * neither does a call that fails.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { KvError } from "../../common/errors.ts"
@@ -20,7 +21,10 @@ const advice = {
   moved: `It was read in another place. To keep it, add it to this schema, or copy the row with copyFrom. ${onPurpose}`
 }
 
-/** `txn` is the transaction itself, and no buffer in front of it. */
+/**
+ * Records dropped fields, to be reported after the commit. `txn` must be the transaction itself, and not a buffer that
+ * wraps it.
+ */
 export const noteDropped = (txn: object, collection: string, dropped: ReadonlyArray<DroppedField>): void => {
   for (const { cause, field } of dropped) {
     const message = `a write has dropped the stored field ${field}, which the schema does not know. ${advice[cause]}`
@@ -28,14 +32,16 @@ export const noteDropped = (txn: object, collection: string, dropped: ReadonlyAr
   }
 }
 
-/** A transaction sends one event for each `id`. */
+/** Queues an event to be sent after the commit. A transaction sends at most one event for each `id`. */
 export const sendAfterCommit = (txn: object, id: string, event: DatabaseEvent): void => {
   const events = pending.get(txn) ?? new Map<string, DatabaseEvent>()
   pending.set(txn, events)
   if (!events.has(id) && events.size < droppedPathsMax) events.set(id, event)
 }
 
-/** Call it before a write. If the write fails, pass the result to `forgetDropped`. */
+/**
+ * Returns the number of queued events. Call it before a write. If the write fails, pass the result to `forgetDropped`.
+ */
 export const droppedCount = (txn: KvTransaction): number => pending.get(txn)?.size ?? 0
 
 export const forgetDropped = (txn: KvTransaction, countBefore: number): void => {
@@ -43,7 +49,10 @@ export const forgetDropped = (txn: KvTransaction, countBefore: number): void => 
   for (const id of [...(events?.keys() ?? [])].slice(countBefore)) events?.delete(id)
 }
 
-/** `onEvent` must not throw, because the transaction has committed by then. */
+/**
+ * Wraps a store so that its transactions send their queued events after the commit. `onEvent` must not throw, because
+ * the transaction has already committed.
+ */
 export const reportingDropped = (store: ByteStore, onEvent: OnEvent): ByteStore => {
   const report = (txn: KvTransaction | undefined): void => {
     const events = txn && pending.get(txn)
@@ -61,7 +70,7 @@ export const reportingDropped = (store: ByteStore, onEvent: OnEvent): ByteStore 
         return result
       },
       (error: unknown) => {
-        // The commit may have succeeded.
+        // Send the events after an undetermined commit too, because it may have succeeded.
         if (error instanceof KvError && error.reason === "undetermined") report(last)
         throw error
       }

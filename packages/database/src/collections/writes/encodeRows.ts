@@ -1,6 +1,7 @@
 /**
- * Checks and encodes the rows of `putMany` and `insertMany`. Unless the schema is asynchronous, this happens within the
- * call, because the program may change its values afterwards. It holds the event loop, so a row gets no promise.
+ * Validates and encodes the rows of `putMany` and `insertMany`. Unless the schema is asynchronous, this happens
+ * synchronously within the call, because the program may change its values afterwards. The work blocks the event loop,
+ * so it avoids the cost of a promise per row.
  */
 
 import { errorIn } from "../../common/errors.ts"
@@ -11,7 +12,7 @@ import { PackedRows } from "../rows/PackedRows.ts"
 import { type Putting, type PutValue, putValue } from "./putValue.ts"
 import type { RowWriter } from "./RowWriter.ts"
 
-/** The rows are one transaction, which is in memory until it commits. */
+/** The most bytes of one call. All rows are written in one transaction, which stays in memory until it commits. */
 export const manyBytesMax = 64 * 2 ** 20
 
 export const checkManyBytes = (collection: string, call: string, bytes: number): void => {
@@ -19,7 +20,10 @@ export const checkManyBytes = (collection: string, call: string, bytes: number):
   throw errorIn(collection, `${call} accepts at most ${manyBytesMax} bytes; split the rows into several calls`)
 }
 
-/** Returns a promise only if `putValue` does. A wrong key is reported before a wrong value. */
+/**
+ * Encodes the rows. Returns a promise only if the schema is asynchronous. An invalid key is reported in preference to
+ * an invalid value.
+ */
 export const encodeRows = (
   writer: RowWriter,
   putting: Putting,
@@ -57,7 +61,8 @@ export const encodeRows = (
     }
     if (wrongValue !== undefined) throw wrongValue.error
   } catch (error) {
-    // The call reports one error. The rejections of other rows must not count as unhandled.
+    // Only one error is reported, so handle the possible rejections of the other rows, which would otherwise be
+    // unhandled.
     void Promise.allSettled(checking)
     throw error
   }

@@ -1,6 +1,7 @@
 /**
- * The last step of every write of the program, in its transaction: the base of a put, the collection's `onWrite`, and then the form in which rows are
- * written. Restores, copies, migrations and the filling of indexes do not pass here.
+ * The last step of every write of the program, which runs inside the transaction. It merges the value of a `put` with
+ * the stored row if needed, calls the collection's `onWrite`, and converts the result to the written schema version.
+ * Restores, copies, migrations and the filling of indexes skip this step.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, join, type Row, unpackKey } from "@reefkv/format"
@@ -23,7 +24,7 @@ import type { Mode, RowWriter } from "./RowWriter.ts"
 const pageRowsMax = 512
 
 interface CheckedRow extends NewRow, PackedRow {
-  /** It overrides the mode of the call. */
+  /** Overrides the mode of the call for this row. */
   readonly mode?: Mode
 }
 
@@ -32,11 +33,14 @@ export interface FinalRow extends PackedRow {
   readonly result?: Uint8Array | undefined
 }
 
-/** Whether checked rows are written as they are, so that a write can skip `finalRows`. */
+/** Returns true if validated rows can be written unchanged, so that a write can skip `finalRows`. */
 export const areFinal = (definition: AnyCollection, shape: Shape): boolean =>
   definition.onWrite === undefined && !hasSeveralForms(definition, shape)
 
-/** `over` is the mode of the call, or the row that an update has found. Writes no row. */
+/**
+ * Returns the rows in the form in which they are stored, without writing them. `over` is the mode of the call, or the
+ * stored row that an update has found.
+ */
 export const finalRows = async (
   writer: RowWriter,
   txn: KvTransaction,
@@ -67,7 +71,8 @@ const overStored = async (
   const { definition } = writer
   const version = definition.migrations.length
   const results: Array<CheckedRow> = []
-  // A call can name a key twice. Its second row then replaces the first.
+  // The results of this call so far, by key. If a call has the same key twice, the second row replaces the first, and
+  // not the stored row.
   const earlier = new Map<string, Row>()
   const size = new PageSize(pageRowsMax)
   const slices = new TimeSlices(0)
@@ -96,7 +101,7 @@ const overStored = async (
       }
       if (definition.onWrite !== undefined) {
         const before = await read()
-        // `onWrite` may change its arguments.
+        // Keep a copy of the replaced value, because `onWrite` may change its arguments.
         if (mode === "put" && origin?.replaced === undefined && overValue(definition, origin, before) !== undefined)
           origin = overValue(definition, origin, ownCopyOf(before))
         encoded = onWriteResult(writer, { encoded, packed }, before)
@@ -108,12 +113,15 @@ const overStored = async (
   return results
 }
 
-/** A put can replace a row whose migration fails. */
+/** Treats a stored row whose migration fails as absent, because a put may replace such a row. */
 const asNoBase = (error: unknown): undefined => {
   if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error
 }
 
-/** `onWrite` gets a copy, so it may change it although the transaction can run again. */
+/**
+ * Calls `onWrite`, and encodes its result. The hook gets a freshly decoded value, so it may change the value even
+ * though the transaction can be retried.
+ */
 export const onWriteResult = (
   { definition, encode }: Pick<RowWriter, "definition" | "encode">,
   { encoded, packed }: PackedRow,

@@ -10,12 +10,15 @@ export interface KeyedRow extends PackedRow {
   readonly output: unknown
 }
 
-/** The schema's output decides the key. Returns a promise only if `putValue` does. */
+/**
+ * Validates and encodes the value, and takes its key from the schema's output. Returns a promise only if the schema is
+ * asynchronous.
+ */
 export const keyedRow = (writer: RowWriter, putting: Putting, value: unknown): KeyedRow | Promise<KeyedRow> => {
   const { definition, rows } = writer
   const { name: collection } = definition
   const given = keyInInput(definition, value)
-  // The first output fixes the key, because the base is read under it.
+  // The schema can run more than once. Its first output fixes the key, because the stored row is read under that key.
   let key: typeof given
   const keyOf = (output: unknown) => (key ??= keyInOutput(definition, output))
   const encode = (output: unknown) => writer.encode(output, { collection, key: keyOf(output) })

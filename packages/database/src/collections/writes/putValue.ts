@@ -1,6 +1,7 @@
 /**
- * Checks the value of a `put` at its call. The stored row can matter only if the schema changes, refuses or does not know a part of the
- * value. Only then does the write read that row, in its transaction; see finalRows.ts.
+ * Validates the value of a `put` when the call is made. The result can depend on the stored row only if the schema
+ * changes, refuses or does not know a part of the value. Only in that case does the write read the stored row, inside
+ * its transaction; see finalRows.ts.
  */
 import type { CollectionErrorDetails } from "../../common/errors.ts"
 import { baseOf, carriesBases, copyWithBases, takenCopyOf } from "../../schemas/bases.ts"
@@ -23,15 +24,18 @@ import type { Origin, PackedRow } from "../rows/PackedRows.ts"
 import type { Mode, RowWriter } from "./RowWriter.ts"
 
 export interface Putting {
-  /** An insert has no stored row. */
+  /** With "insert", there is no stored row to consider. */
   readonly mode: Mode
-  /** The option of the call. */
+  /** The option `fresh` of the call. */
   readonly fresh: boolean | undefined
   readonly wait?: Wait | undefined
 }
 
 export interface PutValue extends Omit<PackedRow, "packed"> {
-  /** With `withBase`, this and `encoded` are provisional. */
+  /**
+   * The schema's output. If `withBase` is set, `output` and `encoded` are provisional until the stored row has been
+   * read.
+   */
   readonly output: unknown
 }
 
@@ -40,7 +44,10 @@ type Encode = (output: unknown) => Uint8Array
 const noBytes = new Uint8Array()
 const freshOrigin: Origin = { isFresh: true }
 
-/** Returns a promise only if the schema is asynchronous. Otherwise it throws its errors. */
+/**
+ * Validates and encodes a value. Returns a promise only if the schema is asynchronous. With a synchronous schema,
+ * errors are thrown synchronously.
+ */
 export const putValue = (
   writer: RowWriter,
   putting: Putting,
@@ -67,7 +74,7 @@ interface Put {
   readonly putting: Putting
   readonly details: CollectionErrorDetails
   readonly encode: Encode
-  /** The value has objects that a read has returned. */
+  /** True if the value contains objects that a read has returned. */
   readonly hasBases: boolean
 }
 
@@ -77,7 +84,10 @@ function* checked(put: Put, given: unknown, surplus: Fields | undefined): Steps<
   return yield* afterFirstRun(put, isStripped ? given : withSurplus(given, takenCopyOf(surplus) ?? surplus), first)
 }
 
-/** The closures of this function live until the commit, so it does not get the stripped values. */
+/**
+ * Continues after the schema's first run. This is a separate function because its closures live until the commit, and
+ * must not retain the values that the schema has stripped.
+ */
 function* afterFirstRun(
   { details, encode, hasBases, putting, writer }: Put,
   given: unknown,

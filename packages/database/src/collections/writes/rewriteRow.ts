@@ -22,7 +22,10 @@ import type { RowWriter } from "./RowWriter.ts"
 /** Returns the value to store, or a promise of it. It may change `stored`, which is undefined for a missing row. */
 export type Rewrite = (stored: unknown, details: CollectionErrorDetails, onUnknowns?: OnUnknowns) => unknown
 
-/** Throws if `change` is no function. `call` is named in the error. `checkNew` checks the value for a missing row. */
+/**
+ * Turns the program's `change` function into a `Rewrite`. Throws an error that names `call` if `change` is not a
+ * function. `checkNew` validates the value for a row that does not exist yet.
+ */
 export const changing = (
   definition: AnyCollection,
   call: string,
@@ -45,7 +48,10 @@ export const changing = (
   }
 }
 
-/** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
+/**
+ * Returns the `Rewrite` of a patch, which can be applied to any number of rows. It validates and copies the fields at
+ * once, so call it before the first `await`.
+ */
 export const patching = (definition: AnyCollection, fields: unknown): Rewrite => {
   const own = checkedPatch(definition.schema, fields, { collection: definition.name })
   return (stored, details, onUnknowns) => patched(definition, stored, own, details, onUnknowns)
@@ -55,13 +61,13 @@ export interface Rewriting {
   readonly packed: Uint8Array
   /** The stored row. If it has expired, `rewrite` gets undefined. */
   readonly previous: (Row & { readonly isExpired?: boolean }) | undefined
-  /** By default the row keeps its expiry time. */
+  /** The new expiry time. By default the row keeps its expiry time. */
   readonly expiresMs?: number | undefined
 }
 
 /**
- * Returns the new value. Call it in a `Body`. If it throws, the row is unchanged. `store` takes the writes; for several
- * rows, pass the one of `writeMany`.
+ * Rewrites a row, and returns its new value. Must be called in a `Body`. If it throws, the row is unchanged. The writes
+ * go to `store`. To rewrite several rows, pass the store of `writeMany`.
  */
 export const rewriteRow = async (
   writer: RowWriter,
@@ -77,14 +83,14 @@ export const rewriteRow = async (
   const alive = previous?.isExpired === true ? undefined : previous
   const read = () => alive && valueToStore(definition, alive, join(rows, packed))
   const hasForms = hasSeveralForms(definition, shape)
-  // `rewrite` can change its argument.
+  // Read a separate copy of the old value, because `rewrite` can change its argument.
   const before = hasForms ? await read() : undefined
   let origin: Origin | undefined
   const stored = read()
   const result = rewrite(stored instanceof Promise ? await stored : stored, details, (given, replaced) => {
     origin = { given, replaced }
   })
-  // Without a schema, the result is the program's own value, and `encode` refuses a promise.
+  // Do not await the result if there is no schema. It is then the program's own value, and `encode` refuses a promise.
   const next = !isUnchecked(schema) && result instanceof Promise ? await result : result
   const row = { packed, encoded: encode(next, details), before }
   const final = areFinal(definition, shape)

@@ -27,7 +27,10 @@ export const expiryIn = async (
   return expiresMs
 }
 
-/** The row keeps its bytes and its version, so the schema does not run. Migrations run only to find its parents. */
+/**
+ * Implements `expire`. The row keeps its bytes and its version, so the schema does not run. Migrations run only to find
+ * the row's parents.
+ */
 export const expireRow = async (
   { definition, rows, write }: RowWriter,
   key: ReadonlyArray<KeyPart>,
@@ -41,7 +44,8 @@ export const expireRow = async (
     if (previous === undefined || previous.isExpired) return false
     const expiresMs = await expiryIn(txn, rows, packed, ttlMs)
     if (expiresMs === previous.expiresMs) return true
-    // A later expiry needs the parents again, and the stored form may name other ones.
+    // Extending the expiry checks the row's parents again. Migrate the value for that check, because the stored form
+    // may name different parents.
     const value =
       expiresMs > previous.expiresMs && target.links?.parents.some((one) => one.migrations > previous.version)
         ? migrated(migrations, decodeValue(previous.encoded), previous.version, version, () => ({
@@ -49,7 +53,8 @@ export const expireRow = async (
             key
           }))
         : undefined
-    // The row lacks the same fields as before, so its gaps stay. Finding them anew would run the schema.
+    // Leave the row's gap entries unchanged, because it lacks the same fields as before. Computing them again would run
+    // the schema.
     await writeRow(txn, { ...target, defaulted: [] }, packed, previous, { ...previous, expiresMs }, undefined, value)
     return true
   })
