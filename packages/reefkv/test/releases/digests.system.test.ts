@@ -13,7 +13,8 @@ const releases = [
   ["0.7", "ba76eb20"],
   ["0.8", "906a403c"],
   ["0.9", "7d13fa79"],
-  ["0.10", "fcf6233d"]
+  ["0.10", "fcf6233d"],
+  ["0.11", "8ea99af8"]
 ]
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300

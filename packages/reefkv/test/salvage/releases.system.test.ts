@@ -38,6 +38,8 @@ const lockCounts = {
 }
 
 test.each([
+  ["8ea99af8/nodes-killed", "node-1"],
+  ["8ea99af8/cluster-rocksdb-killed", "store-2"],
   ["fcf6233d/nodes-killed", "node-1"],
   ["fcf6233d/cluster-rocksdb-killed", "store-2"],
   ["7d13fa79/nodes-killed", "node-1"],
