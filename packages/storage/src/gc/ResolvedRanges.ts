@@ -1,9 +1,10 @@
 /**
- * For the regions that this store leads: up to which timestamp they have every commit, and which transactions have locks there.
- * The rule is that of command/ResolvedTimestamps.ts.
+ * Computes, for each region that this store leads, the resolved timestamp and the transactions that have locks there.
+ * The region has every commit up to its resolved timestamp, by the rule in command/ResolvedTimestamps.ts.
  *
- * A region that has applied an entry since the last round is read as by a client, and its locks are searched. For all others the
- * last result holds, if this store still leads them (checkLeader.ts). So idle regions stay asleep, and their data is not read.
+ * If a region has applied an entry since the last round, it is read as a client would read it, and its locks are
+ * scanned. For any other region the last scan is still valid, provided that this store still leads it (checkLeader.ts).
+ * So idle regions stay hibernated, and their data is not read.
  */
 import type { RegionStatus, RouterService } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
@@ -29,20 +30,23 @@ import type { OtherStores } from "./OtherStores.ts"
 
 const regionsAtOnce = 16
 const locksAtOnce = 2_048
-/** Transactions that are remembered for a region: the oldest ones. */
+/** The number of transactions that are remembered for a region. The oldest transactions are kept. */
 const transactionsMax = 256
 
-/** One lock of a transaction. Its pessimistic locks and its prewritten ones count as two transactions. */
+/**
+ * One lock that represents its transaction. A transaction's pessimistic locks and its prewritten locks are sampled
+ * separately.
+ */
 export type LockSample = Pick<LockRecord, "startTs" | "type" | "primary" | "ttlMs">
 
 class RegionLocks {
-  /** The start of the oldest transaction that has prewritten a key. */
+  /** The start timestamp of the oldest transaction that has prewritten a key. */
   writerTs: bigint | undefined
-  /** The oldest first, without keyspaces that have their own safe points. */
+  /** The transactions with locks, oldest first. Locks in keyspaces with their own safe points are left out. */
   transactions: Array<LockSample> = []
   count = 0
   readonly status: RegionStatus
-  /** Where the search goes on; undefined at its end. */
+  /** The key at which the scan continues, or undefined once it is complete. */
   start: Uint8Array | undefined
 
   constructor(status: RegionStatus) {
@@ -50,7 +54,10 @@ class RegionLocks {
     this.start = status.region.startKey
   }
 
-  /** The steps may see different states: a lock that was there before the first one is found, unless it is gone. */
+  /**
+   * Scans the next batch of locks. The steps may see different states of the region, but together they find every lock
+   * that existed before the first step and still exists.
+   */
   step(view: ReadView, start: Uint8Array, points: SafePoints): true {
     const found = new Map(this.transactions.map((lock) => [nameOf(lock), lock]))
     let last = start
@@ -78,18 +85,18 @@ const nameOf = ({ startTs, type }: LockSample): bigint => (type === "pessimistic
 
 interface Known {
   readonly locks: RegionLocks
-  /** The timestamp of the last round in which the locks were valid. */
+  /** The timestamp of the last round in which `locks` was known to be current. */
   ts: bigint
-  /** A region with many locks is not searched in each round. */
+  /** The number of rounds since the last scan. A region with many locks is not scanned in every round. */
   skippedRounds: number
 }
 
 export interface Resolved {
-  /** In the order of their keys. */
+  /** The resolved ranges, in key order. */
   readonly ranges: ReadonlyArray<pdpb.ResolvedRange>
-  /** The lowest of all led regions; 0n if one of them has none yet. */
+  /** The lowest resolved timestamp of the regions that this store leads, or 0n if one of them has none yet. */
   readonly lowest: bigint
-  /** Regions on this store. */
+  /** The number of regions on this store. */
   readonly regions: number
 }
 
@@ -112,9 +119,9 @@ export class ResolvedRanges {
     )
   }
 
-  /** `ts` must be a timestamp of the scheduler. */
+  /** Runs one round at `ts`, which must have been issued by the scheduler. */
   readonly resolve = Effect.fnUntraced({ self: this }, function* (ts: bigint): Effect.fn.Return<Resolved> {
-    // Commit timestamps that this store calculates from now on are above it.
+    // Make sure that all commit timestamps that this store calculates from now on are above `ts`.
     this.runner.txnMemory.onSchedulerTs(ts)
     const all = this.router.regions()
     const led = all.filter(({ role }) => role === "leader")
@@ -138,7 +145,10 @@ export class ResolvedRanges {
     return { ...this.rangesOf(led, ts), regions: all.length }
   })
 
-  /** The search was in this term, and the log has not grown since. */
+  /**
+   * Returns true if the last scan of the region's locks is still valid: it ran in the same term, and the log has not
+   * grown since.
+   */
   private isUnchanged(now: RegionStatus, then: RegionStatus): boolean {
     return (
       now.term === then.term &&

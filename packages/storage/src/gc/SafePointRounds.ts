@@ -1,10 +1,11 @@
 /**
- * A store's part in moving the safe point (docs/decisions/0031-garbage-collection.md). One round:
+ * A store's part in advancing the GC safe point (docs/decisions/0031-garbage-collection.md). One round:
  *
  *   take a timestamp ─▶ resolve the led regions ─▶ report them, and the timestamps that clients use
  *     ─▶ the scheduler's orders: refuse reads below the safe points, delete versions, resolve old locks
  *
- * A PD, and a scheduler of an earlier release, give no orders. They are asked for their safe point, which a client moves.
+ * PD and the schedulers of earlier releases send no orders. The store then polls their safe point, which a client
+ * advances.
  */
 import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, type pdpb, TIMESTAMP_MAX } from "@reefkv/wire"
@@ -17,15 +18,20 @@ import type { OldLocks } from "./OldLocks.ts"
 import { RecentUses } from "./RecentUses.ts"
 import type { ResolvedRanges } from "./ResolvedRanges.ts"
 
-/** After so many intervals of `gcAskMs`, a store of an earlier release refuses reads below a new safe point. */
+/**
+ * Versions below a new safe point are deleted only after this many intervals of `gcAskMs`. By then, stores of earlier
+ * releases refuse reads below it too.
+ */
 const graceIntervals = 2
-/** A round costs a little for each region, so stores with many of them have fewer rounds. */
+/** The interval between rounds grows by this much per region, because each region adds to the cost of a round. */
 const intervalMsPerRegion = 1
-/** A use is reported in at least so many rounds, however short the life time is. */
+/**
+ * A timestamp that a client has read at is reported in at least this many rounds, however short the GC life time is.
+ */
 const useRoundsMin = 3
-/** Uses are kept for this long until the scheduler has named the life time. */
+/** The GC life time that is assumed until the scheduler has sent the real one. */
 const assumedLifeMs = 600_000
-/** After a start the regions have no leader yet. The pause doubles until they have one. */
+/** The first pause between rounds after a start. It doubles until the regions have leaders. */
 const firstPauseMs = 10
 const reportBytesMax = 1_048_576
 const transactionsAtOnce = 8
@@ -44,9 +50,12 @@ export class SafePointRounds {
   private readonly parts: RoundParts
   private readonly uses = new RecentUses()
   private readonly hasOldLocks = Latch.makeUnsafe()
-  /** Safe points that are not collected yet, and from when on they may be. */
+  /** The safe points that are in their grace period, each with the time from which its versions may be deleted. */
   private readonly waiting: Array<{ readonly points: SafePoints; readonly fromMs: number }> = []
-  /** What the scheduler has named. It has all keyspaces with their own safe points, which the log has not. */
+  /**
+   * The safe points that the scheduler has sent. Unlike the safe points from the Raft log, they include every keyspace
+   * that has its own.
+   */
   private named: SafePoints
   private allowed: SafePoints
   private orders: pdpb.GcOrders | undefined
@@ -70,7 +79,7 @@ export class SafePointRounds {
     }
   })
 
-  /** Resolves old locks beside the rounds, because other stores may answer slowly. */
+  /** The loop that resolves old locks. It runs separately from the rounds, because other stores may answer slowly. */
   readonly resolveLocks = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<never> {
     for (;;) {
       yield* this.hasOldLocks.await
@@ -87,7 +96,10 @@ export class SafePointRounds {
     }
   })
 
-  /** False if no region was resolved. Without an answer of the scheduler the last safe points stay. */
+  /**
+   * Runs one round. Returns false if no resolved timestamp could be reported. If the scheduler does not answer, the
+   * last safe points stay in effect.
+   */
   readonly round = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<boolean> {
     const { collector } = this.parts
     const isResolved = yield* Effect.orElseSucceed(this.exchange(), () => false)
@@ -103,7 +115,8 @@ export class SafePointRounds {
     const { ranges, runner, scheduler, storeId } = this.parts
     const { reportResolved } = scheduler
     if (reportResolved === undefined) return yield* Effect.as(this.ask(), true)
-    // An idle store writes nothing for its rounds. Only the present time can show that a lock has expired.
+    // Reuse the saved timestamp if there are no locks, so that an idle store writes nothing for its rounds. Locks need
+    // a fresh timestamp to show whether they have expired.
     const saved = scheduler.savedTimestamp?.()
     this.ts = saved !== undefined && ranges.locked(TIMESTAMP_MAX).length === 0 ? saved : yield* scheduler.timestamp
     const resolved = yield* ranges.resolve(this.ts)
@@ -147,7 +160,7 @@ export class SafePointRounds {
   }
 }
 
-/** At least one part. */
+/** Splits the ranges into reports of about `reportBytesMax` bytes. Always returns at least one part. */
 const inParts = (ranges: ReadonlyArray<pdpb.ResolvedRange>): ReadonlyArray<Array<pdpb.ResolvedRange>> => {
   const parts: Array<Array<pdpb.ResolvedRange>> = []
   let part: Array<pdpb.ResolvedRange> = []

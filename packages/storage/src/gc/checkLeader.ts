@@ -1,6 +1,7 @@
 /**
- * Shows that this store still leads regions, without waking them: a majority of each region's voters says that its term has not
- * changed. So no other leader was elected before the question. One call to each store asks for all regions.
+ * Confirms that this store still leads its regions, without waking them from hibernation. If a majority of a region's
+ * voters says that the term has not changed, no other leader was elected before the request. One request to each store
+ * covers all regions.
  *
  * Source: tikv `components/resolved_ts/src/advance.rs`.
  */
@@ -11,7 +12,7 @@ import type { OtherStores } from "./OtherStores.ts"
 
 const regionsPerCall = 16_384
 
-/** The answer of a store to `CheckLeader`. */
+/** Answers another store's `CheckLeader` request with the regions whose term, leader and epoch match this store's. */
 export const checkLeader = (
   router: RouterService,
   { regions, ts }: kvrpcpb.CheckLeaderRequest
@@ -24,7 +25,10 @@ export const checkLeader = (
   return { regions: regions.filter(agrees).map(({ regionId }) => regionId), ts }
 }
 
-/** Returns those of the regions that are confirmed. None of them may be in a joint state. */
+/**
+ * Returns the regions in `led` whose leadership a majority confirms. No region in `led` may be in a joint
+ * configuration.
+ */
 export const confirmLeaders = Effect.fnUntraced(function* (
   others: OtherStores,
   led: ReadonlyArray<RegionStatus>,
@@ -49,7 +53,7 @@ export const confirmLeaders = Effect.fnUntraced(function* (
       const answer = yield* others.call(storeId, services.Tikv.methods.CheckLeader, request)
       for (const regionId of answer?.regions ?? []) votes.set(regionId, (votes.get(regionId) ?? 0) + 1)
     }
-    // This ends the other calls, so that a silent store does not delay the majority.
+    // Fail on purpose to interrupt the other calls, so that an unresponsive store does not delay the result.
     if (led.every(isConfirmed)) yield* Effect.fail("all are confirmed")
   })
   yield* Effect.ignore(Effect.forEach(questions, ask, { concurrency: "unbounded", discard: true }))

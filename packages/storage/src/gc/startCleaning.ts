@@ -1,4 +1,4 @@
-/** Starts what a store cleans in the background: old versions and their locks, and expired raw values. */
+/** Starts a store's background cleanup of old versions, old locks and expired raw values. */
 import { Clock, Effect, type Scope } from "effect"
 import type { Runner, RunnerParts } from "../command/Runner.ts"
 import { ExpiredKeys } from "./ExpiredKeys.ts"
@@ -9,13 +9,13 @@ import { Progress } from "./Progress.ts"
 import { ResolvedRanges } from "./ResolvedRanges.ts"
 import { SafePointRounds } from "./SafePointRounds.ts"
 
-/** What this store has done as leader since its start. */
+/** Counters of what this store has cleaned up as leader since its start. */
 export interface Cleaned {
   readonly expiredKeys: number
   readonly versions: number
-  /** Records that were read to find those versions. */
+  /** The number of records that were read to find the deleted versions. */
   readonly searchedRecords: number
-  /** Transactions whose old locks were resolved, once for each region. */
+  /** The number of transactions whose old locks were resolved. A transaction counts once for each region. */
   readonly transactions: number
 }
 
@@ -37,7 +37,7 @@ export const startCleaning = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const rounds = new SafePointRounds({ storeId: router.storeId, runner, scheduler, ranges, locks, collector, clock })
 
-  // Finalizers run in reverse order: this one after the fibers below have ended.
+  // Finalizers run in reverse order, so this finalizer runs after the fibers below have ended.
   if (config.cleanAtCloseMs > 0) {
     yield* Effect.addFinalizer(
       Effect.fnUntraced(function* () {

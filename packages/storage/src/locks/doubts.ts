@@ -1,6 +1,7 @@
 /**
- * The requests that can roll a lock back, and the locks on which they would act without proof. One region can decide a transaction only
- * at the primary key of a commit in two phases. Every other prewritten lock may belong to a transaction that has committed.
+ * Finds the locks that a request would roll back without proof that their transaction has failed. Such a lock is called
+ * a doubt. A single region can decide a transaction only at the primary key of a two-phase commit. Every other
+ * prewritten lock may belong to a transaction that has committed.
  */
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, equalBytes, type kvrpcpb } from "@reefkv/wire"
@@ -17,16 +18,22 @@ import { kvCheckTxnStatus } from "../txn/txnStatus.ts"
 export interface Doubt {
   readonly key: Uint8Array
   readonly lock: LockRecord
-  /** The request may run although the store could not find the end of the transaction. */
+  /** True if the request may proceed even if the store cannot determine the transaction's outcome. */
   readonly isOptional: boolean
   readonly ifLocked: IfLocked
 }
 
 type Writes = Outcome<unknown>["writes"]
-/** `writes` are those that the request would propose. Returns one lock for each transaction. */
+/**
+ * Returns the doubts of a request, at most one for each transaction. `writes` are the writes that the request would
+ * propose.
+ */
 export type FindDoubts<Request> = (request: Request, view: ReadView, writes: Writes) => ReadonlyArray<Doubt>
 
-/** Pessimistic and shared locks have no data that a rollback could lose. */
+/**
+ * Returns the key's prewritten lock. Pessimistic and shared locks are ignored, because they hold no data that a
+ * rollback could lose.
+ */
 const prewrittenAt = (view: ReadView, stored: Uint8Array): LockRecord | undefined => {
   const bytes = view.get("lock", stored)
   const lock = bytes && decodeStoredLock(bytes)
@@ -55,7 +62,10 @@ const removedWithoutProof = (view: ReadView, writes: Writes, isOwner = false): R
   return [...removed.values()].flatMap(({ doubt, isDecided }) => (isDecided ? [] : [doubt]))
 }
 
-/** The readers of the Java and Rust clients repeat this request as long as the primary key has a lock, also an expired one. */
+/**
+ * Finds the doubts of CheckTxnStatus. An expired primary lock of an async commit is a doubt even if the request writes
+ * nothing, because readers in the Java and Rust clients repeat the request as long as that lock exists.
+ */
 const ofStatusCheck: FindDoubts<kvrpcpb.CheckTxnStatusRequest> = ({ currentTs, lockTs, primaryKey }, view, writes) => {
   if (writes.length > 0) return removedWithoutProof(view, writes)
   const lock = prewrittenAt(view, mvccKey(primaryKey).stored)
@@ -78,16 +88,19 @@ const ofResolve: FindDoubts<kvrpcpb.ResolveLockRequest> = (
 
 const finders = new Map<object, FindDoubts<never>>([
   [kvCleanup, (_, view, writes) => removedWithoutProof(view, writes)],
-  // A client sends this only for its own transaction, after the commit has failed. That can happen although all keys have their locks.
-  // The cause is often a region that is unavailable, and the other regions must not stay locked then.
+  // A client sends BatchRollback only for its own transaction, after the commit has failed, which can happen even if
+  // all keys have their locks. The cause is often an unavailable region, and the other regions must not stay locked
+  // then, so these doubts are optional.
   [kvBatchRollback, (_, view, writes) => removedWithoutProof(view, writes, true)],
   [kvCheckTxnStatus, ofStatusCheck],
   [kvResolveLock, ofResolve]
 ])
 
-/** Undefined for a command that rolls back no prewritten lock. */
+/**
+ * Returns the function that finds a command's doubts, or undefined if the command never rolls back a prewritten lock.
+ */
 export const doubtsOf = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>
 ): FindDoubts<Request> | undefined =>
-  // Each finder has the request type of its command.
+  // The cast is safe, because each finder has the request type of its command.
   finders.get(command) as FindDoubts<Request> | undefined

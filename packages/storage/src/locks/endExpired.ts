@@ -1,6 +1,7 @@
 /**
- * Ends the transactions whose expired locks hold back the resolved timestamp of a region, for change feeds and stale reads. No client
- * may ever read those keys, and one that only watches may lack the right to remove a lock.
+ * Ends the transactions whose expired locks hold back a region's resolved timestamp, on which change feeds and stale
+ * reads depend. The store has to do this itself: those keys might never be read by a client, and a client that only
+ * watches may lack the right to remove a lock.
  */
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Context, Effect } from "effect"
@@ -9,13 +10,19 @@ import type { OnExpired } from "../command/ResolvedTimestamps.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 
-/** Further regions are reported again when they are next resolved. */
+/** The number of regions that are handled concurrently. A skipped region is reported again when it is next resolved. */
 const regionsAtOnce = 64
 const transactionsAtOnce = 8
-/** Heartbeats prolong only the primary lock, so the other locks of a running transaction look expired. It is checked this often. */
+/**
+ * The minimum interval between two checks of a region. Heartbeats extend only the primary lock, so the other locks of a
+ * running transaction keep looking expired.
+ */
 const againMs = 500
 
-/** For how many milliseconds clients have just been unable to send heartbeats, because of this store. Locks live that much longer. */
+/**
+ * Returns for how many milliseconds this store has recently kept clients from sending heartbeats. The TTL of locks is
+ * extended by that time.
+ */
 export const ClientOutage = Context.Reference<() => number>("reefkv/storage/ClientOutage", {
   defaultValue: () => () => 0
 })
@@ -32,14 +39,15 @@ export const endExpired = (locks: OldLocks, timestamp: TakeTimestamp, fork: Fork
   return (regionId, expired) => {
     if (busy.has(regionId) || busy.size >= regionsAtOnce) return
     busy.add(regionId)
-    // The timestamp by which the locks looked expired can be a client's.
+    // Use a new timestamp from the scheduler, because the timestamp at which the locks looked expired may have come
+    // from a client.
     const ended = Effect.flatMap(currentTs, (ts) =>
       Effect.forEach(expired, ({ key, lock }) => locks.resolveAt(key, lock, ts), {
         concurrency: transactionsAtOnce,
         discard: true
       })
     )
-    // Without the scheduler the locks stay, and are reported again.
+    // Ignore a failure to reach the scheduler. The locks then remain, and are reported again.
     fork(Effect.map(Effect.andThen(Effect.ignore(ended), Effect.sleep(againMs)), () => void busy.delete(regionId)))
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Completes a ResolveLock that has found only locks on keys that its client may not write. The request must succeed, because
- * another client may just have removed the lock that this one has met. But after a success the Rust client reads again without
- * a pause, and would meet a foreign lock forever.
+ * Handles a ResolveLock request that found only foreign locks, which are locks on keys that its client may not write.
+ * The request must succeed, because another client may just have removed the lock that this client met. But after a
+ * success the Rust client reads again without a backoff, and would meet a foreign lock forever.
  *
- * So the store ends that lock before it replies. Only the primary key decides how, and a running transaction keeps its locks.
+ * So the store resolves that lock itself before it replies. The status at the primary key alone decides the outcome,
+ * and a running transaction keeps its locks.
  */
 import { regionError } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -16,11 +17,11 @@ import type { Fork } from "../region/SlicedReads.ts"
 import { kvResolveLock } from "../txn/resolveLock.ts"
 import { expiryTimestamp } from "./endExpired.ts"
 
-/** Replies that wait for the end of a lock; further requests get ServerIsBusy. */
+/** The maximum number of replies that wait for a lock to be resolved. Further requests get ServerIsBusy. */
 const waitingMax = 4_096
-/** The longest wait for the primary key. Clients wait two seconds or longer for an answer. */
+/** The timeout for resolving a lock. It is below the clients' own timeouts, which are two seconds or more. */
 const endMsMax = 1_000
-/** Delays the reply if the lock stays, which slows down a client that repeats its request. */
+/** The delay of the reply if the lock remains, which slows down a client that keeps retrying. */
 const pauseMs = 100
 
 interface ForeignLock {
@@ -39,7 +40,7 @@ export const endingForeignLocks = (
     expiryTimestamp(timestamp).pipe(
       Effect.flatMap((ts) => locks.resolveAt(key, lock, ts)),
       Effect.timeout(endMsMax),
-      // The client's next request tries again.
+      // Ignore a failure, because the client's next request tries again.
       Effect.orElseSucceed(() => false),
       Effect.flatMap((isEnded) => (isEnded ? Effect.void : Effect.sleep(pauseMs)))
     )

@@ -1,15 +1,16 @@
 /**
- * Keeps a request from undoing a commit. Without this check:
+ * Prevents a request from undoing a commit. Without this check:
  *
- *   1. Client A locks keys in two regions with async commit. That commits the transaction. A reports success, and is killed.
+ *   1. Client A locks keys in two regions with async commit. That commits the transaction. A reports success, and is
+ *      killed.
  *   2. Client B does not know async commit. It meets an expired lock, and sends Cleanup for the primary key.
  *   3. The store rolls the primary key back, and B does the same with the other key.
  *
- * So the store drops the writes of such a request (doubts.ts), ends the transaction itself, and runs the request again. The doubt
- * arises under the request's latches, so no prewrite can arrive between the check and the rollback.
+ * So the store discards the writes of such a request (doubts.ts), resolves the transaction itself, and runs the request
+ * again. The check runs under the request's latches, so no prewrite can arrive between the check and the rollback.
  *
- * The opposite must not happen either: a commit that has failed stays invisible. So A's own BatchRollback succeeds unless a key is
- * already committed.
+ * The opposite must not happen either: a commit that has failed must stay invisible. So A's own BatchRollback succeeds
+ * unless a key is already committed.
  */
 import type { WriteTrace } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
@@ -24,13 +25,16 @@ import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
 import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
 
-/** Requests that wait for the ends of transactions; further ones get ServerIsBusy. */
+/** The maximum number of requests that wait for the outcomes of transactions. Further requests get ServerIsBusy. */
 const waitingMax = 4_096
 const transactionsAtOnce = 8
-/** The longest search for the end of one transaction. Clients wait two seconds or longer for an answer. */
+/**
+ * The timeout for determining the outcome of one transaction. It is below the clients' own timeouts, which are two
+ * seconds or more.
+ */
 const decideMsMax = 1_500
 
-/** As `runner.run`, for the requests of clients. */
+/** Wraps `runner.run` with this check, for the requests of clients. */
 export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Runner["run"] => {
   let waiting = 0
 
@@ -42,9 +46,12 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
     done: (response: Response) => void,
     trace: WriteTrace | undefined
   ): void => {
-    // Clients repeat a request after this region error.
+    // The reply if the outcome stays unknown. It is a region error, so clients retry.
     const undecided = command.regionError(regionError.staleCommand("the transaction may have committed"))
-    /** The results of `OldLocks.decide`, by start timestamp. Each transaction is decided once, which bounds the runs. */
+    /**
+     * The results of `OldLocks.decide`, indexed by start timestamp. Each transaction is decided only once, which bounds
+     * the number of retries.
+     */
     const ends = new Map<bigint, bigint | undefined>()
     const isOpen = ({ isOptional, lock: { startTs } }: Doubt): boolean => {
       const end = ends.get(startTs)

@@ -1,4 +1,7 @@
-/** The pairs that reads of single keys find, within the bytes of one reply. Values of the default family are read several at a time, and filled in afterwards. */
+/**
+ * Collects the pairs that point reads find, within the size limit of one reply. Values from the `default` column family
+ * are read in batches, and filled in afterwards.
+ */
 import type { ReadView } from "@reefkv/engine"
 import { EMPTY, type kvrpcpb, pairBytes } from "@reefkv/wire"
 import { slabVersioned } from "@reefkv/wire/internal"
@@ -19,10 +22,10 @@ interface Waiting {
 
 /** Each method that returns a boolean returns false once the reply is too large, or its page is full. */
 export class FoundPairs {
-  /** Complete after `readValues`. */
+  /** The pairs that were found. Their values are complete only after `readValues`. */
   readonly pairs: Array<kvrpcpb.KvPair> = []
   refusal: Refused | undefined
-  /** Set by `readValues` if it has dropped the pairs behind this key, because the page is full. */
+  /** The last key that was kept, if `readValues` has dropped later pairs because the page is full. */
   lastKey: MvccKey | undefined
   private readonly budget: ReplyBudget
   private readonly fill: PageFill
@@ -40,7 +43,7 @@ export class FoundPairs {
     return this.set(this.pairs.length, pair, bytes) && !this.fill.isFull
   }
 
-  /** Adds the value that a put wrote. `commitTs` is what the pair shows. */
+  /** Adds the value that a put wrote. `commitTs` is the commit timestamp to report in the pair. */
   addPut(view: ReadView, key: MvccKey, { shortValue, startTs }: WriteRecord, commitTs: bigint): boolean {
     if (shortValue !== undefined) return this.add({ error: undefined, key: key.user, value: shortValue, commitTs })
     this.waiting.push({ at: this.pairs.length, key, startTs, commitTs })
@@ -48,7 +51,10 @@ export class FoundPairs {
     return this.waiting.length < this.atOnce || (this.readValues(view) && !this.fill.isFull)
   }
 
-  /** Call it before the view changes, also if the page is full. False only if the reply is too large. Throws EngineError. */
+  /**
+   * Reads the values that are still missing. Call this before the view changes, even if the page is full. Returns false
+   * only if the reply is too large. Throws EngineError.
+   */
   readValues(view: ReadView): boolean {
     const { waiting } = this
     if (waiting.length === 0 || this.refusal !== undefined) return this.refusal === undefined

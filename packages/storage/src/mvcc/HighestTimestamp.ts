@@ -1,8 +1,10 @@
 /**
- * The highest timestamp of some requests, without the far ones. A timestamp is *far* if it is more than a minute beyond
- * one that the scheduler has issued after its request arrived. Until that answer it is *pending*, and counts.
+ * Tracks the highest timestamp of a series of requests, ignoring timestamps far in the future. A timestamp is *far* if
+ * it is more than a minute beyond a timestamp that the scheduler issued after the request arrived. Until the scheduler
+ * has answered, a suspicious timestamp is *pending*, and counts toward the maximum.
  *
- * One maximum of the pending timestamps would not do: a far one would cover an ordinary one, and both would be dropped.
+ * Pending timestamps are kept as a list of spans. A single maximum would not work: a far timestamp would hide an
+ * ordinary one, and both would be dropped.
  */
 import { composeTimestamp } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
@@ -13,8 +15,8 @@ export const farDistance: bigint = composeTimestamp(60_000, 0)
 /** Pending timestamps share a span if they are this close to its lowest one. */
 const spanWidth: bigint = composeTimestamp(1_000, 0)
 /**
- * The maximum number of spans for one answer of the scheduler. Beyond it the highest two are joined, so far timestamps
- * displace only each other, unless the scheduler has been silent during an hour of ordinary reads.
+ * The maximum number of spans that wait for one answer of the scheduler. Beyond it, the highest two spans are merged.
+ * That affects only far timestamps, unless the scheduler has not answered during an hour of ordinary reads.
  */
 export const spansMax = 4_096
 
@@ -23,7 +25,7 @@ interface Span {
   high: bigint
 }
 
-/** `spans` are in ascending order, and do not overlap. */
+/** Adds a timestamp to `spans`, which are sorted and do not overlap. */
 const addTo = (spans: Array<Span>, ts: bigint): void => {
   const at = firstNotBelow(spans.length, (index) => (spans[index] as Span).low <= ts)
   const below = spans[at - 1]
@@ -43,7 +45,9 @@ const higher = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 export class HighestTimestamp {
   /** The highest timestamp that is known not to be far. */
   near = 0n
-  /** Pending timestamps that arrived before the current request to the scheduler, and those that arrived later. */
+  /**
+   * The pending timestamps that arrived before the current request to the scheduler. Later timestamps are in `unasked`.
+   */
   private asked: Array<Span> = []
   private unasked: Array<Span> = []
 
@@ -61,7 +65,7 @@ export class HighestTimestamp {
     return this.asked.length + this.unasked.length
   }
 
-  /** No timestamp up to `nearMax` is far. Returns true if this one is pending. */
+  /** Records a timestamp, and returns true if it is pending. Timestamps up to `nearMax` are known not to be far. */
   add(ts: bigint, nearMax: bigint): boolean {
     if (ts <= this.near) return false
     if (ts > nearMax) addTo(this.unasked, ts)
@@ -69,20 +73,22 @@ export class HighestTimestamp {
     return ts > nearMax
   }
 
-  /** Call it before each request to the scheduler. Only one request may be outstanding. */
+  /** Call this before each request to the scheduler. Only one request may be outstanding. */
   onAsked(): void {
-    // Left only if the last request was interrupted. Without its answer they have to count.
+    // `asked` is only non-empty if the last request was interrupted. Without that answer, its timestamps must count as
+    // not far.
     this.near = higher(this.near, this.asked.at(-1)?.high ?? 0n)
     this.asked = this.unasked
     this.unasked = []
   }
 
-  /** `nearMax` is the scheduler's answer plus `farDistance`. */
+  /** Settles the pending timestamps. `nearMax` is the scheduler's answer plus `farDistance`. */
   onAnswered(nearMax: bigint): void {
-    // A span that crosses the limit can hold any timestamp up to it.
+    // A span that crosses `nearMax` may contain any timestamp up to it, so count `nearMax` itself.
     for (const { high, low } of this.asked) if (low <= nearMax) this.add(high < nearMax ? high : nearMax, nearMax)
     this.asked = []
-    // This answer may be older than these timestamps, so it can show only that they are near.
+    // The answer may have been issued before these timestamps arrived. So it can prove that they are not far, but not
+    // that they are.
     for (const { high } of this.unasked) if (high <= nearMax) this.add(high, nearMax)
     this.unasked = this.unasked.filter(({ high }) => high > nearMax)
   }

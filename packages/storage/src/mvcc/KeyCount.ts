@@ -1,17 +1,19 @@
-/** What a scan finds that counts keys instead of returning them. */
+/** The result of a scan that counts keys instead of returning them. */
 import { decodeMemcomparable, EMPTY, type kvrpcpb } from "@reefkv/wire"
 import { bytesOfName } from "./summary/Block.ts"
 
-/** Rows of the write family after which a count answers with the key at which to resume. */
+/**
+ * After reading this many rows of the `write` column family, a count stops and replies with the key at which to resume.
+ */
 export const countRowsMax = 32_768
-/** A lock counts as so many rows, because the locks between two rows are all read in one slice. */
+/** The weight of a lock in that budget of rows. It is high because all locks between two rows are read in one slice. */
 export const rowsPerLock = 16
 
 export class KeyCount {
   readonly limit: number
   private count = 0
   private isCut = false
-  /** The count is complete up to the stored key from `lastStart` to `lastEnd` in these bytes. */
+  /** The stored key up to which the count is complete. It is the part of `last` from `lastStart` to `lastEnd`. */
   private last: Uint8Array | string | undefined
   private lastStart = 0
   private lastEnd = 0
@@ -20,25 +22,28 @@ export class KeyCount {
     this.limit = limit
   }
 
-  /** Counts the stored key `bytes[start..end)`. False at the limit. */
+  /** Counts the stored key `bytes[start..end)`. Returns false once the limit is reached. */
   add(bytes: Uint8Array, start: number, end: number): boolean {
     this.setLast(bytes, start, end)
     this.isCut = ++this.count >= this.limit
     return !this.isCut
   }
 
-  /** The number of keys up to the limit. */
+  /** The number of keys that remain until the limit. */
   get left(): number {
     return this.limit - this.count
   }
 
-  /** Counts fewer keys than are `left`, which completes the count up to the key with this name. */
+  /**
+   * Counts several keys at once, which must be fewer than `left`. The count is then complete up to `last`, a stored key
+   * in string form.
+   */
   addMany(keys: number, last: string): void {
     this.count += keys
     this.setLast(last, 0, last.length)
   }
 
-  /** Ends the count with this key, or with the last one that it has counted. */
+  /** Ends the count early, at `stored` if it is given and otherwise at the last counted key. */
   cut(stored?: Uint8Array): void {
     if (stored !== undefined) this.setLast(stored, 0, stored.length)
     this.isCut = this.last !== undefined

@@ -1,6 +1,7 @@
 /**
- * Why a transactional request fails on a key, as the error for its reply. The actions throw it; nothing that they had
- * planned to write may then be proposed. Source of the forms: tikv `src/storage/errors.rs`, `extract_key_error`.
+ * The exception for a transactional request that fails on a key. It carries the KeyError for the reply. When an MVCC
+ * action throws it, none of the writes collected so far may be proposed. Source of the error formats: tikv
+ * `src/storage/errors.rs`, `extract_key_error`.
  */
 import { EMPTY, kvrpcpb, printable } from "@reefkv/wire"
 import { type LockRecord, lockInfoOf } from "./LockRecord.ts"
@@ -8,7 +9,7 @@ import type { MvccKey } from "./MvccKey.ts"
 import type { Version } from "./MvccReader.ts"
 import { type SharedLocks, sharedLockInfoOf } from "./SharedLocks.ts"
 
-/** Only the kinds that some caller handles differently. */
+/** The kinds of failure that some caller needs to distinguish. */
 export type KeyFailureKind = "locked" | "conflict" | "pessimistic lock lost" | "assertion" | "other"
 
 export class KeyFailure extends Error {
@@ -23,7 +24,7 @@ export class KeyFailure extends Error {
   }
 }
 
-/** `run()`, or the reply that `failed` makes of its KeyFailure. */
+/** Returns the result of `run`. If it throws a KeyFailure, returns the reply that `failed` builds from the error. */
 export const orKeyError = <A>(run: () => A, failed: (error: kvrpcpb.KeyError) => A): A => {
   try {
     return run()
@@ -33,10 +34,10 @@ export const orKeyError = <A>(run: () => A, failed: (error: kvrpcpb.KeyError) =>
   }
 }
 
-/** Clients do not retry these. */
+/** Creates an abort error, which clients do not retry. */
 export const aborted = (message: string): KeyFailure => new KeyFailure("other", message, { abort: message })
 
-/** A transaction cannot be rolled back after its commit. */
+/** The failure of a rollback, because the transaction has already committed. */
 export class AlreadyCommitted extends KeyFailure {
   readonly commitTs: bigint
   constructor(startTs: bigint, commitTs: bigint) {
@@ -51,13 +52,13 @@ export const keyIsLocked = (key: MvccKey, lock: LockRecord, changes: Partial<kvr
   return new KeyFailure("locked", `${printable(key.user)} is locked by transaction ${lock.startTs}`, { locked })
 }
 
-/** Shared locks exclude the request. */
+/** Creates the error for a request that is blocked by shared locks. */
 export const keyIsShared = (key: MvccKey, shared: SharedLocks): KeyFailure =>
   new KeyFailure("locked", `${printable(key.user)} is shared by ${shared.locks.length} transactions`, {
     locked: sharedLockInfoOf(key, shared)
   })
 
-/** `conflicting`: the version that the transaction had not seen. */
+/** Creates a write conflict error. `conflicting` is the newer version that the transaction has not seen. */
 export const writeConflict = (
   key: MvccKey,
   startTs: bigint,
@@ -79,8 +80,9 @@ const conflictFailure = (why: string, conflict: kvrpcpb.WriteConflict): KeyFailu
 }
 
 /**
- * The lock for which a request has waited was released. `commitTs`: when its transaction has committed this key, or 0n.
- * Source: tikv `lock_waiting_queue.rs`.
+ * Creates the conflict that tells a waiting request to retry, because the lock that it waited for was released.
+ * `commitTs` is the timestamp at which the holder committed this key, or 0n if it did not. Source: tikv
+ * `lock_waiting_queue.rs`.
  */
 export const lockReleased = (
   key: MvccKey,
@@ -102,8 +104,8 @@ export const lockReleased = (
   )
 
 /**
- * A read of isolation level RCCheckTS met something newer than its timestamp: a version, or a lock, which has no commit
- * timestamp yet (0n).
+ * Creates the conflict for a read with the isolation level RCCheckTS that met a lock or a version newer than its
+ * timestamp. For a lock, the commit timestamp is reported as 0n.
  */
 export const notNewest = (key: MvccKey, readTs: bigint, newer: Version | LockRecord): KeyFailure => {
   const isVersion = "commitTs" in newer

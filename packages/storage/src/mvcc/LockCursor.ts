@@ -1,4 +1,4 @@
-/** The locks of a range that block a read, in the order of a scan. */
+/** Iterates over the locks in a range that block a read, in scan order. */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { compareBytes, type KeyRange, nextKey } from "@reefkv/wire"
@@ -11,7 +11,7 @@ import { decodeStoredLock } from "./SharedLocks.ts"
 
 /** Locks that are read at once. */
 const locksAtOnce = 64
-/** The most reads of `preload`. */
+/** The maximum number of batches that `preload` reads. */
 const preloadsMax = 16
 
 export interface Locked {
@@ -39,7 +39,10 @@ export class LockCursor {
     this.isExhausted = !read.checksLocks
   }
 
-  /** The first call reads up to the first lock that blocks, unless very many others come before it. */
+  /**
+   * Loads locks until it finds the first blocking lock, or has read `preloadsMax` batches. Only the first call does
+   * anything.
+   */
   preload({ view }: MvccReader): void {
     if (this.isPreloaded) return
     this.isPreloaded = true
@@ -47,8 +50,8 @@ export class LockCursor {
   }
 
   /**
-   * The next lock that blocks. It can be undefined if there is none up to and including the stored key `until`. Without this bound,
-   * each page of a scan would read all locks of a large transaction that it ignores.
+   * Returns the next blocking lock. It may return undefined if there is none up to and including the stored key
+   * `until`. Without that bound, each page of a scan would read all locks of a large transaction that it ignores.
    */
   peek({ view }: MvccReader, until: Uint8Array | undefined): Locked | undefined {
     while (this.needsLoad() && (until === undefined || !this.hasPassed(until))) this.load(view)
@@ -57,11 +60,14 @@ export class LockCursor {
   next(): void {
     this.at++
   }
-  /** No lock follows. */
+  /** True if no blocking lock remains. */
   get isOver(): boolean {
     return this.isExhausted && this.at === this.loaded.length
   }
-  /** True if it is known without a read that no lock follows up to and including the key of this row of the write family. */
+  /**
+   * Returns true if the locks loaded so far show that no blocking lock remains up to and including the key of `row`, a
+   * row of the `write` column family.
+   */
   isClearUpTo(row: RowCursor): boolean {
     const { end, reverse, start } = this
     if (this.at < this.loaded.length) {
@@ -71,7 +77,7 @@ export class LockCursor {
     if (this.isExhausted) return true
     return reverse ? end.length > 0 && row.compareKey(end, versionBytes) >= 0 : row.compareKey(start, versionBytes) < 0
   }
-  /** The next locks, as far as they were read already. */
+  /** The remaining blocking locks that are already loaded. */
   get ahead(): ReadonlyArray<Locked> {
     return this.loaded.slice(this.at)
   }

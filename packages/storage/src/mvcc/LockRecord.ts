@@ -1,10 +1,10 @@
 /**
- * The lock of a transaction on a key, in the lock family. A key has at most one.
+ * The lock of a transaction on a key, in the `lock` column family. A key has at most one lock record.
  *
  *   none ──lock──▶ pessimistic ──prewrite──▶ put, delete or lock ──commit, rollback──▶ none
  *
- * Bytes as in TiKV (`components/txn_types/src/lock.rs`). Fields that only save TiKV reads (last change) or serve change
- * data capture (source) are not written; TiKV treats both as optional.
+ * The encoding is TiKV's (`components/txn_types/src/lock.rs`). Two fields that TiKV treats as optional are not written:
+ * "last change", which only saves TiKV some reads, and "source", which serves change data capture.
  */
 import { kvrpcpb, Reader } from "@reefkv/wire"
 import type { MvccKey } from "./MvccKey.ts"
@@ -15,25 +15,43 @@ export type LockType = "put" | "delete" | "lock" | "pessimistic"
 
 export interface LockRecord {
   readonly type: LockType
-  /** The user key whose lock or write record decides about the whole transaction. */
+  /**
+   * The transaction's primary key, as a user key. Its lock or write record decides the outcome of the whole
+   * transaction.
+   */
   readonly primary: Uint8Array
   readonly startTs: bigint
-  /** Milliseconds after the physical part of `startTs`; then another transaction may roll this one back. */
+  /**
+   * The lock's TTL, counted from the physical time of `startTs`. After that, another transaction may roll this
+   * transaction back.
+   */
   readonly ttlMs: number
-  /** A value up to `shortValueMaxBytes`. A longer one is in the default family at `startTs`. */
+  /**
+   * The value, if it has at most `shortValueMaxBytes`. A longer value is stored in the `default` column family at
+   * `startTs`.
+   */
   readonly shortValue?: Uint8Array | undefined
-  /** 0n in an optimistic transaction. */
+  /**
+   * The timestamp at which a pessimistic transaction checked the key for conflicts. It is 0n in an optimistic
+   * transaction.
+   */
   readonly forUpdateTs: bigint
   readonly txnSize: bigint
   /** The transaction cannot commit before this timestamp, so reads before it may ignore the lock. */
   readonly minCommitTs: bigint
-  /** Only with async commit: the other keys in the lock of the primary key, and an empty list in the others. */
+  /**
+   * Set only for async commit. The primary lock lists the transaction's other keys here, and every other lock has an
+   * empty list.
+   */
   readonly secondaries?: ReadonlyArray<Uint8Array> | undefined
   /** Start timestamps of other transactions that were rolled back on this key while the lock was there. */
   readonly rollbacks?: ReadonlyArray<bigint>
-  /** A pessimistic lock that was taken although the key had a version newer than `forUpdateTs`. */
+  /** True for a pessimistic lock that was taken although the key had a version newer than `forUpdateTs`. */
   readonly hasConflict?: boolean
-  /** Only in a pipelined transaction, which writes a key again and again while it runs: the number of the flush, from 1. */
+  /**
+   * The number of the flush that wrote this lock, starting at 1. Only pipelined transactions have it, because they can
+   * write a key repeatedly while they run.
+   */
   readonly generation?: number | undefined
 }
 
@@ -88,7 +106,7 @@ export const encodeLock = (lock: LockRecord): Uint8Array => {
   return out.finish()
 }
 
-/** Throws WireError for bytes that are no lock. */
+/** Decodes a lock. Throws WireError if the bytes are not a valid lock. */
 export const decodeLock = (bytes: Uint8Array): LockRecord => {
   const reader = new Reader(bytes)
   const letter = readLetter(reader)

@@ -1,4 +1,4 @@
-/** Locks, versions and values of keys in one view of a region. */
+/** Reads the locks, versions and values of keys from one view of a region. */
 import { EngineError, type ReadView } from "@reefkv/engine"
 import { appendTimestamp, decodeMemcomparable, printable, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import { slabVersioned } from "@reefkv/wire/internal"
@@ -16,10 +16,13 @@ export interface Version {
 export type TxnOutcome =
   | { readonly type: "committed"; readonly commitTs: bigint }
   | { readonly type: "rolledBack" }
-  /** No record. `overlapped`: another transaction committed at this one's start timestamp, where a rollback would be. */
+  /**
+   * The key has no record of the transaction. `overlapped` is another transaction's commit at this transaction's start
+   * timestamp, which is where a rollback record would be stored.
+   */
   | { readonly type: "unknown"; readonly overlapped: Version | undefined }
 
-/** The value that a put wrote to this key in its stored form. */
+/** Returns the value that a put wrote to the key `stored`. */
 export const valueAt = (
   view: ReadView,
   stored: Uint8Array,
@@ -50,7 +53,7 @@ export class MvccReader {
     return bytes === undefined ? undefined : decodeStoredLock(bytes)
   }
 
-  /** Undefined if the key is free or shared. */
+  /** Returns the key's exclusive lock, or undefined if the key is unlocked or has shared locks. */
   lock(key: MvccKey): LockRecord | undefined {
     const stored = this.storedLock(key)
     return stored?.type === "shared" ? undefined : stored

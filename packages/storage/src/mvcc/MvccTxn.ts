@@ -1,4 +1,4 @@
-/** What one request does for one transaction: what it reads, and the writes that it collects for one proposal. */
+/** The context of one request for one transaction. It reads the region, and collects the writes for one proposal. */
 import type { WriteCommand } from "@reefkv/core"
 import { equalBytes } from "@reefkv/wire"
 import { slabVersioned } from "@reefkv/wire/internal"
@@ -18,18 +18,21 @@ import type { RegionBounds } from "./VersionBounds.ts"
 import { encodeWrite, type WriteRecord } from "./WriteRecord.ts"
 
 export class MvccTxn {
-  /** Sees the region as it was before this request. */
+  /** A reader that sees the region as it was before this request. */
   readonly reader: MvccReader
   readonly startTs: bigint
   readonly writes: Array<WriteCommand>
   readonly bounds: RegionBounds | undefined
-  /** The shared keys that this transaction has looked at. */
+  /** The shared locks of each key that this transaction has looked at. */
   private shared: Map<MvccKey, SharedLocks> | undefined
-  /** The writes hold a commit timestamp that was calculated here, and not taken from the scheduler. */
+  /** True if the writes contain a commit timestamp that this store calculated, instead of one from the scheduler. */
   isCommitTsCalculated = false
-  /** The calculated timestamp follows this one, which may be in the future. See `Outcome.unconfirmed`. */
+  /**
+   * A timestamp on which the calculated commit timestamp is based, and which may be in the future. See
+   * `Outcome.unconfirmed`.
+   */
   unconfirmedTs: bigint | undefined
-  /** The writes remove a lock of this transaction. */
+  /** True if the writes remove a lock of this transaction. */
   hasUnlocked = false
 
   /** `writes` can be shared by the transactions of one request. */
@@ -41,8 +44,8 @@ export class MvccTxn {
   }
 
   /**
-   * The lock on the key: this transaction's own, also if it shares the key, or else that of another transaction. Undefined if
-   * the key is free, and if only others share it.
+   * Returns the key's exclusive lock, whichever transaction holds it. If the key has shared locks, it returns this
+   * transaction's share. Returns undefined if the key is unlocked, or is shared only by other transactions.
    */
   lock(key: MvccKey): LockRecord | undefined {
     const stored = this.storedLock(key)
@@ -52,7 +55,8 @@ export class MvccTxn {
   storedLock(key: MvccKey): StoredLock | undefined {
     const stored = this.reader.storedLock(key)
     if (stored?.type !== "shared") return stored
-    // One request can end several of the transactions.
+    // Take this request's earlier writes into account, because one request can end several of the transactions that
+    // share the key.
     const change = this.writes.findLast(
       (write) => "key" in write && write.cf === "lock" && equalBytes(write.key, key.stored)
     )
@@ -63,24 +67,29 @@ export class MvccTxn {
     return latest
   }
 
-  /** On a key that `lock` has found shared, this changes only the transaction's own lock. */
+  /**
+   * Writes the transaction's lock. If `lock` has found the key to be shared, only this transaction's share is changed.
+   */
   putLock(key: MvccKey, lock: LockRecord): void {
     const shared = this.shared?.get(key)
     if (shared === undefined) this.writes.push({ type: "put", cf: "lock", key: key.stored, value: encodeLock(lock) })
     else this.putShared(key, withLock(shared, lock))
   }
-  /** Adds a lock to those on a key that is free or shared. */
+  /** Adds a shared lock to a key that is unlocked or already shared. */
   share(key: MvccKey, lock: LockRecord): void {
     this.putShared(key, withLock(this.shared?.get(key) ?? noSharedLocks, lock))
   }
   private putShared(key: MvccKey, shared: SharedLocks): void {
     this.writes.push({ type: "put", cf: "lock", key: key.stored, value: encodeSharedLocks(shared) })
   }
-  /** Lets no further transactions share the key. */
+  /** Prevents further transactions from sharing the key. */
   closeShared(key: MvccKey, shared: SharedLocks): void {
     this.putShared(key, { ...shared, isClosed: true })
   }
-  /** As `putLock`. Requests that wait for the key continue when its last lock is removed. */
+  /**
+   * Removes the transaction's lock, or only its share if the key is shared. Requests that wait for the key continue
+   * once its last lock is removed.
+   */
   unlock(key: MvccKey): void {
     this.hasUnlocked = true
     const shared = this.shared?.get(key)

@@ -1,7 +1,8 @@
 /**
- * A reader for many keys, which are read in their order. An engine seeks several keys with one call. A seek still costs as much as
- * several rows of a scan, so ascending keys that lie close together are read from pages of the write family. After a page with few of
- * the keys it seeks, and doubles the wait for the next page.
+ * An MvccReader that is optimized for reading many keys in order. It lets the engine seek several keys with one call. A
+ * seek still costs as much as several rows of a scan, so ascending keys that lie close together are instead served from
+ * scanned pages of the `write` column family. If a page contained few of the keys, the reader goes back to seeks. Each
+ * such page doubles the number of seeks before it tries another page.
  */
 import type { ReadView, VersionRow } from "@reefkv/engine"
 import { compareBytes, EMPTY, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
@@ -10,35 +11,40 @@ import { MvccReader, type Version } from "./MvccReader.ts"
 import { afterVersions } from "./versionRows.ts"
 import { decodeWrite, isChange } from "./WriteRecord.ts"
 
-/** With fewer keys, one useless page would be a large share of the work. */
+/**
+ * Pages are used only for at least this many keys. With fewer keys, one useless page would be a large share of the
+ * work.
+ */
 const keysMin = 64
 const pageRowsMin = 16
 const pageRowsMax = 512
-/** A page with more rows for each key that it has answered cost more than seeks. */
+/** A page cost more than seeks if it has this many rows, or more, for each key that it served. */
 const rowsPerKeyMax = 8
-/** Keys that are sought at once. */
+/** The maximum number of keys in one batch of seeks. */
 const seeksMax = 128
 
-/** The reader that suits these keys. */
+/** Creates a reader that is optimized for reading `keys` in their order. */
 export const readerOfKeys = (view: ReadView, keys: ReadonlyArray<MvccKey>): MvccReader => new PagedReader(view, keys)
 
 class PagedReader extends MvccReader {
   private readonly keys: ReadonlyArray<MvccKey>
-  /** The first rows of the keys from the place `soughtAt` on. */
+  /** The results of the last batch of seeks: the newest row of each key in `keys`, starting at the index `soughtAt`. */
   private sought: ReadonlyArray<VersionRow | undefined> = []
   private soughtAt = 0
-  /** The place of the key that was sought last. */
+  /** The index in `keys` of the key that was looked up last. */
   private place = 0
   private end: Uint8Array | undefined
   private page: Array<readonly [versioned: Uint8Array, record: Uint8Array]> = []
-  /** The page has all rows from `from` to `end`. */
+  /** True if the page contains all rows from `from` to `end`. */
   private isLast = false
-  /** The key that the page has answered last, and the first row at or after it. */
+  /** The last key that was looked up in the page. `at` is the index of the first row at or after that key. */
   private from: Uint8Array = EMPTY
   private at = 0
   private answered = 0
   private pageRows = pageRowsMin
-  /** Keys to seek before the next page, and their number after the next useless page. */
+  /**
+   * The number of keys to seek before the next page is tried. After the next useless page, it is set to `seeksNext`.
+   */
   private seeksLeft: number
   private seeksNext = pageRowsMin
 
@@ -78,7 +84,9 @@ class PagedReader extends MvccReader {
     }
   }
 
-  /** False if the key needs a seek. */
+  /**
+   * Positions the page at the key, and reads a new page if that is due. Returns false if the key needs a seek instead.
+   */
   private moveTo(stored: Uint8Array): boolean {
     if (this.seeksLeft === Number.POSITIVE_INFINITY || compareBytes(stored, this.from) < 0) return false
     const { page } = this

@@ -1,15 +1,19 @@
 /**
- * Keeps readers from starving a commit in two phases. A reader that meets a lock raises its minimum commit timestamp. If that happens
- * while the commit is on its way, the commit is refused and the client takes a new timestamp, which the next reader overtakes again.
- * So after repeated refusals the store stops raising that transaction's minimum, and readers wait for its commit.
+ * Keeps readers from starving a two-phase commit. A reader that meets a lock raises the lock's minimum commit
+ * timestamp. If that happens while the commit request is in flight, the commit is refused and the client takes a new
+ * timestamp, which the next reader overtakes again. So after repeated refusals the store stops raising that
+ * transaction's minimum, and readers wait for its commit.
  *
- * Forgetting a transaction is safe, as after a change of the leader: it then needs these refusals again.
+ * It is safe to forget a transaction, as happens after a leader change. Its refusals are then counted from zero again.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 
-/** A single refusal is common, and readers should not wait because of it. */
+/**
+ * The number of refused commits after which readers must wait. A single refusal is common, and should not make them
+ * wait.
+ */
 const refusalsMax = 2
-/** The oldest transactions are forgotten first. */
+/** The number of transactions that are remembered. The oldest are evicted first. */
 const transactionsMax = 4_096
 
 export class RefusedCommits {
@@ -17,7 +21,8 @@ export class RefusedCommits {
 
   onRefused({ attemptedCommitTs, minCommitTs, startTs }: kvrpcpb.CommitTsExpired): void {
     const last = this.refusals.get(startTs)
-    // No reader has overtaken a commit that is still below the minimum of the last refusal, such as a duplicate request.
+    // Do not count a commit that is still below the minimum of the last refusal, such as a duplicate request. No new
+    // reader has overtaken it.
     if (last !== undefined && attemptedCommitTs < last.minCommitTs) return
     this.refusals.set(startTs, { count: (last?.count ?? 0) + 1, minCommitTs })
     if (this.refusals.size <= transactionsMax) return

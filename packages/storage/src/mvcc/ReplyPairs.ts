@@ -1,4 +1,7 @@
-/** The page of a scan: the encoded pairs of its reply. Each byte is taken from the reply's budget before it is allocated. */
+/**
+ * Builds one page of a scan, as the encoded pairs of its reply. Each byte is taken from the reply's budget before it is
+ * allocated.
+ */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { type kvrpcpb, pairBytes } from "@reefkv/wire"
@@ -36,11 +39,11 @@ export class ReplyPairs {
     return this.page.hasErrors
   }
 
-  /** Complete after `endStep`. */
+  /** Returns the encoded pairs. They are complete only after `endStep`. */
   list(): EncodedList<kvrpcpb.KvPair> {
     return this.page.list()
   }
-  /** The same as objects, for checks and tests. */
+  /** The pairs as decoded objects, for checks and tests. */
   get pairs(): Array<kvrpcpb.KvPair> {
     return this.list().decode()
   }
@@ -80,7 +83,7 @@ export class ReplyPairs {
     return !this.fill.isFull
   }
 
-  /** Copies the rows out of the engine's buffers. Call it before the view changes. Throws EngineError. */
+  /** Copies the rows out of the engine's buffers. Call this before the view changes. Throws EngineError. */
   endStep(view: ReadView): boolean {
     const hasRoom = this.readValues(view)
     if (this.refusal !== undefined) return false

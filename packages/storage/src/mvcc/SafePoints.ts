@@ -1,22 +1,27 @@
-/** The safe point of the cluster, and those of the keyspaces that have their own. A value never changes: see `raised`. */
+/**
+ * The GC safe point of the cluster, and those of the keyspaces that have their own. Instances are immutable; `raised`
+ * returns a new one.
+ */
 import type { SafePoint } from "@reefkv/core"
 import { KEYSPACE_ID_NONE, type KeyRange, splitKeyspace } from "@reefkv/wire"
 
 export class SafePoints {
-  /** The highest of all: most reads need to be compared only with it. */
+  /** The highest of the safe points. Most reads are above it, and so need no other comparison. */
   readonly highest: bigint
   private readonly hasKeyspaces: boolean
-  /** By keyspace id; `KEYSPACE_ID_NONE` is the cluster. */
+  /** The safe points, indexed by keyspace id. `KEYSPACE_ID_NONE` stands for the cluster. */
   private readonly byScope: ReadonlyMap<number, bigint>
 
-  /** `hasKeyspaces`: keys have the prefixes of API V2. */
+  /** `hasKeyspaces` is true if keys have the keyspace prefixes of API V2. */
   constructor(hasKeyspaces: boolean, byScope: ReadonlyMap<number, bigint> = new Map()) {
     this.hasKeyspaces = hasKeyspaces
     this.byScope = byScope
     this.highest = [...byScope.values()].reduce((a, b) => (a > b ? a : b), 0n)
   }
 
-  /** Safe points never fall. Returns this value if `points` changes nothing. */
+  /**
+   * Returns the safe points raised to `points`. Lower values are ignored, and `this` is returned if nothing changes.
+   */
   raised(points: ReadonlyArray<SafePoint>): SafePoints {
     const higher = points.filter(({ keyspaceId, ts }) => ts > (this.byScope.get(keyspaceId) ?? -1n))
     if (higher.length === 0) return this
@@ -25,7 +30,10 @@ export class SafePoints {
     return new SafePoints(this.hasKeyspaces, byScope)
   }
 
-  /** The key's keyspace if it has its own safe point, otherwise `KEYSPACE_ID_NONE`. A stored key begins as its user key does. */
+  /**
+   * Returns the id of the key's keyspace if that has its own safe point, and otherwise `KEYSPACE_ID_NONE`. The key can
+   * be in user form or in stored form, because both begin with the same prefix.
+   */
   scopeOf(key: Uint8Array | undefined): number {
     if (!this.hasKeyspaces || key === undefined || !this.hasOwn) return KEYSPACE_ID_NONE
     const id = splitKeyspace(key)?.keyspaceId ?? KEYSPACE_ID_NONE
@@ -45,7 +53,7 @@ export class SafePoints {
     return highest
   }
 
-  /** For a range of user keys. One that leaves its keyspace must be above all safe points. */
+  /** Returns the safe point for a range of user keys. If the range spans keyspaces, that is the highest safe point. */
   ofRange({ end, start }: KeyRange): bigint {
     if (!this.hasKeyspaces || !this.hasOwn) return this.at(KEYSPACE_ID_NONE)
     const first = splitKeyspace(start)

@@ -1,4 +1,7 @@
-/** The values of a scan that are in the default family. They are noted as offsets, and read several at a time. */
+/**
+ * Fetches the long values of a scan, which are in the `default` column family. It queues their keys as offsets into the
+ * scanned rows, and reads them in batches.
+ */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { timestampOf } from "@reefkv/wire"
@@ -6,21 +9,30 @@ import { copyBytes, LastView, newBytes } from "@reefkv/wire/internal"
 import { missingValue } from "./MvccReader.ts"
 import { putStartTs } from "./WriteRecord.ts"
 
-/** Values that are read at once. Their sizes are known only afterwards, so the number follows those of the last ones. */
+/**
+ * The size of the first batch. The sizes of values are only known after reading, so each later batch is sized by the
+ * previous one.
+ */
 export const firstValues = 32
 const valuesMax = 128
 const valueBytesMax = 2 ** 20
-/** A range of the default family is read only while the values are this short on average, because it has old versions too. */
+/**
+ * Values are fetched with a range scan only while their average size is at most this, because the scan reads old
+ * versions too.
+ */
 const rangeValueBytesMax = 2_048
 
-/** The size of the next read, after one of at most `before` values has found `count` values with `bytes` bytes. */
+/**
+ * Returns the size of the next batch. The previous batch had the limit `before`, and found `count` values with `bytes`
+ * bytes in total.
+ */
 export const valuesAtOnce = (before: number, count: number, bytes: number): number =>
   Math.min(valuesMax, before * 4, Math.ceil((valueBytesMax * count) / bytes))
 
-/** Gets the number that `add` got, and a cursor at the value. Returns false to stop. */
+/** Receives the pair index that was passed to `add`, and a cursor at the value. Returns false to stop reading. */
 export type TakeValue = (pair: number, row: RowCursor) => boolean
 
-// The numbers that are noted for each value.
+// The layout of the entries of `numbers` for one queued value.
 const pairAt = 0
 const keyStartAt = 1
 const keyLengthAt = 2
@@ -30,13 +42,15 @@ const numbersPerValue = 4
 const startTs = new Uint8Array(versionBytes)
 
 export class ScanValues {
-  /** The arrays with the key and with the write record of each waiting value. */
+  /**
+   * Two buffers for each queued value: the buffer that contains its key, and the buffer that contains its write record.
+   */
   private sources: Array<Uint8Array> = []
-  /** All reads use this array, so that it grows only once. */
+  /** The offsets of the queued values. All batches reuse this array, so that it grows only once. */
   private readonly numbers: Array<number> = []
   private atOnce = firstValues
   private readonly reverse: boolean
-  /** Most rows in the ranges of the default family that were read so far were needed. */
+  /** True as long as at least half of the rows in each range scan were needed. */
   private isDense = true
   private hasShortValues = false
   private readonly ownWords = new LastView()
@@ -47,7 +61,10 @@ export class ScanValues {
     this.reverse = reverse
   }
 
-  /** Notes the value of the put at the cursor, whose bytes must stay unchanged until `read`. Returns true if it is time to read. */
+  /**
+   * Queues the value of the put at the cursor. The cursor's bytes must stay unchanged until `read`. Returns true if the
+   * batch is full.
+   */
   add(pair: number, put: RowCursor): boolean {
     const { numbers } = this
     const at = (this.sources.length >> 1) * numbersPerValue
@@ -58,7 +75,10 @@ export class ScanValues {
     return this.sources.push(put.keys, put.values) >= 2 * this.atOnce
   }
 
-  /** Passes the waiting values to `take` in their order. Returns false if that has stopped. Throws EngineError. */
+  /**
+   * Reads the queued values, and passes them to `take` in order. Returns false if `take` has stopped. Throws
+   * EngineError.
+   */
   read(view: ReadView, take: TakeValue): boolean {
     const count = this.sources.length / 2
     if (count === 0) return true
@@ -71,7 +91,7 @@ export class ScanValues {
       return goesOn
     }
     if (this.isDense && this.hasShortValues) {
-      // A scan of the default family takes half as long for a row as a seek.
+      // Try a range scan first, because it takes half as long per row as a seek.
       const [lowest, highest] = this.reverse ? [count - 1, 0] : [0, count - 1]
       const range = { start: this.keyOf(lowest), end: this.keyOf(highest, 1), limit: count, reverse: this.reverse }
       let rangeBytes = 0
@@ -101,7 +121,7 @@ export class ScanValues {
     }
   }
 
-  /** The key in the default family of waiting value `i`, followed by `suffixBytes` zeros. */
+  /** Returns the key of queued value `i` in the `default` column family, followed by `suffixBytes` zeros. */
   private keyOf(i: number, suffixBytes = 0): Uint8Array {
     const { numbers, sources } = this
     const length = numbers[i * numbersPerValue + keyLengthAt]!
@@ -111,7 +131,7 @@ export class ScanValues {
     return key
   }
 
-  /** True if the cursor is at waiting value `i`. */
+  /** Returns true if the cursor is at the row of queued value `i`. */
   private isAt(i: number, { keyEnd, keyStart, keys }: RowCursor): boolean {
     const { numbers, sources } = this
     const length = numbers[i * numbersPerValue + keyLengthAt]!
