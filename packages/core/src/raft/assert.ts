@@ -6,7 +6,7 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`raft: ${message}`)
 }
 
-/** For conditions whose message costs something to build: `if (!ok) fail(...)`. */
+/** Fails an assertion. Use `if (!ok) fail(...)` instead of `assert` if the message is costly to build. */
 export function fail(message: string): never {
   throw new Error(`raft: ${message}`)
 }

@@ -1,4 +1,6 @@
-/** Makes the timers of a store without writes ring seldom and together, because each wake-up costs its process CPU time. */
+/**
+ * Slows down and aligns the periodic timers of a store without writes, because each wake-up costs the process CPU time.
+ */
 import type { IdlenessService } from "@reefkv/engine/internal"
 import { monotonicMs } from "@reefkv/network-client/internal"
 import { type Clock, Effect, Latch } from "effect"
@@ -8,15 +10,18 @@ import { type Clock, Effect, Latch } from "effect"
  * long enough for its peers to hibernate and to release their caches.
  */
 const busyMs = 15_000
-/** Then it waits for this long, or until the next write. */
+/** The interval of periodic work once the store is idle. A write ends the wait early. */
 const restMs = 5_000
 
-/** The time until the next multiple of `everyMs`, at least half of it. Timers that wait for it share one wake-up. */
+/**
+ * Returns the time until the next multiple of `everyMs` that is at least half an interval away. Timers that wait this
+ * long share one wake-up.
+ */
 const untilBeatMs = (clock: Clock.Clock, everyMs: number): number =>
   Math.ceil(1.5 * everyMs - ((monotonicMs(clock) + everyMs / 2) % everyMs))
 
 export const makeIdleness = (clock: Clock.Clock): IdlenessService => {
-  // A write only opens the latch, and the next pause reads the clock for it.
+  // A write only opens this latch, which is cheap. The next pause then records the time of the write.
   const written = Latch.makeUnsafe(true)
   let writtenMs = 0
   return {
@@ -26,7 +31,8 @@ export const makeIdleness = (clock: Clock.Clock): IdlenessService => {
         const nowMs = monotonicMs(clock)
         if (written.closeUnsafe()) writtenMs = nowMs
         if (nowMs - writtenMs < busyMs) return Effect.sleep(ms)
-        // The pause after the write keeps the periodic work out of the first call.
+        // After the write that ends the idleness, wait one more interval, so that the periodic work does not slow that
+        // first call down.
         const woken = Effect.andThen(written.await, Effect.sleep(ms))
         return Effect.raceFirst(woken, Effect.sleep(Math.max(ms, untilBeatMs(clock, restMs))))
       })

@@ -1,4 +1,4 @@
-/** Tells the scheduler of an embedded store about its machine's clock, and passes its warnings on. */
+/** Gives the scheduler of an embedded store the machine's elapsed time, and forwards the scheduler's clock warnings. */
 import { uptime } from "node:os"
 import { elapsedOnMachine, type MachineTimeService } from "@reefkv/scheduler"
 import { type Clock, Effect } from "effect"
@@ -7,7 +7,10 @@ interface DenoPermissions {
   readonly querySync: (permission: { readonly name: "sys"; readonly kind: "osUptime" }) => { readonly state: string }
 }
 
-/** Deno would ask its user for the permission. Without it a suspension of the machine is reported as a step of the clock. */
+/**
+ * False if Deno has not granted the permission to read the uptime, for which it would prompt the user. Without the
+ * uptime, a suspension of the machine is reported as a jump of the clock.
+ */
 const mayReadUptime = (): boolean => {
   const { Deno } = globalThis as { readonly Deno?: { readonly permissions: DenoPermissions } }
   return Deno === undefined || Deno.permissions.querySync({ name: "sys", kind: "osUptime" }).state === "granted"

@@ -1,4 +1,4 @@
-/** A clock that a test can move ahead. Its timers stay as they are. */
+/** A clock that a test can advance. Advancing it does not make timers fire earlier. */
 import { type Clock, Effect } from "effect"
 
 export interface MovedClock extends Clock.Clock {

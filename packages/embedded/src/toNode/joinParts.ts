@@ -1,10 +1,12 @@
 /**
- * Makes one store of the two that a directory of the first release has (see Host.ts), because a node has only one.
+ * Merges the two stores of a first-release directory (see Host.ts) into one, because a node has only one store.
  *
- *   1. the raw keys are copied into `transactions`, with their TTLs, and read back. Until the next step the directory
- *      opens as before.
- *   2. `scheduler` moves into `.first-release`. From here on every release refuses the directory, and `finishJoining` goes on.
- *   3. `transactions/scheduler` takes its place; then the same for `store`. So the two never both are absent, as in a new directory.
+ * 1. The raw keys are copied into `transactions`, with their TTLs, and verified. Until the next step the directory
+ *    opens as before.
+ * 2. `scheduler` moves into `.first-release`. From here on every release refuses the directory, and `finishJoining`
+ *    completes the work, also after a crash.
+ * 3. `transactions/scheduler` becomes `scheduler`. Then `store` is replaced in the same way. In this order `scheduler`
+ *    and `store` are never both absent, which would look like a new directory.
  */
 import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -23,7 +25,10 @@ import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOfPart } from "../inProcess/StorePart.ts"
 
 const copiesAtOnce = 128
-/** Raw keys have no versions. A timestamp only makes the store check its pages too, as for a backup. */
+/**
+ * A dummy timestamp for `readBlock`. Raw keys have no versions, but a timestamp makes the store check its pages too, as
+ * for a backup.
+ */
 const copyTs = 1n
 
 const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
@@ -32,14 +37,14 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
     gate: new WriteGate(),
     directory,
     historyMs: () => Number.POSITIVE_INFINITY,
-    // The calls that meet the damage fail.
+    // No callback is needed, because a call that reads damaged data fails.
     onDamage: () => {},
     onClockWarning: (message) => process.emitWarning(`reefkv: ${message}`)
   })
   const [from, to] = yield* Effect.forEach(parts, (part) => Effect.map(clientsOfPart(part, {}), ({ raw }) => raw))
   if (from === undefined || to === undefined) return false
   yield* refuseOtherFamilies(from, directory)
-  // An earlier attempt may have copied keys that were deleted since.
+  // Clear the target first, because an earlier attempt may have copied keys that were deleted since.
   yield* to.deleteRange({ start: "" })
   const copy = Effect.fnUntraced(function* ([key, value]: readonly [Uint8Array, Uint8Array]) {
     const ttlSeconds = yield* from.getKeyTtl(key)
@@ -47,14 +52,18 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
     yield* to.put(key, value, Number.isFinite(ttlSeconds) ? { ttlSeconds: Math.max(1, ttlSeconds) } : {})
   })
   yield* Stream.runDrain(Stream.mapEffect(from.scan(), copy, { concurrency: copiesAtOnce, unordered: true }))
-  // The original is deleted next. The store checks each block for lost writes, which also vouches for the scan before it.
+  // Verify the source before it is deleted. `readBlock` checks each block for lost writes, which also proves that the
+  // scan above has read correct data.
   for (let rest: KeyRange | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
     rest = (yield* from.readBlock(rest, undefined, copyTs)).rest
   }
   return true
 }, Effect.scoped)
 
-/** The store was closed, so its rows are in its file, and no cache of the copy's writer answers. */
+/**
+ * Verifies the pages and rows of the copy. The store is reopened for this, so the rows come from its file and not from
+ * a cache.
+ */
 const verifyCopy = Effect.fnUntraced(function* (directory: string) {
   const folder = join(directory, "transactions", "store")
   const { layer } = yield* loadEngine("sqlite")
@@ -91,7 +100,7 @@ const move = (from: string, to: string): void => {
 const changeFolders = (directory: string, change: () => void): Effect.Effect<void, KvError> =>
   changeFiles(`the folders of ${directory} cannot be moved`, change)
 
-/** Does nothing unless step 2 was reached. */
+/** Performs step 3, and removes the leftovers. It moves nothing unless step 2 was reached. */
 export const finishJoining = (directory: string): Effect.Effect<void, KvError> =>
   changeFolders(directory, () => {
     const [replaced, second] = [join(directory, replacedFolder), join(directory, "transactions")]

@@ -9,7 +9,10 @@ import { admit } from "../directory/admit.ts"
 import { engineLayers, nodeMark } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 
-/** Changes no byte. Undefined if the scheduler's folder has no records of a scheduler that ran alone. */
+/**
+ * Reads the cluster id and API version of an embedded directory, without changing it. Returns undefined if the
+ * scheduler's folder has no records of a standalone scheduler.
+ */
 export const inspectEmbedded = Effect.fnUntraced(function* (directory: string) {
   if (existsSync(join(directory, nodeMark)) && existsSync(join(directory, "store"))) return undefined
   const engines = yield* engineLayers("sqlite", directory)
@@ -17,7 +20,10 @@ export const inspectEmbedded = Effect.fnUntraced(function* (directory: string) {
   return clusterId === undefined ? undefined : { clusterId, apiVersion: yield* admit(engines, directory) }
 })
 
-/** Creates the folder of a node's store or scheduler with the rights of the node's directory. In a new directory the engine creates it. */
+/**
+ * Creates the folder of a node's store or scheduler, with the owner and permissions of the node's directory. If that
+ * directory does not exist yet, the engine creates the folder instead.
+ */
 export const makeNodeFolder = (folder: string): Effect.Effect<void, KvError> =>
   changeFiles(`${folder} cannot be created`, () => {
     if (!existsSync(dirname(folder))) return
@@ -25,7 +31,10 @@ export const makeNodeFolder = (folder: string): Effect.Effect<void, KvError> =>
     ensureFolder(folder)
   })
 
-/** The mark lets `open` refuse the directory at once, also while the node holds its locks. */
+/**
+ * Marks the directory as a node's. The mark lets `open` refuse the directory at once, even while the node holds its
+ * locks.
+ */
 export const markAsNode = (directory: string): Effect.Effect<void, KvError> =>
   changeFiles(`${directory} cannot be written`, () => {
     const path = join(directory, nodeMark)

@@ -1,8 +1,9 @@
 /**
- * The owner's end of the connection to one guest. It runs the guest's requests on the store.
+ * The owner's end of the connection to one guest, which is another process that has the directory open. It runs the
+ * guest's requests on the store.
  *
- * Its replies count against the process's memory for replies. A guest that is cut off loses its connection, and connects again as it
- * does after a change of the owner.
+ * The replies count against the process's memory budget for replies. If that budget disconnects a guest, the guest
+ * reconnects as it does after a change of owner.
  */
 import type { Duplex } from "node:stream"
 import { type Lane, type Ticket, toText } from "@reefkv/network-client/internal"
@@ -62,13 +63,13 @@ export interface GuestConnectionOptions {
   readonly parts: ReadonlyArray<HostedPart>
   readonly fork: (effect: Effect.Effect<void>) => unknown
   readonly list: GuestList
-  /** Default: that of the process. */
+  /** The memory budget for replies. Defaults to the budget of the process. */
   readonly replies?: ReplyMemory
   readonly onHistory: (isOpening: boolean) => void
   readonly onEnded: () => void
 }
 
-/** Records a step of one raw write. */
+/** Records the new state of one raw write in the WriteLog. */
 type RecordStep = (state: BegunWrite | WriteOutcome) => void
 
 export class GuestConnection {
@@ -82,7 +83,9 @@ export class GuestConnection {
   private readonly link: Link
   private readonly account: ReplyAccount
   private readonly feeds = new Map<number, ReturnType<Storage["openFeed"]>>()
-  /** The guest's `openCallsMax` bounds them. */
+  /**
+   * The requests in flight, which are withdrawn if the connection ends. The guest's `openCallsMax` bounds their number.
+   */
   private readonly tickets = new Map<Ticket, Lane>()
   private unanswered = 0
   private lastId = 0
@@ -142,7 +145,7 @@ export class GuestConnection {
       if (this.state === "new") this.greet(frame)
       else this.take(frame)
     } catch (error) {
-      // What a guest sends must not end the owner's program.
+      // Answer a malformed request with a failure, because nothing that a guest sends may crash the owner.
       this.fail(frame, { reason: "refused", message: `the owner of the directory cannot read the request: ${error}` })
     }
     if (this.account.isOverShare) this.awaitShare()
@@ -251,11 +254,12 @@ export class GuestConnection {
     this.unanswered++
   }
 
-  /** The only raw write that is no member of BatchCommands. */
+  /** Runs and records a compare-and-swap, the only raw write that is not part of BatchCommands. */
   private swap(storage: Storage, request: Uint8Array, reply: (response: Uint8Array) => void, record: RecordStep): void {
     let isBegun = false
     const command = guardedSwap(() => {
-      // The guest may already have been told that this write was not applied.
+      // Do not write after the connection has ended: the guest may already have been told that this write was not
+      // applied.
       if (this.isReleased) return false
       record(begunWrite(true, request))
       isBegun = true
@@ -282,7 +286,7 @@ export class GuestConnection {
       reply(encode(tikvpb.BatchCommandsResponse_Response, { cmd }))
     }
     const ticket: GuestTicket = { id: 0, request, reservation, waiter: { onReply, onLost: () => onReply(undefined) } }
-    // A recorded write is not withdrawn with its guest, because its end must be recorded too.
+    // A recorded write is not withdrawn when its guest disconnects, because its outcome must be recorded too.
     if (record === undefined) this.tickets.set(ticket, lane)
     else record(begunWrite(false, body))
     lane.send(ticket)

@@ -1,6 +1,7 @@
 /**
- * The guests of a directory that are alive, whether or not they have connected to this owner. Until all of them have registered
- * and reported what they have in flight, GC deletes no old version, and the owner ends no transaction.
+ * The living guests of a directory, whether or not they have connected to this owner. A guest is another process that
+ * has the directory open. Until all guests have registered and reported what they have in flight, GC deletes no old
+ * version, and the owner does not end the transactions of a killed owner.
  */
 
 import type { KvError } from "@reefkv/network-client/internal"
@@ -27,11 +28,11 @@ export class GuestList {
   private readonly absent: Map<string, number>
   private holdsUntilMs = Number.NEGATIVE_INFINITY
   private readonly reads: Array<{ readonly ts: bigint; readonly usedAtMs: number }> = []
-  /** Transactions that had locks at the takeover, and that no guest has named. */
+  /** The transactions that had locks at the takeover, and that no guest has reported as its own. */
   private unclaimed = new Set<bigint>()
   private wasOwnerKilled = false
 
-  /** The caller has the lock of the directory. Throws if its files cannot be read. */
+  /** Finds the living guests. The caller must hold the directory's lock. Throws if its files cannot be read. */
   constructor(directory: string, parts: ReadonlyArray<HostedPart>, nowMs: () => number) {
     this.directory = directory
     this.parts = parts
@@ -45,7 +46,7 @@ export class GuestList {
     return this.absent.size > 0
   }
 
-  /** Guests that were awaited for too long do not count. */
+  /** True if every living guest has registered, ignoring guests that are more than `awaitGuestMsMax` late. */
   get areAllRegistered(): boolean {
     const nowMs = this.nowMs()
     return [...this.absent.values()].every((sinceMs) => nowMs - sinceMs > awaitGuestMsMax)
@@ -55,7 +56,10 @@ export class GuestList {
     return !this.areAllRegistered || this.nowMs() < this.holdsUntilMs
   }
 
-  /** Call it before the store serves. `isTakeover`: a process that used the last owner lives on. */
+  /**
+   * Replays the writes that the previous owner left unfinished. Call it before the store serves requests. `isTakeover`
+   * is true if a guest of the previous owner is still alive: the transactions that hold locks are then noted too.
+   */
   recover(isTakeover: boolean): Effect.Effect<void, KvError, Scope.Scope> {
     return Effect.gen({ self: this }, function* () {
       yield* Effect.addFinalizer(() => Effect.sync(() => this.writes.close()))
@@ -86,13 +90,16 @@ export class GuestList {
     return lostWrites.map((write) => this.writes.outcome(id, write))
   }
 
-  /** The guest may still be alive, and then it will connect again. */
+  /** Handles a closed connection. A guest that is still alive will reconnect, so the owner waits for it again. */
   onDisconnected(id: string): void {
     if (isAlive(this.directory, id)) this.absent.set(id, this.nowMs())
     else this.writes.remove(id)
   }
 
-  /** What the guests had read from the last owner, for the next report to the scheduler. */
+  /**
+   * Returns and clears the read timestamps that the guests used under the previous owner, for the next report to the
+   * scheduler.
+   */
   takeReads(): ReadonlyArray<pdpb.TimestampUse> {
     const nowMs = this.nowMs()
     return this.reads.splice(0).map(({ ts, usedAtMs }) => ({ ts, ageMs: Math.floor(nowMs - usedAtMs) }))

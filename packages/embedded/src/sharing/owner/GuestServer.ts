@@ -18,17 +18,20 @@ const guestsMax = 1_024
 const firstGuestMsMax = 1_000
 /** How long the owner listens after the first guest has connected. Other waiting guests retry within this time. */
 const moreGuestsMs = 40
-/** How long an owner that closes waits for the requests that it has begun, and then for its last frames to be read. */
+/**
+ * The timeout of each of the two waits of a closing owner: for running requests to finish, and for guests to read its
+ * last frames.
+ */
 const leaveMsMax = 500
 const checkMs = 2
 
 export interface GuestServer {
-  /** Listens for a moment, and serves those that have connected. */
+  /** Listens for a short time, and then serves the guests that have connected. */
   readonly accept: Effect.Effect<void, Error>
   readonly list: GuestList
   /** The longest time that a connected guest wants old versions to be kept; 0 without guests. */
   readonly historyMs: () => number
-  /** The same for the option `historyMs` alone, without defaults and backups. */
+  /** The longest `historyMs` that a connected guest has set explicitly, ignoring defaults and the needs of backups. */
   readonly givenHistoryMs: () => number
 }
 
@@ -37,7 +40,7 @@ const until = (isDone: () => boolean, msMax: number): Effect.Effect<void> =>
     for (let ms = 0; ms < msMax && !isDone(); ms += checkMs) yield* Effect.sleep(checkMs)
   })
 
-/** Closing the scope disconnects the guests. */
+/** Creates the server for guests. Closing the scope disconnects them. */
 export const makeGuestServer = Effect.fnUntraced(function* (
   directory: string,
   parts: ReadonlyArray<HostedPart>,
@@ -62,7 +65,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
     })
   )
   const onSocket = (socket: Socket): void => {
-    // A program that has nothing else to do ends, and a guest takes its place.
+    // Guests must not keep this process alive. If it exits, one of them becomes the owner.
     socket.unref().on("error", () => socket.destroy())
     if (!isLeaving && guests.size + accepted.length < guestsMax) accepted.push(socket)
     else socket.destroy()
@@ -99,7 +102,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
   })
   const longest = (of: (guest: GuestConnection) => number): number => Math.max(0, ...Array.from(guests, of))
   return {
-    // Guests are greeted when the socket file is gone, so it exists only during an `open`.
+    // Greet the guests only after the socket file is removed, so that the file never outlasts a guest's `open` call.
     accept: process.platform === "win32" ? openPipe : Effect.andThen(gather, Effect.sync(serve)),
     list,
     historyMs: () => longest((guest) => guest.historyMs),

@@ -1,4 +1,7 @@
-/** The owner's side of a shared directory. It hides a takeover, or a blocked event loop, from the calls of the guests. */
+/**
+ * The owner's side of a directory that several processes share. It keeps the calls of the other processes (guests) from
+ * failing during a change of owner, or while the owner's event loop is blocked.
+ */
 import { rmSync } from "node:fs"
 import type { KvError } from "@reefkv/network-client/internal"
 import { Effect, Latch, Scope } from "effect"
@@ -14,7 +17,7 @@ import { RememberedHistory } from "./RememberedHistory.ts"
 const checkEveryMs = 100
 
 export class Ownership implements Sharing {
-  /** Undefined until the directory has had a guest. */
+  /** The server for guests. Undefined until the first guest appears. */
   guests: GuestServer | undefined
   private readonly options: DirectoryOptions
   private readonly wasGuest: boolean
@@ -35,7 +38,8 @@ export class Ownership implements Sharing {
     this.reading(() => {
       const { directory, givenHistoryMs } = this.options
       this.mayHaveGuests = this.wasGuest || guestIds(directory).length > 0
-      // The last guest may have closed between two owners, and the write log still contains its values.
+      // Without guests, delete any leftover write log, which contains user values. It remains if the last guest closed
+      // while there was no owner.
       if (!this.mayHaveGuests) rmSync(writeLogPath(directory), { force: true })
       this.history = new RememberedHistory(directory, this.nowMs())
       if (!this.wasGuest && givenHistoryMs() !== undefined) this.history.onGiven()
@@ -79,7 +83,10 @@ export class Ownership implements Sharing {
     return Math.max(this.options.historyMs(), this.guests?.historyMs() ?? 0, this.rememberedMs())
   }
 
-  /** `isOpening`: a process has just opened the directory with the option `historyMs`. */
+  /**
+   * Updates the remembered history after a process's `historyMs` has changed. `isOpening` is true if that process has
+   * just opened the directory with the option.
+   */
   onHistory(isOpening: boolean): void {
     if (isOpening) this.history?.onGiven()
     this.rememberedMs()

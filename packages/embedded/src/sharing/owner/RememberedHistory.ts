@@ -1,9 +1,11 @@
 /**
- * A directory remembers a long `historyMs`, so that a script without that option deletes no history while the service restarts.
+ * Stores a long `historyMs` in the directory. Otherwise a script that opens the directory without that option would
+ * delete history, for example while the main service restarts.
  *
- * - The longest value that the present processes have given is stored.
- * - A shorter one replaces it only at an `open` that gives `historyMs`.
- * - It is forgotten when one owner has had the directory for an hour without a process that gives it: the program has dropped the option.
+ * - The stored value is the longest `historyMs` that any of the current processes has set.
+ * - A shorter value replaces it only when a process calls `open` with an explicit `historyMs`.
+ * - The value is forgotten once one owner has held the directory for an hour in which no process has set it. The
+ *   program has then evidently dropped the option.
  */
 import { rmSync } from "node:fs"
 import { writeWholeFile } from "@reefkv/disk"
@@ -17,7 +19,7 @@ export class RememberedHistory {
   private readonly path: string
   private storedMs: number
   private keptMs: number
-  /** When the value was last wanted, or the directory was taken. */
+  /** When a process last asked for the kept value, or when this owner took the directory. */
   private wantedAtMs: number
   private mayShrink = false
 
@@ -29,19 +31,22 @@ export class RememberedHistory {
     this.wantedAtMs = nowMs
   }
 
-  /** A process has opened the directory with the option. */
+  /** Called when a process has opened the directory with an explicit `historyMs`, which may lower the stored value. */
   onGiven(): void {
     this.mayShrink = true
   }
 
-  /** `givenMs`: the longest option of the present processes, 0 without any. `areAllRegistered`: every guest that is alive has registered. */
+  /**
+   * Updates the remembered value, and returns it. `givenMs` is the longest `historyMs` that a current process has set,
+   * or 0. `areAllRegistered` is true if every living guest has registered.
+   */
   update(givenMs: number, areAllRegistered: boolean, nowMs: number): number {
     if (givenMs >= this.keptMs || (areAllRegistered && (this.mayShrink || nowMs - this.wantedAtMs > rememberMs))) {
       this.keptMs = givenMs > historyMsDefault ? givenMs : 0
       this.wantedAtMs = nowMs
     }
     if (areAllRegistered) this.mayShrink = false
-    // A full disk must not fail the calls. The next update tries again.
+    // Ignore a failed write, because a full disk must not fail the calls. The next update tries again.
     if (this.keptMs !== this.storedMs) Result.try(() => this.store())
     return this.keptMs
   }

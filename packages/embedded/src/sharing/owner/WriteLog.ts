@@ -1,13 +1,16 @@
 /**
- * The owner's record of its guests' raw writes, from which the next owner tells each guest the result of a write without an answer.
- * Transactions need none: the store has their locks and commit records.
+ * The owner's log of the raw writes of its guests (the other processes that use the directory). If the owner dies, the
+ * next owner uses the log to tell each guest the outcome of its unanswered writes. Transactions need no such log,
+ * because the store has their locks and commit records.
  *
  *    no entry ──▶ begun (with the request) ──▶ applied │ unknown │ no entry, if the store has refused it
  *
- * A write is `begun` before the store gets it, and its end is recorded before any caller can learn of it or of a later write to its
- * region. So no process has seen the effect of a write that stays `begun`, and the next owner can apply it before it serves (replayWrites.ts).
+ * A write is recorded as `begun` before the store gets it. Its outcome is recorded before any caller can see that
+ * write, or a later write to its region. So no process has seen the effect of a write that is still `begun`, and the
+ * next owner can safely apply it before serving requests (replayWrites.ts).
  *
- * The file has JSON lines, and is never synced: it is read only for guests that still live, and no guest survives a crash of the machine.
+ * The file consists of JSON lines. It is never synced, because it is read only for living guests, and no guest survives
+ * a crash of the machine.
  */
 import { closeSync, constants, renameSync, rmSync, writeFileSync } from "node:fs"
 import { createEmptyFile, openNoFollow } from "@reefkv/disk/internal"
@@ -15,7 +18,10 @@ import { Result } from "effect"
 import { readText } from "../protocol/files.ts"
 import type { WriteHeader, WriteOutcome } from "../protocol/messages.ts"
 
-/** `request` is in base64: a member of BatchCommands, or a RawCASRequest. */
+/**
+ * A write that was started. `request` is the base64 of a RawCASRequest if `isSwap`, otherwise of a BatchCommands
+ * request.
+ */
 export interface BegunWrite {
   readonly isSwap: boolean
   readonly request: string
@@ -25,12 +31,12 @@ type State = BegunWrite | WriteOutcome
 type Line = readonly [guest: string, firstKnown: number] | readonly [guest: string, write: number, state: State]
 
 interface GuestWrites {
-  /** A write from this number on was not applied unless it has an entry. */
+  /** The first write number that the log covers. A write from this number on that has no entry was not applied. */
   firstKnown: number
   readonly states: Map<number, State>
 }
 
-/** The file is written anew when it has grown by this much, and by as much as it had. */
+/** The file is rewritten once it has grown by this many bytes, or has doubled if that is more. */
 const growthBytes = 4 * 1_048_576
 
 export class WriteLog {
@@ -43,10 +49,10 @@ export class WriteLog {
   /** Reads what the last owner has recorded for these guests. */
   constructor(path: string, living: ReadonlySet<string>) {
     this.path = path
-    // A kill can cut the last line. Its write was not begun then, or it stays begun.
+    // Drop the last line, which a kill may have cut off. Its write was then either never started, or is still `begun`.
     const lines = living.size === 0 ? [] : readText(path).split("\n").slice(0, -1)
     const parsed = Result.try(() => lines.map((text): Line => JSON.parse(text)))
-    // Without a record all outcomes are unknown, which is safe.
+    // Ignore a file that cannot be parsed. All outcomes are then unknown, which is safe.
     for (const line of Result.getOrElse(parsed, () => [])) if (living.has(line[0])) this.take(line)
   }
 
@@ -59,7 +65,7 @@ export class WriteLog {
     )
   }
 
-  /** `nextWrite` is the number of the guest's next write. */
+  /** Starts the log for a guest, from the number `nextWrite` of its next write. */
   add(guest: string, nextWrite: number): void {
     if (!this.guests.has(guest)) this.append([guest, nextWrite])
   }
@@ -90,7 +96,10 @@ export class WriteLog {
     if (this.guests.has(guest)) this.append([guest, write, state])
   }
 
-  /** Writes the file anew. If that fails, as on a full disk, the file is removed: the next owner must not rely on a part of it. */
+  /**
+   * Rewrites the file from memory. If that fails, as on a full disk, the file is removed, because the next owner must
+   * not rely on an incomplete log.
+   */
   save(): void {
     if (this.isClosed) return
     const draft = `${this.path}.creating`
@@ -107,11 +116,11 @@ export class WriteLog {
     })
     if (Result.isSuccess(saved)) return
     this.closeFile()
-    // If not even this is possible, the store cannot write either.
+    // Ignore a failed removal: in that case the store cannot write either.
     for (const path of [this.path, draft]) Result.try(() => rmSync(path, { force: true }))
   }
 
-  /** Writes that end later stay `begun` for the next owner. */
+  /** Closes the log. Writes that finish afterwards stay `begun` in the file, for the next owner to replay. */
   close(): void {
     this.isClosed = true
     this.closeFile()

@@ -5,9 +5,12 @@ import { hasConnectRequest, refuseConnectRequest, removeLeftSockets } from "../p
 import type { GuestServer } from "./GuestServer.ts"
 
 const checkEveryMs = 100
-/** After so many checks the owner lets the system report changes of the directory. A short program never starts that watch. */
+/** After this many polls, the owner switches to a file system watch. A short-lived program never pays for the watch. */
 const checksBeforeWatch = 10
-/** Some file systems accept a watch and report nothing, so a guest can wait for this long. */
+/**
+ * The owner still polls at this interval while it watches, because some file systems accept a watch but report no
+ * events.
+ */
 const watchedCheckEveryMs = 1_000
 
 /** Calls `onChange` until the scope closes. Fails if the system has no watch left. */
@@ -22,7 +25,10 @@ const watchDirectory = (directory: string, onChange: () => void) =>
     (watcher) => Effect.sync(() => watcher.close())
   )
 
-/** The caller has the lock of the directory. `guests` is run for each connect request. */
+/**
+ * Accepts guests until the scope closes. The caller must hold the directory's lock. `guests` is run for each connect
+ * request.
+ */
 export const acceptGuests = Effect.fnUntraced(function* (
   directory: string,
   guests: Effect.Effect<GuestServer, Error>
@@ -35,7 +41,7 @@ export const acceptGuests = Effect.fnUntraced(function* (
     Effect.try(() => hasConnectRequest(directory)),
     (isAsked) => (isAsked ? Effect.catch(accept, refuse) : Effect.void)
   )
-  // If the directory cannot be read or written, its store reports that, and a guest ends with its own timeout.
+  // Ignore errors: if the directory cannot be read or written, the store reports that, and a waiting guest times out.
   const poll = Effect.andThen(Effect.ignore(check), Effect.sleep(checkEveryMs))
   const changed = Latch.makeUnsafe()
   const awaitChange = Effect.gen(function* () {

@@ -1,6 +1,7 @@
 /**
- * After the owner of a directory was killed, its transactions would keep their locks for seconds. So the next owner notes which
- * transactions have locks before it serves, and ends those that no guest names as its own.
+ * Ends the transactions of a killed owner of the directory, whose locks would otherwise block other calls for seconds.
+ * The next owner lists the transactions with locks before it serves requests, and later ends those that no guest
+ * reports as its own.
  */
 
 import {
@@ -15,7 +16,7 @@ import { EMPTY, type kvrpcpb, nextKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Random } from "effect"
 import { formOf, type StorePart } from "../../inProcess/StorePart.ts"
 
-/** Locks that are not reached within this time expire, as they do in a cluster. */
+/** The time limit of the lock scan. Locks that it does not reach expire by their TTL, as in a cluster. */
 const scanMsMax = 1_000
 const locksAtOnce = 1_024
 
@@ -58,7 +59,9 @@ export const lockingTransactions = (part: StorePart): Effect.Effect<Set<bigint>>
     return Effect.as(scanLocks(part, note), found)
   })
 
-/** Each one is rolled back, or committed if its locks say so. */
+/**
+ * Resolves the locks of the given transactions. Each transaction is rolled back, unless it turns out to be committed.
+ */
 export const endTransactions = (part: StorePart, startTimestamps: ReadonlySet<bigint>): Effect.Effect<void> =>
   scanLocks(part, (locks, parts, deadlineMs) => {
     const ended = locks.filter(({ lockVersion }) => startTimestamps.has(lockVersion))

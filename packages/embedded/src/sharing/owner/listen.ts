@@ -19,7 +19,10 @@ import { pipeName, removeSocket, shortPath, socketPath } from "../protocol/socke
 
 type OnSocket = (socket: Socket) => void
 
-/** Runs `end` when the scope closes, or when the process exits before that. What it cannot remove, the next owner removes. */
+/**
+ * Runs the cleanup `end` when the scope closes, or when the process exits before that. Errors are ignored, because the
+ * next owner removes leftover files.
+ */
 const atEnd = (end: () => void): Effect.Effect<void, never, Scope.Scope> =>
   Effect.suspend(() => {
     const run = (): void => {
@@ -35,16 +38,21 @@ const listenOn = Effect.fnUntraced(function* (path: string, onSocket: OnSocket) 
   yield* atEnd(() => server.close())
   yield* Effect.callback<void, Error>((resume) => {
     server.on("error", (error) => resume(Effect.fail(error)))
-    // Without `exclusive`, a worker of node:cluster would let the primary process listen, which outlives it.
+    // Without `exclusive`, a node:cluster worker would delegate listening to the primary process, which outlives the
+    // worker.
     server.listen({ path, exclusive: true }, () => resume(Effect.void)).unref()
   })
 })
 
-/** Gives the socket `name` in this process's private `folder` to those who may write `directory`, and moves it there. */
+/**
+ * Moves the socket `name` from this process's private `folder` into `directory`, after granting access to the users who
+ * may write that directory.
+ */
 const publish = (directory: string, folder: string, name: string): void => {
   const fd = openNoFollow(folder, constants.O_RDONLY | constants.O_DIRECTORY)
   try {
-    // A socket has no descriptor by which its mode could be changed. Another user could replace the folder, but not root's descriptor of it.
+    // A socket's mode can only be changed by path, and another user could swap the folder in that path. So root goes
+    // through its open descriptor of the folder, which cannot be swapped.
     const pinned = `/proc/self/fd/${fd}`
     const { mode: folderMode, uid } = fstatSync(fd)
     const path = join(uid === 0 && process.versions["deno"] === undefined && existsSync(pinned) ? pinned : folder, name)
@@ -58,7 +66,10 @@ const publish = (directory: string, folder: string, name: string): void => {
   }
 }
 
-/** Listens until the scope closes; connections outlive that. The socket is made in a private folder, because at first it has the umask's mode. */
+/**
+ * Listens until the scope closes. Accepted connections stay open after that. The socket is created in a private folder,
+ * because its initial mode depends on the umask.
+ */
 export const listenOnSocket = Effect.fnUntraced(function* (
   directory: string,
   onSocket: OnSocket
@@ -73,9 +84,10 @@ export const listenOnSocket = Effect.fnUntraced(function* (
 })
 
 /**
- * Listens until the scope closes. Each connection is an instance of its pipe, and `listen` fails with EADDRINUSE while a pipe has an
- * instance. So an owner listens only once. If a busy guest still has its connection to the last owner, the pipe gets another name, which
- * guests read from `.socket`. Source: libuv `src/win/pipe.c`, `uv_pipe_bind2` with FILE_FLAG_FIRST_PIPE_INSTANCE.
+ * Listens on a Windows named pipe until the scope closes. Each connection is an instance of the pipe, and `listen`
+ * fails with EADDRINUSE while any instance exists. So an owner listens only once. If a busy guest is still connected to
+ * the previous owner's pipe, the new pipe gets a name suffix, which guests read from `.socket`. Source: libuv
+ * `src/win/pipe.c`, `uv_pipe_bind2` with FILE_FLAG_FIRST_PIPE_INSTANCE.
  */
 export const listenOnPipe = Effect.fnUntraced(function* (
   directory: string,

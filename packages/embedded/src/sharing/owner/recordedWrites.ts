@@ -14,7 +14,7 @@ interface WriteReply {
   readonly error?: unknown
 }
 
-/** `response` is that of a raw write. */
+/** Derives the outcome of a raw write from its response. */
 export const outcomeOf = (response: object | undefined): WriteOutcome => {
   const reply: WriteReply | undefined = response
   if (reply === undefined || reply.regionError?.undeterminedResult !== undefined) return "unknown"
@@ -22,8 +22,8 @@ export const outcomeOf = (response: object | undefined): WriteOutcome => {
 }
 
 /**
- * A compare-and-swap that calls `mayWrite` when its comparison has succeeded, under the key's latch. One that fails has changed nothing,
- * and needs no record.
+ * A compare-and-swap that asks `mayWrite` before it writes. The callback runs under the key's latch, and only if the
+ * comparison has succeeded. A failed comparison changes nothing, and so needs no record.
  */
 export const guardedSwap = (mayWrite: () => boolean): typeof rawCompareAndSwap => ({
   ...rawCompareAndSwap,

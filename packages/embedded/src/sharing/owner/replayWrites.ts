@@ -1,4 +1,7 @@
-/** Replays the writes that the last owner had begun (WriteLog.ts). No other request runs meanwhile, so applying one twice is safe. */
+/**
+ * Replays the guests' writes that the previous owner had begun (WriteLog.ts). No other request runs meanwhile, so
+ * applying a write twice is safe.
+ */
 
 import type { KvError, RawClientService } from "@reefkv/network-client/internal"
 import type { PutOptions } from "@reefkv/network-client/internal/types"
@@ -8,11 +11,11 @@ import { clientsOfPart, formOf, type StorePart } from "../../inProcess/StorePart
 import type { WriteOutcome } from "../protocol/messages.ts"
 import type { BegunWrite, WriteLog } from "./WriteLog.ts"
 
-/** Writes of different keys share a sync. */
+/** The number of writes to different keys that are replayed concurrently, so that they share a sync. */
 const writesAtOnce = 256
 
 interface Replay {
-  /** Undefined for a range. */
+  /** The keys that the write changes. Undefined for a range deletion. */
   readonly keys: ReadonlyArray<Uint8Array> | undefined
   readonly run: Effect.Effect<WriteOutcome, KvError>
 }
@@ -22,7 +25,10 @@ const optionsOf = (cf: string, ttlSeconds = 0): PutOptions => ({
   ...(ttlSeconds === 0 ? {} : { ttlSeconds })
 })
 
-/** The comparison has succeeded once. So the key has the expected value or the new one, unless a plain put has raced with it. */
+/**
+ * Replays a compare-and-swap whose comparison has already succeeded once. The key must now have either the expected or
+ * the new value. Any other value comes from a racing put, and makes the outcome unknown.
+ */
 const replaySwap = (raw: RawClientService, codec: KeyCodec, request: kvrpcpb.RawCASRequest): Replay => {
   const { cf, previousNotExist, previousValue, ttl, value } = request
   const key = codec.decodeKey(request.key)
@@ -33,7 +39,10 @@ const replaySwap = (raw: RawClientService, codec: KeyCodec, request: kvrpcpb.Raw
   return { keys: [key], run }
 }
 
-/** The client finds the regions again, because they may have split or merged since. */
+/**
+ * Builds the replay of a recorded write. It goes through the client, because the regions may have split or merged
+ * since.
+ */
 const replayOf = (raw: RawClientService, codec: KeyCodec, { isSwap, request }: BegunWrite): Replay => {
   const bytes = new Uint8Array(Buffer.from(request, "base64"))
   if (isSwap) return replaySwap(raw, codec, decode(kvrpcpb.RawCASRequest, bytes))
@@ -71,7 +80,7 @@ const replayOf = (raw: RawClientService, codec: KeyCodec, { isSwap, request }: B
   }
 }
 
-/** `part` has the raw keys. */
+/** Replays all begun writes of the log, and records their outcomes. `part` must be the part with the raw keys. */
 export const replayWrites = Effect.fnUntraced(function* (log: WriteLog, part: StorePart) {
   const begun = log.begun()
   if (begun.length === 0) return

@@ -3,20 +3,23 @@
  *
  *    length of the body (4 bytes) │ kind (1) │ part of the store (1) │ id of the request (4)
  *
- * Requests to the store are the messages of a cluster. The header and `hello` never change, so that any two versions can tell each
- * other their protocol.
+ * Requests to the store use the same protobuf messages as in a cluster. The header and the `hello` frame never change,
+ * so that any two releases can exchange their protocol versions.
  */
 import type { Duplex } from "node:stream"
 import { realTimers } from "@reefkv/network-client/internal"
 import { PacedWriter, type ReplyAccount, SMALL_REPLY_BYTES } from "@reefkv/wire/internal/replies"
 
-/** Raise it when a frame changes its meaning. Owner and guest must have the same. Welcome announces new kinds of frames. */
+/**
+ * The protocol version, which owner and guest must share. Increase it when a frame changes its meaning. A new kind of
+ * frame needs only a flag in `Welcome`.
+ */
 export const protocol = 1
 
 export const Kind = {
   /** JSON: Hello of the guest, Welcome of the owner. */
   hello: 0,
-  /** A member of BatchCommands. */
+  /** One request of BatchCommands. */
   batched: 1,
   /** The path of a method, a line feed, and its request. */
   unary: 2,
@@ -28,7 +31,7 @@ export const Kind = {
   /** A request or an event of the change feed with this id. */
   feed: 6,
   feedCancel: 7,
-  /** The guest wants old versions for so many milliseconds, as text. */
+  /** Text: the number of milliseconds for which the guest needs old versions. */
   history: 8,
   /** The owner closes the store. It has not run the requests after this id. */
   leaving: 9,
@@ -49,15 +52,15 @@ export interface Frame {
 
 export interface LinkListener {
   readonly frame: (frame: Frame) => void
-  /** There is room again, after `send` has returned false. */
+  /** Called when the backpressure has ended, after `send` returned false. */
   readonly writable: () => void
-  /** Called once. */
+  /** Called once, when the connection has closed. */
   readonly ended: () => void
 }
 
 const headerBytes = 10
 export const bodyBytesMax = 256 * 1_048_576
-/** Ids begin at 1 again after it. */
+/** The highest request id. After it, ids wrap around to 1. */
 export const idMax = 2 ** 32 - 1
 
 export class Link {
@@ -65,7 +68,7 @@ export class Link {
   private readonly listener: LinkListener
   private chunks: Array<Buffer> = []
   private received = 0
-  /** The bytes that the next frame needs, as far as they are known. */
+  /** The bytes needed to deliver the next frame. Until its header has arrived, this is the size of a header. */
   private needed = headerBytes
   private output: Array<Uint8Array> = []
   private outputBytes = 0
@@ -106,7 +109,7 @@ export class Link {
     return !this.isFull
   }
 
-  /** A number that changes whenever the other side takes bytes; undefined if none wait. */
+  /** A counter that changes whenever the other side reads bytes. Undefined if no bytes are waiting to be sent. */
   get progress(): number | undefined {
     return this.writer.bytes > 0 ? this.drains : undefined
   }
@@ -140,7 +143,8 @@ export class Link {
     this.account?.hold(-this.outputBytes)
     this.outputBytes = 0
     if (output.length === 0 || !this.socket.writable) return
-    // Small frames are joined. A large body is not copied, and is released on its own.
+    // Concatenate small frames. Write a large body separately, so that it is not copied and its memory can be freed on
+    // its own.
     let from = 0
     for (let i = 1; i < output.length; i += 2) {
       if (output[i]!.length <= SMALL_REPLY_BYTES) continue

@@ -1,20 +1,25 @@
-/** A directory as the `open` calls of one thread use it together, whether the thread is its owner or a guest. */
+/**
+ * An open directory that all `open` calls of one thread share, whether the thread is the directory's owner or a guest.
+ */
 import type { HostedPart, HostOptions } from "../../host/Host.ts"
 import type { StorePart } from "../../inProcess/StorePart.ts"
 
 export interface DirectoryOptions extends HostOptions {
   readonly directory: string
-  /** The longest option `historyMs` of this process; undefined if it has given none. */
+  /** Returns the longest `historyMs` that this process has set explicitly, or undefined if it has set none. */
   readonly givenHistoryMs: () => number | undefined
 }
 
 export interface SharedDirectory {
   readonly parts: ReadonlyArray<StorePart>
-  /** Undefined between two owners. */
+  /** Returns this thread's current role, or undefined while the directory has no owner. */
   readonly access: () =>
     | { readonly role: "guest" }
     | { readonly role: "owner"; readonly parts: ReadonlyArray<HostedPart> }
     | undefined
-  /** Call it when the `historyMs` of a user has changed. `isOpening`: the user is new, and has given that option. */
+  /**
+   * Call this when a user's `historyMs` has changed. `isOpening` is true if the user has just opened the directory with
+   * that option.
+   */
   readonly onHistory: (isOpening: boolean) => void
 }

@@ -17,7 +17,7 @@ export const guestIds = (directory: string): ReadonlyArray<string> =>
     .map((name) => /^guest-(.*)\.lock$/.exec(name)?.[1] ?? "")
     .filter(isGuestId)
 
-/** Empty if the file does not exist. */
+/** Reads a text file. Returns the empty string if the file does not exist. */
 export const readText = (path: string): string => {
   try {
     return readFileSync(path, "utf8")

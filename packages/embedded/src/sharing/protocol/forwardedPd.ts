@@ -1,4 +1,7 @@
-/** The scheduler of an embedded store as one function, so that its calls can be passed on. */
+/**
+ * Converts between the scheduler client of an embedded store and a single function `AskPd`, so that its calls can be
+ * forwarded to another process.
+ */
 
 import { KvError, type PdClient } from "@reefkv/network-client/internal"
 import type { ClusterId } from "@reefkv/wire"
@@ -10,7 +13,10 @@ export type PdMethod = Exclude<
 >
 export type AskPd = (method: PdMethod, args: ReadonlyArray<unknown>) => Effect.Effect<unknown, KvError>
 
-/** All can be repeated. The compiler compares them with the type. */
+/**
+ * The methods that can be forwarded. All are safe to retry. The `Record` type makes the compiler check that the list is
+ * complete.
+ */
 const methods: Record<PdMethod, true> = {
   region: true,
   previousRegion: true,
@@ -47,7 +53,7 @@ export const forwardedPd = (
   const names = Object.keys(methods).filter(isPdMethod)
   const asking = Object.fromEntries(names.map((name) => [name, (...args: ReadonlyArray<unknown>) => ask(name, args)]))
   return {
-    // `ask` answers with the result of the method of that name.
+    // The cast is safe because `ask` returns the result of the named method.
     ...(asking as Record<PdMethod, unknown> as Pick<PdClient, PdMethod>),
     clusterId,
     timestampAtOnce,

@@ -13,7 +13,10 @@ export interface GuestLock {
   readonly end: () => void
 }
 
-/** Until a new file is locked, an owner can mistake it for the file of a dead guest and lock it. The guest then tries again. */
+/**
+ * The number of attempts to create a lock file. Before a guest has locked its new file, an owner can mistake it for a
+ * dead guest's file and lock it.
+ */
 const attemptsMax = 3
 
 const isHeld = (error: unknown): boolean => error instanceof EngineError && error.reason === "locked"
@@ -24,7 +27,7 @@ const takeGuestLock = (directory: string, id: string): GuestLock => {
   const { release } = takeLock(path)
   const end = (): void => {
     release()
-    // The next owner removes a file that stays.
+    // Ignore a failed removal, because the next owner removes leftover files.
     Result.try(() => rmSync(path, { force: true }))
   }
   return { id, end }
@@ -41,7 +44,10 @@ export const createGuestLock = (directory: string): GuestLock => {
   }
 }
 
-/** Removes the file of a guest that has ended. A guest whose lock cannot be tested counts as ended: its writes are not replayed. */
+/**
+ * True if the guest still holds its lock. The lock file of a dead guest is removed. A guest whose lock cannot be tested
+ * counts as dead, so its writes are not replayed.
+ */
 export const isAlive = (directory: string, id: string): boolean => {
   try {
     takeGuestLock(directory, id).end()

@@ -31,7 +31,7 @@ export interface Welcome {
 /** The first request of a guest to each owner. It lists what the guest has in flight. */
 export interface Registration {
   readonly id: string | undefined
-  /** Undefined at the guest's `open`. */
+  /** How the guest's previous owner ended. Undefined in the first registration after `open`. */
   readonly lastOwner: "closed" | "killed" | undefined
   readonly nextWrite: number
   readonly lostWrites: ReadonlyArray<number>
@@ -49,26 +49,29 @@ export interface WriteHeader {
 export type WriteOutcome = "applied" | "not-applied" | "unknown"
 
 export interface GivenHistory {
-  /** The longest option `historyMs` of the guest, as text because it can be Infinity. */
+  /** The longest `historyMs` that the guest has set explicitly. It is text, because JSON cannot represent Infinity. */
   readonly ms: string
-  /** The guest has just opened the directory with that option. */
+  /** True if the guest has just opened the directory with an explicit `historyMs`. */
   readonly isOpening: boolean
 }
 
 export interface Failure {
   readonly reason: KvErrorReason
-  /** An owner of release 0.4 or older sends none. */
+  /** The error's code. Owners of release 0.4 or older send none. */
   readonly code?: KvErrorCode | undefined
   readonly message: string
 }
 
 export type SchedulerRequest = readonly [method: string, args: ReadonlyArray<unknown>]
 
-/** JSON with bigints and bytes. The serializers of Node, Bun and Deno cannot read each other. */
+/**
+ * Encodes a value as JSON, with support for bigints and byte arrays. The native serializers are not used, because those
+ * of Node, Bun and Deno are incompatible.
+ */
 export const encodeJson = (value: unknown): Uint8Array =>
   toBytes(
     JSON.stringify([value], function (this: Record<string, unknown>, name: string, part: unknown) {
-      // Not `part`: a Buffer has changed itself by then.
+      // Read the original value, because `part` is already the result of a Buffer's `toJSON`.
       const own = this[name]
       if (typeof own === "bigint") return { $bigint: String(own) }
       if (!ArrayBuffer.isView(own)) return part
@@ -76,7 +79,10 @@ export const encodeJson = (value: unknown): Uint8Array =>
     })
   )
 
-/** The caller knows the type by the kind of the frame. Throws if the bytes are no JSON. */
+/**
+ * Decodes the output of `encodeJson`. The type is not checked: the caller knows it from the frame's kind. Throws on
+ * invalid JSON.
+ */
 export const decodeJson = <A>(bytes: Uint8Array): A =>
   JSON.parse(toText(bytes), (_, part: { readonly $bigint?: string; readonly $bytes?: string } | null) => {
     if (part?.$bigint !== undefined) return BigInt(part.$bigint)

@@ -33,7 +33,10 @@ const socketName = ".socket"
 const connectRequestPath = (directory: string): string => join(directory, ".knock")
 export const socketPath = (directory: string): string => join(directory, socketName)
 
-/** Another user of the directory may have put a link in the file's place. */
+/**
+ * Calls `use` with the open file. Links are not followed, because another user of the directory may have put one in the
+ * file's place. Returns undefined if the file is absent or has another hard link.
+ */
 const withFile = <A>(path: string, flags: number, use: (fd: number) => A): A | undefined => {
   let fd: number | undefined
   try {
@@ -41,7 +44,7 @@ const withFile = <A>(path: string, flags: number, use: (fd: number) => A): A | u
     if (fstatSync(fd).nlink > 1) return undefined
     return use(fd)
   } catch (error) {
-    // The other side has removed it meanwhile.
+    // The other process has removed the file meanwhile.
     if (codeOf(error) === "ENOENT") return undefined
     throw error
   } finally {
@@ -52,7 +55,10 @@ const withFile = <A>(path: string, flags: number, use: (fd: number) => A): A | u
 const textOf = (path: string): string | undefined =>
   withFile(path, constants.O_RDONLY, (fd) => readFileSync(fd, "utf8")) || undefined
 
-/** Returns the owner's reason, if it cannot listen. Throws if the directory cannot be written. */
+/**
+ * Creates the connect request. Returns the owner's reason if it has answered that it cannot listen. Throws if the
+ * directory cannot be written.
+ */
 export const requestConnection = (directory: string): string | undefined => {
   ensureFile(connectRequestPath(directory))
   return textOf(connectRequestPath(directory))
@@ -67,7 +73,7 @@ export const hasConnectRequest = (directory: string): boolean =>
 export const removeConnectRequest = (directory: string): void => rmSync(connectRequestPath(directory), { force: true })
 export const removeSocket = (directory: string): void => rmSync(socketPath(directory), { force: true })
 
-/** Also removes the private folders in which a socket is created (listen.ts). */
+/** Removes a leftover socket, and the private folders in which sockets are created (listen.ts). */
 export const removeLeftSockets = (directory: string): void => {
   removeSocket(directory)
   for (const name of readdirSync(directory)) {
@@ -75,15 +81,18 @@ export const removeLeftSockets = (directory: string): void => {
   }
 }
 
-/** The limit of macOS; Linux has 107. A longer path is cut off without an error. */
+/** The maximum length of a socket path on macOS; Linux allows 107. A longer path is silently truncated. */
 const socketPathBytesMax = 103
 
-/** A path of `name` in the directory that fits a socket's address, until the scope closes. */
+/**
+ * Returns a path to `name` in the directory that is short enough for a socket address. It is valid until the scope
+ * closes.
+ */
 export const shortPath = (directory: string, name: string): Effect.Effect<string, Cause.UnknownError, Scope.Scope> =>
   Effect.gen(function* () {
     const path = join(directory, name)
     if (Buffer.byteLength(path) <= socketPathBytesMax) return path
-    // This needs no writable folder. Deno allows /proc only to programs that have all permissions.
+    // Prefer /proc, which needs no writable folder. Deno allows /proc only to programs that have all permissions.
     if (process.platform === "linux" && process.versions["deno"] === undefined && existsSync("/proc/self/fd")) {
       const fd = yield* Effect.acquireRelease(
         Effect.try(() => openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY)),
@@ -99,7 +108,9 @@ export const shortPath = (directory: string, name: string): Effect.Effect<string
     return join(folder, "link", name)
   })
 
-/** By default only the user that creates a pipe, and administrators, may write to it. */
+/**
+ * The name of the directory's pipe on Windows. By default only the pipe's creator and administrators may write to it.
+ */
 export const pipeName = (directory: string): string => {
   const { dev, ino } = statSync(directory, { bigint: true })
   return `\\\\.\\pipe\\reefkv-${dev}-${ino}`
