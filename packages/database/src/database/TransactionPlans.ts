@@ -6,14 +6,21 @@ import { terminalLine } from "@reefkv/wire"
 import { PlanRotation, transactionPolicies } from "../common/PlanRotation.ts"
 
 export class TransactionPlans extends PlanRotation {
-  /** The latest run, if the transaction is serializable. No other conflicts with what a `find` has read. */
+  /**
+   * The latest attempt, if the transaction is serializable. Only a serializable transaction can conflict on what a
+   * `find` has read.
+   */
   private txn: KvTransaction | undefined
 
   constructor() {
     super(transactionPolicies)
   }
 
-  /** A conflict at a written row changes nothing: a slower plan would only hold that row's lock for longer. */
+  /**
+   * Called at the start of each attempt. Switches the policy if the previous attempt conflicted on a key that a `find`
+   * has read. A conflict on a written row keeps the policy, because a slower plan would only hold that row's lock for
+   * longer.
+   */
   onRun(txn: KvTransaction): void {
     this.onRunEnd()
     const key = this.conflictingKey()
@@ -21,7 +28,10 @@ export class TransactionPlans extends PlanRotation {
     if (txn.isolation === "serializable") this.txn = txn
   }
 
-  /** Adds the missing index to the error of a transaction that such conflicts have ended. */
+  /**
+   * If the transaction has failed because of conflicts on the reads of a `find`, adds the recommended index to its
+   * error.
+   */
   explained(error: unknown): unknown {
     if (!(error instanceof KvError) || error.code !== "contention") return error
     const advice = this.choiceAt(this.conflictingKey())?.advice

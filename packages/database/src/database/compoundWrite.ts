@@ -1,15 +1,24 @@
-/** Lets an adapter make a write of several steps that keeps its queue position among the single writes of a database. */
+/**
+ * Lets an adapter run a write of several steps at one position in the write queue, so that it stays ordered with the
+ * database's single writes.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
 
-/** `write` must use the `transaction` that it gets. A single write of the claimed rows would wait for `write` itself. */
+/**
+ * Runs `write` after the earlier writes of the claimed rows. `write` must use the `transaction` that it receives. A
+ * direct write of the claimed rows would deadlock, because it would wait for `write` itself.
+ */
 export type CompoundWrite<Transact> = <A>(
   collection: string,
   claim: Claim,
   write: (transaction: Transact) => Promise<A>
 ) => Promise<A>
 
-/** The property of `db.raw`. It is registered, because a bundler can give an adapter its own copy of this module. */
+/**
+ * The key under which `db.raw` exposes this function. It is a global symbol, because a bundler can give an adapter its
+ * own copy of this module.
+ */
 export const compoundWrite = Symbol.for("reefkv/compoundWrite/1")
 
 export const compoundWriteOf = <Transact>(db: {
@@ -17,6 +26,6 @@ export const compoundWriteOf = <Transact>(db: {
   readonly transaction: Transact
 }): CompoundWrite<Transact> => {
   const raw: ByteStore & { readonly [compoundWrite]?: { readonly run: CompoundWrite<Transact> } } = db.raw
-  // A database of an older package keeps no order.
+  // A database from an older release lacks the property. The write then runs at once, without ordering.
   return raw[compoundWrite]?.run ?? ((_collection, _claim, write) => write(db.transaction))
 }

@@ -1,12 +1,18 @@
-/** What an embedded database has beside its methods, for `reefkv/testing` and `reefkv/unstorage`. */
+/** The internals of an embedded database that `reefkv/testing` and `reefkv/unstorage` need. */
 import type { ByteStore } from "@reefkv/client/facade"
 
 export interface Embedded {
-  /** An absolute path; undefined in memory. */
+  /** The absolute path of the data directory, or undefined for a database in memory. */
   readonly directory?: string | undefined
-  /** False if another process or thread owns the directory. */
+  /**
+   * Moves the database's clock forward. Returns false if it cannot, because another process or thread owns the
+   * directory.
+   */
   readonly advanceClock: (ms: number) => boolean
 }
 
-/** By the database's `raw`, which a proxy of the database has too. */
+/**
+ * Maps `db.raw` to the database's internals. The key is `db.raw` and not `db`, so that the lookup also works for a
+ * proxy of the database.
+ */
 export const embeddedOf = new WeakMap<ByteStore, Embedded>()

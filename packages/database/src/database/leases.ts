@@ -1,7 +1,10 @@
 /**
- * How long writes rely on what they have read of the indexes. Each process reads it twice in that time if it writes, and an index that
- * is added waits twice for that time. All programs of a cluster must have the same.
+ * How long writes on a cluster may rely on a cached shape, which lists a collection's indexes. A writing process reads
+ * the shape twice per lease, and adding an index takes at least two leases. All programs of a cluster must use the same
+ * value.
  */
 export const clusterLeaseMs = 5_000
-/** Reading it costs less in process. */
+/**
+ * The lease of a shape in an embedded database. It is shorter, because reading the shape is cheaper within the process.
+ */
 export const embeddedLeaseMs = 200

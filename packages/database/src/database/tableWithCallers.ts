@@ -1,6 +1,7 @@
 /**
- * Does what `withCallers` does, for the table of a transaction. Each transaction makes its own tables, and V8 builds
- * this literal much faster than it replaces the methods one by one.
+ * Wraps the methods of a transaction's table so that their errors get the caller's stack frames, as `withCallers` does.
+ * The methods are listed in an object literal, because each transaction creates its own tables, and V8 builds a literal
+ * much faster than it replaces methods one by one.
  */
 import type { Table } from "../collections/contract/Table.ts"
 import { copySource } from "../collections/rows/ReadAccess.ts"
@@ -10,7 +11,7 @@ import { withCallers } from "./ObservedCalls.ts"
 type Listing = "list" | "find" | "by" | "byAny" | "listBy"
 type Call = Exclude<keyof Table<never, never, never, never>, Listing | symbol> | "load"
 
-/** The compiler notices if a method of `Table` is missing below. */
+/** All methods of `Table`. With this type, the compiler reports a method that is missing from the literal below. */
 type Methods = Record<Call, (...args: Array<never>) => Promise<unknown>> &
   Record<Listing, (...args: Array<never>) => object> & { readonly [copySource]?: unknown }
 

@@ -1,4 +1,4 @@
-/** For the packages that make a database on a store. These names can change in any release. */
+/** The entry point for the packages that create a database on top of a store. These names can change in any release. */
 
 export { packedKey, textsWith } from "../collections/keys/rowKeys.ts"
 export { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"

@@ -1,10 +1,13 @@
-/** What the result of one run depends on: the read set, divided among the feeds, and the earliest expiry in it. */
+/**
+ * Records what the result of one run of a live query depends on: the keys and ranges that it has read, grouped by
+ * change feed, and the earliest expiry time among them.
+ */
 import { ReadSet, readSetBounds } from "@reefkv/client/internal"
 import { decodeRow, msOf, type Range } from "@reefkv/format"
 import { equalBytes, mapKey } from "@reefkv/wire"
 import { type Interval, RangeIndex } from "./RangeIndex.ts"
 
-/** A run that reads more keys and pages of scans depends on the whole of each collection that it has used. */
+/** If a run reads more keys and scan pages than this, it depends on the whole of each collection that it has used. */
 export const readsMax = 4_096
 
 /** The ranges that a run has read within the range of one feed. */
@@ -18,9 +21,9 @@ const intervalOf = ({ end, start }: Range): Interval => ({ start: mapKey(start),
 export class Dependencies extends ReadSet {
   /** The timestamp of the snapshot. It must be set before the first read. */
   ts = 0n
-  /** When the first row or counter expires that the run has seen, by the cluster's clock. */
+  /** The earliest expiry time among the rows and counters that the run has seen, by the cluster's clock. */
   expiresMs = Number.POSITIVE_INFINITY
-  /** By `mapKey` of their starts. */
+  /** The ranges of the feeds that the run uses, by the `mapKey` of their starts. */
   private readonly watched = new Map<string, Range>()
   private readonly unread: Array<Range> = []
 
@@ -28,23 +31,27 @@ export class Dependencies extends ReadSet {
     super({ ...readSetBounds, readsMax, copiedBytesMax: 0 })
   }
 
-  /** Call it with the range of a feed before reading in that range. */
+  /** Registers the range of a feed. Must be called before the run reads in that range. */
   use(watched: Range): void {
     this.watched.set(mapKey(watched.start), watched)
   }
 
-  /** A write in this range changes the result, although the run has not read it. */
+  /** Makes the result depend on a range that the run has not read. */
   dependOn(range: Range): void {
     if (!this.unread.some(({ end, start }) => equalBytes(start, range.start) && equalBytes(end, range.end)))
       this.unread.push(range)
   }
 
-  /** A row that has already expired is absent, and stays absent until it is written. */
+  /**
+   * Records an expiry time. A time in the past is ignored, because an expired row stays absent until it is written
+   * again.
+   */
   addExpiry(expiresMs: number): void {
     if (expiresMs < this.expiresMs && expiresMs > msOf(this.ts)) this.expiresMs = expiresMs
   }
 
-  // Only the value of a row can begin with an expiry, so `decodeRow` finds none in an index entry, a shape or a counter.
+  // Any value can be passed to `decodeRow`: only a row can begin with an expiry time, so none is found in an index
+  // entry, a shape or a counter.
   override addKey(key: Uint8Array, value: Uint8Array | undefined): void {
     super.addKey(key, value)
     if (value !== undefined) this.addExpiry(decodeRow(value).expiresMs)
@@ -55,7 +62,10 @@ export class Dependencies extends ReadSet {
     for (const [, value] of read.entries) this.addExpiry(decodeRow(value).expiresMs)
   }
 
-  /** The expiry of a counter lies in no feed. It needs none, because each write of it also writes the counter. */
+  /**
+   * Groups the dependencies by feed. The key with a counter's expiry time is in no feed. It need not be watched,
+   * because each write of that key also writes the counter.
+   */
   byFeed(): ReadonlyArray<Reads> {
     const watched = [...this.watched.values()]
     if (this.isOverflowed) return watched.map((range) => ({ watched: range, ranges: [intervalOf(range)] }))

@@ -1,10 +1,10 @@
 /**
- * The watch of one collection, or of counters, that all live queries of a database share. It notifies a query of the
- * first change that lies in the query's ranges and after its snapshot.
+ * A feed is the watch of one collection, or of counters, that all live queries of a database share. It notifies a query
+ * of the first change that lies in the query's ranges and is newer than the query's snapshot.
  *
- * A query subscribes at the end of a run, because only then are its ranges known. The feed may have received changes
- * after the snapshot by that time. So it keeps the recent changes while any query is running, and checks a new
- * subscription against them.
+ * A query subscribes at the end of a run, because only then are its ranges known. By that time the feed may already
+ * have received changes that are newer than the snapshot. So the feed keeps the recent changes while any query is
+ * running, and checks each new subscription against them.
  */
 import type { ByteStore, Change } from "@reefkv/client/facade"
 import { pagesInBackground } from "@reefkv/client/internal"
@@ -17,9 +17,9 @@ import { type Interval, RangeIndex, type RangeNode } from "./RangeIndex.ts"
 export const recentChangesMax = 4_096
 
 export interface Subscriber {
-  /** The result may be out of date. `key` is the `mapKey` of a changed key, if one is known. */
+  /** Called when the result may be out of date. `key` is the `mapKey` of a changed key, if one is known. */
   onChange(key?: string): void
-  /** The feed cannot continue. */
+  /** Called when the feed has failed and cannot continue. */
   onFailure(error: unknown): void
 }
 
@@ -27,7 +27,10 @@ export interface Subscription {
   readonly subscriber: Subscriber
   /** The timestamp of the snapshot that the query has read. */
   readonly ts: bigint
-  /** Empty after the first change, so that further changes cost nothing for a query whose reader is slow. */
+  /**
+   * The subscription's ranges in the feed's index. They are removed at the first change, so that further changes cost
+   * nothing while a slow consumer has not rerun the query.
+   */
   nodes: ReadonlyArray<RangeNode<Subscription>>
 }
 
@@ -55,7 +58,10 @@ export class Feed {
     this.follow(sinceTs).catch((error: unknown) => host.onFailure(this, error))
   }
 
-  /** If the ranges have already changed since `ts`, the subscriber is notified during this call. */
+  /**
+   * Subscribes to changes in the ranges after `ts`. If such a change has already happened, the subscriber is notified
+   * during this call.
+   */
   subscribe(subscriber: Subscriber, ts: bigint, ranges: ReadonlyArray<Interval>): Subscription {
     const subscription: Subscription = { subscriber, ts, nodes: [] }
     this.subscriptions.add(subscription)
@@ -92,7 +98,8 @@ export class Feed {
   private onChanges(page: ReadonlyArray<Change>): void {
     const revisions = new Set(page.map(({ revision }) => revision))
     for (const change of page) {
-      // Only the last change of a commit has the commit timestamp as its revision. The others have one less.
+      // Recover the commit timestamp. Only the last change of a commit has that timestamp as its revision, and the
+      // earlier changes have a revision that is lower by one.
       const ts = revisions.has(change.revision + 1n) ? change.revision + 1n : change.revision
       const key = mapKey(change.key)
       this.recent.push({ key, ts })
@@ -102,7 +109,7 @@ export class Feed {
         subscription.subscriber.onChange(key)
       }
     }
-    // A run that starts later takes a snapshot that has all these changes.
+    // Keep no changes if no query is running, because a run that starts later takes a snapshot that includes them.
     const kept = this.host.isAnyQueryRunning() ? recentChangesMax : 0
     const last = this.recent.splice(0, Math.max(0, this.recent.length - kept)).at(-1)
     if (last !== undefined) this.recentSinceTs = last.ts

@@ -1,6 +1,7 @@
 /**
- * The open feeds of a database. A feed starts with its first subscription, and ends with its last one. If its watch
- * fails for a reason that can pass, its queries run again, and so start a new feed at their new snapshots.
+ * The open change feeds of a database. A feed starts with its first subscription, and ends with its last subscription.
+ * If the feed's watch fails with a transient error, its queries run again, and so start a new feed from their new
+ * snapshots.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { allCounters, counterKey, type KeyPart, packKey, type Range, tuplesWith } from "@reefkv/format"
@@ -13,13 +14,16 @@ import type { Interval } from "./RangeIndex.ts"
 
 const everyCounter = tuplesWith(allCounters())
 
-/** The rows, index entries and shape of a collection. A right for the collection covers exactly this range. */
+/**
+ * Returns the key range of a collection's rows, index entries and shape. An access right for the collection covers
+ * exactly this range.
+ */
 export const collectionRange = (name: string): Range => tuplesWith(packKey([name]))
 
 export class Feeds {
   private readonly host: FeedHost
   private readonly clock: Clock
-  /** By the start of their ranges. */
+  /** The open feeds, by the start keys of their ranges. */
   private readonly open = new Map<string, Feed>()
   private mayWatchEveryCounter = true
 
@@ -28,7 +32,10 @@ export class Feeds {
     this.clock = clock
   }
 
-  /** All counters share one feed. A client that has rights only for some names of counters needs a feed for each name. */
+  /**
+   * Returns the range of the feed that watches a counter. Normally all counters share one feed. A client whose access
+   * rights cover only some counter names needs one feed for each name.
+   */
   counterRange(key: ReadonlyArray<KeyPart>): Range {
     return this.mayWatchEveryCounter ? everyCounter : tuplesWith(counterKey(key.slice(0, 1)))
   }

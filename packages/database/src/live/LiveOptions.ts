@@ -1,4 +1,4 @@
 export interface LiveOptions {
-  /** Ends the loop without an error when it is aborted, also while the loop waits. */
+  /** Aborting this signal ends the loop without an error, even while the loop is waiting for a result. */
   readonly signal?: AbortSignal | undefined
 }

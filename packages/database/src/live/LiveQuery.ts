@@ -17,9 +17,15 @@ import { isTransient, retryMs } from "./isTransient.ts"
 import type { Query, Runs } from "./Runs.ts"
 
 const resultLimits = { depthMax: 512, bytesMax: 64 * 2 ** 20 }
-/** A wait for an expiry asks for the cluster's time at least this often, because this machine may have been suspended. */
+/**
+ * While a query waits for a row to expire, it checks the cluster's time at least this often, because this machine may
+ * have been suspended.
+ */
 const expiryCheckMsMax = 60_000
-/** The cluster's time moves in steps, so it can be a little behind the timer. */
+/**
+ * The shortest pause between two checks for an expiry. The cluster's time moves in steps, so it can lag slightly behind
+ * the timer.
+ */
 const expiryCheckMsMin = 10
 
 export interface QueryHost {
@@ -39,11 +45,14 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private readonly inOrder = makeSequence()
   private readonly plans = new PlanRotation(livePolicies, 0)
   private isStale = true
-  /** A change since the last run, in a collection in which the policy of that run has decided the reads. */
+  /**
+   * The change that has made the last result stale, and the policy of that run. Set only for a collection in which the
+   * policy has influenced what the run read.
+   */
   private cause: { readonly policy: PlanPolicy; readonly key: Uint8Array | undefined } | undefined
   /** The last result that the reader got. It is kept encoded, because the reader may change the result itself. */
   private last: Uint8Array | undefined
-  /** The error that the reader has not got yet. */
+  /** An error that has not been delivered to the reader yet. */
   private failure: { readonly error: unknown } | undefined
   private unsubscribes: ReadonlyArray<() => void> = []
   private expiry: AbortController | undefined
@@ -55,7 +64,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     host.open.add(this)
   }
 
-  /** As with a watch, the process stays alive only while a reader waits. */
+  /** Returns the next result. As with a watch, the query keeps the process alive only while a reader is waiting. */
   next(): Promise<IteratorResult<A>> {
     return hold(this.inOrder(() => this.nextResult()))
   }
@@ -94,7 +103,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     return done
   }
 
-  /** Returns undefined if there is no new result. */
+  /** Runs the query once. Returns undefined if there is no new result. */
   private async run(): Promise<IteratorResult<A> | undefined> {
     const { signal } = this.ending
     try {
@@ -109,19 +118,23 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
           return undefined
         }
         plans.onNewResult()
-        // The encoder returns a part of a large buffer.
+        // Copy the bytes, because the encoder returns a view of a large buffer.
         this.last = new Uint8Array(encoded)
         return { done: false, value }
       })
     } catch (error) {
-      // The first run fails like any other read. After it, the query waits for the cluster as a watch does.
+      // An error before the first result is thrown, as for any other read. After the first result, transient errors are
+      // retried, as in a watch.
       if (this.last !== undefined && isTransient(error)) await this.host.clock.pause(retryMs, signal)
       else this.onFailure(error)
       return undefined
     }
   }
 
-  /** Replaces the subscriptions of the last run. The new ones come first, so that their feeds stay open. */
+  /**
+   * Replaces the subscriptions of the last run. The new subscriptions are made before the old ones end, so that their
+   * feeds stay open.
+   */
   private follow(dependencies: Dependencies): void {
     const { expiresMs, ts } = dependencies
     this.isStale = false
@@ -156,7 +169,10 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     this.expiry = undefined
   }
 
-  /** An expiry is no write, so no feed reports it. */
+  /**
+   * Marks the query as stale when the cluster's time reaches `expiresMs`. No feed reports an expiry, because it is not
+   * a write.
+   */
   private async awaitExpiry(expiresMs: number, snapshotMs: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.host
     try {
@@ -165,7 +181,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
         if (signal.aborted || this.isStale) return
       }
     } catch {
-      // The run needs a timestamp too, so it meets the same error and handles it.
+      // Ignore the error and rerun the query. The run needs a timestamp too, so it gets the same error and handles it.
     }
     if (!signal.aborted) this.onChange()
   }

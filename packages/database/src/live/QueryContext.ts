@@ -1,6 +1,6 @@
 /**
- * Detects a call of `db` inside the function of a live query. A write would repeat with each run, and could cause the
- * next run for ever. A read would not be recorded, so the result would silently become out of date.
+ * Detects a call of `db` inside the function of a live query. A write would be repeated with each run, and could
+ * trigger reruns forever. A read through `db` would not be recorded, so the result would silently become out of date.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { isInsideTransaction } from "@reefkv/client/internal"
@@ -18,11 +18,12 @@ export class QueryContext {
   }
 
   leave(run: object): void {
-    // Before version 24, Node makes every promise of the process slower while an AsyncLocalStorage is enabled.
+    // Disable the storage when no query runs. Before version 24, Node makes every promise of the process slower while
+    // an AsyncLocalStorage is enabled.
     if (this.running.delete(run) && this.running.size === 0) this.storage?.disable()
   }
 
-  /** Returns `call` with `checkOutside` before it. */
+  /** Wraps `call` so that it first runs `checkOutside`. */
   outside<Args extends ReadonlyArray<unknown>, A>(name: string, call: (...args: Args) => A): (...args: Args) => A {
     return (...args) => {
       this.checkOutside(name)
@@ -30,11 +31,12 @@ export class QueryContext {
     }
   }
 
-  /** Throws if a running query has made this call. */
+  /** Throws if the caller is inside the function of a running query. */
   checkOutside(call: string): void {
     if (this.running.size === 0) return
     const run = this.storage?.getStore()
-    // The function of an unrelated transaction can inherit the context from the fiber that runs it again.
+    // Allow calls inside a transaction. The function of an unrelated transaction can inherit the query's async context
+    // from the fiber that retries the transaction.
     if (run === undefined || !this.running.has(run) || isInsideTransaction()) return
     throw errorIn(
       "live",

@@ -1,4 +1,7 @@
-/** The snapshot of one run of a live query. It records its reads, and refuses writes and reads that come too late. */
+/**
+ * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
+ * function has returned.
+ */
 import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
@@ -18,7 +21,7 @@ import { isTransient } from "./isTransient.ts"
 const refusalOf = (method: string) => (): never => {
   throw errorIn("live", `a query can only read, but this one calls ${method}. Write in the loop over its results`)
 }
-/** A program without types can call these. */
+/** The writing methods of a table. They throw a clear error, because an untyped program can still call them. */
 const writingMethods = [
   "put",
   "putMany",
@@ -43,14 +46,17 @@ export class QuerySnapshot {
   readonly dependencies = new Dependencies()
   /** The number of reads that wait for the store. */
   openReads = 0
-  /** A transient error of a read. If the query has caught it, its result does not describe the data. */
+  /**
+   * The first transient error of a read. The run must fail even if the query has caught this error, because the result
+   * would not reflect the data.
+   */
   failure: unknown
   private readonly reader: ShapeReader
   private readonly hold: { release(): void } | undefined
   private readonly feeds: Feeds
   private hasEnded = false
 
-  /** The snapshot keeps its versions until `end`. */
+  /** Takes a snapshot, and protects its MVCC versions from garbage collection until `end`. */
   constructor(store: ByteStore, feeds: Feeds) {
     const snapshot = store.snapshot(recording(this.dependencies))
     this.reader = this.guarded(store, snapshot)
@@ -76,7 +82,7 @@ export class QuerySnapshot {
     return Object.assign(view, { add: refusalOf("add") })
   }
 
-  /** Later reads fail, because no change would be reported for them. */
+  /** Ends the run. Later reads fail, because they would not be watched for changes. */
   end(): void {
     this.hasEnded = true
     this.hold?.release()
@@ -91,7 +97,10 @@ export class QuerySnapshot {
     return counter
   }
 
-  /** It covers the calls that collections and counters make. */
+  /**
+   * Wraps the snapshot's methods that collections and counters use, so that each read is counted, and fails after
+   * `end`.
+   */
   private guarded(store: ByteStore, snapshot: KvSnapshot): CountReader {
     const { dependencies } = this
     const direct = directReadsOf(snapshot)
@@ -103,7 +112,7 @@ export class QuerySnapshot {
         readsMax,
         dependOn: (range) => dependencies.dependOn(range),
         addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs),
-        // A new snapshot records nothing, and an estimate need not be from the run's timestamp.
+        // Estimates use a new snapshot, which records no dependency. They need not be from the run's timestamp.
         estimate: (range, limit) =>
           this.read(async () => (await directReadsOf(store.snapshot())?.count(range, limit, false))?.count ?? 0),
         peek: (key) => this.read(() => store.snapshot().get(key))

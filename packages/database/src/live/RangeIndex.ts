@@ -24,7 +24,7 @@ export class RangeIndex<Owner> {
   private root: Tree<Owner>
   private lastId = 0
 
-  /** Returns the node for `delete`. */
+  /** Adds a range, and returns its node, which `delete` takes. */
   add({ end, start }: Interval, owner: Owner): RangeNode<Owner> {
     const id = ++this.lastId
     const node = { start, end, owner, id, priority: scrambled(id), highestEnd: end, left: undefined, right: undefined }
@@ -37,7 +37,7 @@ export class RangeIndex<Owner> {
     this.root = without(this.root, node)
   }
 
-  /** An owner occurs once for each of its ranges that contains the key. */
+  /** Returns the owners of the ranges that contain the key. An owner occurs once for each such range. */
   ownersOf(key: string): Array<Owner> {
     const owners: Array<Owner> = []
     const visit = (tree: Tree<Owner>): void => {
@@ -52,7 +52,10 @@ export class RangeIndex<Owner> {
   }
 }
 
-/** A treap is balanced if its priorities look random. A hash of the id gives that, and keeps simulations repeatable. */
+/**
+ * Hashes an id into a priority. A treap is balanced if its priorities look random, and a hash achieves that while
+ * keeping simulations repeatable.
+ */
 const scrambled = (id: number): number => {
   const once = Math.imul(id ^ (id >>> 16), 0x85ebca6b)
   const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35)
@@ -71,7 +74,7 @@ const withChildren = <Owner>(node: RangeNode<Owner>, left: Tree<Owner>, right: T
   return node
 }
 
-/** Returns the nodes before `at`, and the others. */
+/** Splits a tree into the nodes before `at` and the remaining nodes. */
 const split = <Owner>(tree: Tree<Owner>, at: RangeNode<Owner>): readonly [Tree<Owner>, Tree<Owner>] => {
   if (tree === undefined) return [undefined, undefined]
   if (isBefore(tree, at)) {
@@ -82,7 +85,7 @@ const split = <Owner>(tree: Tree<Owner>, at: RangeNode<Owner>): readonly [Tree<O
   return [before, withChildren(tree, after, tree.right)]
 }
 
-/** All nodes of `first` must be before those of `second`. */
+/** Joins two trees. All nodes of `first` must sort before all nodes of `second`. */
 const merge = <Owner>(first: Tree<Owner>, second: Tree<Owner>): Tree<Owner> => {
   if (first === undefined || second === undefined) return first ?? second
   return first.priority > second.priority

@@ -10,11 +10,13 @@ import { Feeds } from "./Feeds.ts"
 import type { QueryContext } from "./QueryContext.ts"
 import { QuerySnapshot } from "./QuerySnapshot.ts"
 
-/** The number of runs that can hold a slot at the same time. The others wait, in the order of their arrival. */
+/** The most runs that can hold a slot at the same time. Further runs wait for a slot in the order of their arrival. */
 export const slotsMax = 64
-/** A run that takes longer continues without its slot, so that slow queries do not stop the others. */
+/**
+ * A run that takes longer than this releases its slot and continues, so that slow queries do not block other queries.
+ */
 export const slotHoldMs = 1_000
-/** A query fails if one run waits so long for something else than its reads. */
+/** A query fails if one run waits this long for something other than its reads. */
 export const waitMsMax = 60_000
 
 export type Query<A> = (snapshot: DatabaseSnapshot) => A | Promise<A>
@@ -40,7 +42,8 @@ export class Runs {
 
   /**
    * Runs the query once, and passes its result to `finish`. The feeds keep their recent changes until `finish` has
-   * returned, so it can subscribe. If `signal` is aborted, the call rejects at once and releases all that the run holds.
+   * returned, so `finish` can subscribe without missing a change. If `signal` is aborted, the call rejects at once and
+   * releases the run's slot and snapshot.
    */
   async run<A, B>(
     query: Query<A>,
@@ -65,7 +68,7 @@ export class Runs {
       if (snapshot.failure !== undefined) throw snapshot.failure
       return finish(result, snapshot.dependencies)
     } catch (error) {
-      // The query may have wrapped the error of a read in its own.
+      // Prefer the read's own error, because the query may have wrapped it in another error.
       throw snapshot?.failure ?? error
     } finally {
       this.running -= 1
@@ -77,7 +80,10 @@ export class Runs {
     }
   }
 
-  /** It counts pauses instead of reading the clock, because a test can move the clock by hours during a run. */
+  /**
+   * Releases the run's slot after `slotHoldMs`, and rejects after `waitMsMax`. It counts pauses instead of reading the
+   * clock, because a test can move the clock by hours during a run.
+   */
   private async limitTime(run: AbortController, snapshot: QuerySnapshot): Promise<void> {
     for (let waitedMs = 0; waitedMs < waitMsMax; waitedMs += snapshot.openReads === 0 ? slotHoldMs : 0) {
       await this.host.clock.pause(slotHoldMs, run.signal)

@@ -1,7 +1,7 @@
 /** The errors after which a live query runs again instead of failing. */
 import { KvError } from "../common/errors.ts"
 
-/** The pause before a query runs again after such an error. */
+/** The pause before a query is retried after a transient error. */
 export const retryMs = 500
 
 /** True if the cluster is out of reach, or has deleted old versions that a new snapshot does not need. */

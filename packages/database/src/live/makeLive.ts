@@ -12,7 +12,7 @@ import type { LiveOptions } from "./LiveOptions.ts"
 import { LiveQuery, type QueryHost } from "./LiveQuery.ts"
 import { type Query, type RunHost, Runs } from "./Runs.ts"
 
-/** When `closing` is aborted, all loops fail with its reason. */
+/** Creates `db.live`. When `closing` is aborted, all open loops over live queries fail with its reason. */
 export const makeLive = (parts: RunHost, closing: AbortSignal) => {
   const host: QueryHost = { store: parts.store, clock: parts.clock, runs: new Runs(parts), open: new Set() }
   closing.addEventListener("abort", () => {

@@ -1,6 +1,7 @@
 /**
- * A process that is paused for longer than its lease still believes that it has a lock. Its signal is aborted only when
- * the next renewal fails, and by then it may have written entries of an index that another process has dropped.
+ * Fences the transactions of a lock holder. A process that is paused for longer than its lease still believes that it
+ * holds the lock, because its signal is aborted only when the next renewal fails. Without fencing, it could meanwhile
+ * write entries of an index that another process has dropped.
  */
 import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { later } from "@reefkv/format"
@@ -9,7 +10,7 @@ import { recordOf } from "./lock.ts"
 
 /** Returns a store whose transactions commit only while no other process has taken the lock. `name` is for errors. */
 export const fenced = (store: ByteStore, key: Uint8Array, name: string, token: bigint): ByteStore => {
-  /** The last timestamp at which this process certainly has the lock, or 0 if it has lost it. */
+  /** Returns the last timestamp at which this process certainly holds the lock, or 0 if it has lost the lock. */
   const heldUntil = async (reader: KvSnapshot): Promise<bigint> => {
     const record = recordOf(await reader.get(key))
     if (record.token !== token) return 0n

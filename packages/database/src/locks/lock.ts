@@ -1,10 +1,12 @@
 /**
- * Locks for work that lasts longer than a transaction. A lock is a record of who may work until when:
+ * Locks for work that lasts longer than a transaction. A lock is a stored record with a token and the end of the
+ * holder's lease:
  *
  *   free ── the lease is written ─▶ held ── the function ends, or the lease is not renewed ─▶ free
  *
- * A process that stops for longer than its lease (a full disk, a suspended machine) can believe that it still has the lock when
- * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
+ * A process that stalls for longer than its lease, for example on a full disk or a suspended machine, can believe that
+ * it still holds the lock after another process has taken it. Only the system that receives its writes can detect that,
+ * by means of the fencing token, which grows with each lease.
  */
 
 import { checkSignal } from "@reefkv/client"
@@ -45,10 +47,10 @@ export interface Lease {
   readonly signal: AbortSignal
 }
 
-/** What is stored. It stays when the lock is free, because of the token. */
+/** The stored record of a lock. It is kept when the lock is free, so that the token continues to grow. */
 interface LockRecord {
   readonly token: bigint
-  /** Milliseconds since the epoch; 0 if the lock is free. */
+  /** The end of the lease, in milliseconds since the epoch, or 0 if the lock is free. */
   readonly until: number
 }
 
@@ -56,7 +58,10 @@ const freeLock: LockRecord = { token: 0n, until: 0 }
 export const recordOf = (bytes: Uint8Array | undefined): LockRecord =>
   bytes === undefined ? freeLock : (decodeValue(bytes) as LockRecord)
 
-/** `name` is for errors. Returns what `body` returns, also if the lease was lost meanwhile. */
+/**
+ * Runs `body` while holding the lock. Returns the result of `body`, even if the lease was lost meanwhile. `name` is
+ * used in error messages.
+ */
 export const withLock = async <A>(
   store: ByteStore,
   key: Uint8Array,
@@ -76,7 +81,8 @@ export const withLock = async <A>(
   const { clock, signal: closing } = lifetime
   const giveUpMs = clock.nowMs() + waitMs
   if (signal?.aborted === true) throw cancelled(name, signal)
-  // Ends the wait, and is then the signal of the lease. Its listener is removed, because the program's signal may outlive many calls.
+  // This controller first interrupts the wait for the lock, and later provides the lease's signal. The listener on the
+  // program's signal is removed at the end, because that signal may outlive many calls.
   const aborting = new AbortController()
   const onAbort = (): void => aborting.abort(signal?.reason)
   signal?.addEventListener("abort", onAbort, { once: true })
@@ -85,8 +91,9 @@ export const withLock = async <A>(
     if (!position.ready.aborted) await clock.pause(waitMs, AbortSignal.any([position.ready, closing, aborting.signal]))
     closing.throwIfAborted()
     if (aborting.signal.aborted) throw cancelled(name, aborting.signal)
-    // A call whose time is over tries once too, but not while a function of this database has the lock: its lease may have ended only
-    // because it has blocked the process, and it would run beside this one.
+    // A call whose wait has timed out still makes one attempt, unless another call of this database holds the lock. The
+    // holder's lease may have ended only because it has blocked the event loop, and both functions would then run at
+    // once.
     if (position.isHeldHere()) throw notInTime(name, waitMs)
     const wait = { waitMs, giveUpMs, signal: signal && aborting.signal }
     const { endMs, token } = await acquire(store, key, name, ttlMs, wait, lifetime)
@@ -98,7 +105,7 @@ export const withLock = async <A>(
     lost.signal.addEventListener("abort", () => aborting.abort(lost.signal.reason))
     abortWith(closing, aborting, AbortSignal.any([done.signal, closing]))
     try {
-      // The signal cannot stop a commit, so the lock may have been taken after the abort.
+      // Check the signal again. It cannot stop a commit, so the lock may have been taken after the abort.
       if (signal?.aborted) throw cancelled(name, signal)
       const result = await body({ token, signal: aborting.signal })
       checkNotLazy(`lock ${name}: the function`, result)
@@ -139,16 +146,19 @@ interface Acquired {
   readonly endMs: number
 }
 
-/** The calls of one database for one lock. */
+/** The queue of one database's calls for one lock. */
 interface Line {
-  /** In the order of their arrival. Its controller wakes a call. */
+  /** The calls in the order of their arrival. Aborting a call's controller wakes that call. */
   readonly calls: Set<AbortController>
   holder: AbortController | undefined
 }
 
 const lines = new WeakMap<ByteStore, Map<string, Line>>()
 
-/** Only the first call of a line tries to take the lock. Otherwise each release would start a transaction in every call. */
+/**
+ * Adds a call to the lock's queue. Only the first call in the queue tries to take the lock. Otherwise each release
+ * would start a transaction in every waiting call.
+ */
 const joinLine = (store: ByteStore, key: Uint8Array) => {
   const id = Buffer.from(key).toString("latin1")
   const byLock = lines.get(store) ?? new Map<string, Line>()
@@ -182,9 +192,9 @@ const acquire = async (
 ): Promise<Acquired> => {
   const ended = new AbortController()
   signal?.addEventListener("abort", () => ended.abort(), { once: true })
-  // A lock that is free needs no watch.
+  // The watch is started only after the lock was found to be held.
   let changes: ReturnType<typeof changesUnder> | undefined
-  // A lease of this call that arrived too late to be used.
+  // The token of a lease that this call has obtained, but whose reply arrived too late to use the lease.
   let lateToken: bigint | undefined
   try {
     for (;;) {
@@ -237,7 +247,7 @@ const change = (
     timeoutMs === undefined ? {} : { timeoutMs }
   )
 
-/** If it fails, the lease ends by itself. */
+/** Releases the lock. Errors are ignored, because the lease then expires by itself. */
 const release = (store: ByteStore, key: Uint8Array, token: bigint): Promise<boolean> =>
   change(store, key, token, () => 0).catch(() => false)
 
@@ -256,7 +266,7 @@ const renew = async (
     await lease.untilDue(done)
     if (done.aborted) return
     if (lease.isOverAfterPause()) break
-    // The token shows whether another process has had the lock meanwhile.
+    // Renew even if the lease has ended, because the token shows whether another process has taken the lock meanwhile.
     const timeoutMs = lease.begin()
     const isRenewed = await change(store, key, token, (nowMs) => nowMs + ttlMs, timeoutMs).catch(() => undefined)
     if (isRenewed === true) lease.renewed()

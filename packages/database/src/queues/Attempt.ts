@@ -1,12 +1,12 @@
 /**
- * One attempt at a message that a consumer has taken. It ends in one of three ways:
+ * One attempt to process a message that a consumer has taken. The attempt ends in one of three ways:
  *
- *    done          the function has returned: the message is deleted, unless the function has asked to postpone it
- *    failed        the function has thrown, its time is over, or it may have stopped at the end of its lease: the attempt counts,
- *                  and is reported
- *    handed back   the consumer stops: the message is due again, as if it had not been taken
+ *    done          The handler has returned. The message is deleted, unless the handler has asked to postpone it.
+ *    failed        The handler has thrown or timed out, or may have stopped early because its lease has ended. The
+ *                  attempt is counted and reported.
+ *    handed back   The consumer is stopping. The message is due again, as if it had not been taken.
  *
- * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
+ * After `job.done` or `job.postpone` has committed, the message is no longer leased, so no outcome changes it.
  */
 
 import { checkNotLazy, checkOptions, checkSurplus } from "@reefkv/client/internal"
@@ -44,7 +44,8 @@ export interface Job<Value, Input = unknown> {
   readonly occurrence?: { readonly name: string; readonly at: Date }
   /**
    * This signal is aborted after `timeout` or `stopTimeout`, or if the lease could not be renewed. Another consumer may
-   * then get the message. A handler that has read this property, and returns after the abort, has not succeeded.
+   * then get the message. If a handler has read this property and returns after the abort, the attempt does not count
+   * as a success.
    */
   readonly signal: AbortSignal
   /**
@@ -79,23 +80,28 @@ export interface Worker<Output> extends Holder {
   readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
   readonly acknowledge: Acknowledge
-  /** These three are those of `ConsumerHost`. */
+  /** `suspects`, `blamed` and `processed` are shared by all consumers of the database; see `ConsumerHost`. */
   readonly suspects: PoisonMessages
   readonly blamed: PoisonMessages
   readonly processed: Set<string>
   readonly onEvent: OnEvent
   readonly background: Background
-  /** Aborted when the consumer begins no more jobs. */
+  /** Aborted when the consumer stops starting new jobs. */
   readonly stopped: AbortSignal
 }
 
 type Outcome = { readonly type: "done" | "handed back" } | { readonly type: "failed"; readonly error: unknown }
 
-/** How long a function may clean up after a stop has aborted its signal. Its message stays leased, so that no second run overlaps. */
+/**
+ * How long a handler may clean up after the consumer's stop has aborted its signal. The message stays leased meanwhile,
+ * so that no second attempt overlaps.
+ */
 export const windDownMs = 500
 /**
- * How long other jobs are held back before a suspect runs, and again while it runs. Jobs can wait for each other, so there must be a bound.
- * It doubles with each lost lease that could not be blamed, so a message that kills its process late is found out too.
+ * How long other jobs are held back so that a suspect, a message that may crash its process, can run alone. The limit
+ * applies once to the wait before the suspect runs, and once to its run. A limit is needed because jobs can wait for
+ * each other. It doubles with each lost lease that could not be attributed to one message, so that a message which
+ * crashes its process only after a long time is found too.
  */
 const patienceMs = 300_000
 const patienceDoublingsMax = 10
@@ -106,7 +112,10 @@ interface SendingTransaction {
   in(queue: Queue<unknown, unknown>): QueueSender<unknown>
 }
 
-/** A `Database` has `in` too, but each of its calls is a transaction of its own. */
+/**
+ * Returns whether `tx` is undefined or a transaction. A `Database` is refused: it has `in` too, but runs each call in a
+ * separate transaction.
+ */
 const isTransaction = (tx: Pick<QueueTransaction, "in"> | undefined): boolean =>
   tx === undefined || (typeof tx?.in === "function" && !("transaction" in tx))
 
@@ -115,18 +124,21 @@ export class Attempt<Output> {
   private readonly taken: Taken
   private readonly lease: JobLease
   private readonly aborting = new AbortController()
-  /** Aborted by the time limit alone. A function whose lease was lost may still commit, if no other consumer has the message. */
+  /**
+   * Aborted only by the job's timeout, and not by a lost lease. A handler whose lease was lost may still commit, if no
+   * other consumer has taken the message.
+   */
   private readonly timedOut = new AbortController()
   private readonly finished = new AbortController()
-  /** The first outcome counts. The function can go on after it. */
+  /** The outcome of the attempt. Only the first outcome counts, although the handler may continue to run after it. */
   private readonly outcome = Promise.withResolvers<Outcome>()
-  /** Aborted when the handler has returned. Only a job with a slot has it. */
+  /** Aborted when the handler has returned. Set only for a job that holds one of its group's concurrency slots. */
   private returned: AbortController | undefined
-  /** Where this job runs alone. */
+  /** The `PoisonMessages` locks that this job holds exclusively, in order to run alone. */
   private readonly enteredLines: Array<PoisonMessages> = []
   private hasCalledPostpone = false
   private isInterrupted = false
-  /** Why the message no longer belongs to the function. */
+  /** Set once the handler no longer owns the message. `done`, `postpone` and `again` then reject with this error. */
   private refusal: KvError | undefined
   /** The last call of `postpone`, unless `done` came after it. */
   private postponing: Promise<void> | undefined
@@ -137,7 +149,7 @@ export class Attempt<Output> {
     this.lease = new JobLease(worker, taken, (reason) => this.aborting.abort(reason))
   }
 
-  /** Ends when the outcome is stored, and never rejects. */
+  /** Runs the attempt. Resolves when the outcome is stored, and never rejects. */
   async run(): Promise<void> {
     const { attemptsMax, background, blamed, failed, processed, stopped, suspects } = this.worker
     const { attempts, isSuspect, lease } = this.taken.message
@@ -159,22 +171,23 @@ export class Attempt<Output> {
     if (mayBegin && !stopped.aborted) void this.call(ended)
     else this.onReturn({ type: "handed back" })
     const outcome = await this.outcome.promise
-    // Without a reason, each job would pay for an error with its stack.
+    // Pass a reason, because `abort()` would otherwise create an error with a stack trace for each job.
     this.finished.abort(null)
     await renewing
     await sharing
     const keeping = this.returned && this.lease.keepSlotUntil(this.returned.signal, background.signal).catch(report)
     await this.store(outcome).catch(report)
-    // Neither the consumer nor its stop waits for a hung handler.
+    // Keep the slot in the background, so that neither the consumer nor its `stop` waits for a hung handler.
     if (keeping) background.run(() => keeping.finally(() => processed.delete(holder)))
-    // Only now: until its outcome is stored, the death of the process would be blamed on a job that has run alone.
+    // Let other jobs run only after the outcome is stored. Until then, a crash of the process would be blamed on the
+    // job that has run alone.
     for (const line of this.enteredLines) line.endAlone()
     for (const line of lines) line.leave()
   }
 
   /**
-   * Aborts the signal, and hands the message back. What the function does from now on is no result: a return can mean that it has seen
-   * the signal and left its work undone.
+   * Aborts the job's signal, and returns the message to the queue. The handler's result is ignored from now on, because
+   * it may return only because of the signal, with its work undone.
    */
   async interrupt(reason: KvError): Promise<void> {
     if (this.finished.signal.aborted) return
@@ -190,7 +203,7 @@ export class Attempt<Output> {
     return patienceMs * 2 ** Math.min(patienceDoublingsMax, Math.max(0, interrupted - crashesOfSuspect))
   }
 
-  /** Returns whether the job of a suspect may begin. */
+  /** Waits until a suspect can run alone, or until `patienceMs` is over. Returns whether its job may begin. */
   private async enterLines(lines: ReadonlyArray<PoisonMessages>): Promise<boolean> {
     const { stopped } = this.worker
     for (const line of lines) if (await line.enterAlone(this.patienceMs, stopped)) this.enteredLines.push(line)
@@ -241,7 +254,8 @@ export class Attempt<Output> {
         postpone: (until, tx, ...surplus: ReadonlyArray<unknown>) => {
           this.hasCalledPostpone = true
           this.postponing = this.postpone(until, tx, surplus)
-          // The attempt reports the rejection, so it need not end a process that has not awaited the call.
+          // Mark the rejection as handled. The attempt reports it anyway, so it need not end the process if the handler
+          // does not await the call.
           this.postponing.catch(() => {})
           return this.postponing
         },
@@ -254,9 +268,10 @@ export class Attempt<Output> {
         needsContext ? runAsJob({ serial: serialOf(key), timedOut }, () => handle(job)) : handle(job)
       )
       checkNotLazy(`${queue.name}: the handler`, result)
-      // A function that wanted its message back must not lose it by returning.
+      // Wait for `postpone`, so that the message is not deleted just because the handler has returned first.
       if (this.postponing !== undefined) await this.postponing
-      // Only a function that has the signal can have left its work undone because of it. A timeout or a stop has its own outcome.
+      // Fail the attempt if the lease was lost and the handler has read the signal, because only then can it have
+      // stopped early. After a timeout or a stop, the outcome is decided elsewhere.
       else if (hasReadSignal && signal.aborted) throw errorIn(queue.name, returnedAfterLease, "deadline")
     } catch (error) {
       outcome = { type: "failed", error }
@@ -300,7 +315,7 @@ export class Attempt<Output> {
     const { group = message.group, priority = message.priority ?? 0 } = options
     const id = messageId(key, message)
     const all = { ...options, ...(group !== undefined && { group }), priority, id, [sentBy]: serialOf(key) }
-    // The type of `tx` names only what `done` needs, but it is always the transaction of a program.
+    // The cast is safe: the type of `tx` declares only what `done` needs, but `tx` is always a program's transaction.
     const program: unknown = tx
     return (tx === undefined ? sender : (program as SendingTransaction).in(queue)).send(value, all)
   }
@@ -327,7 +342,8 @@ export class Attempt<Output> {
     const { attemptsMax, failed, onEvent, queue, retryDelay } = this.worker
     const { key, message: before } = this.taken
     const message: Message = {
-      // An older package resends a dead letter with its details.
+      // Remove the details of an earlier failure. They can be present because an older release resends a dead letter
+      // together with its details.
       ...without(before, "causes", "failedMs", "isSuspect", "stack"),
       attempts: before.attempts + 1,
       error: errorText(error)
@@ -343,7 +359,8 @@ export class Attempt<Output> {
         await this.lease.release(message, waitMs)
       }
     } finally {
-      // A listener sees the stored outcome, and learns of the error also if the store does not answer.
+      // Send the event after the outcome is stored, so that a listener sees that outcome. Send it even if storing has
+      // failed.
       onEvent({ type: "job-failed", ...failure })
     }
     if (isDead) onEvent({ type: "job-dead", ...failure })
