@@ -131,8 +131,8 @@ function onSnapshot(raft: Raft, role: Follower, m: Message): void {
       return
     }
   }
-  // Do not answer. After a rejection the leader would resend the snapshot at once. Without an answer, it waits for a
-  // heartbeat response.
+  // Ignore an unusable snapshot without answering. After a rejection the leader would resend the snapshot at once,
+  // whereas without an answer it waits for a heartbeat response.
   if (!isUsable(confState, raft.id)) return
   role.requestedSnapshot = 0
   log.restore(snapshot)
@@ -155,15 +155,16 @@ function isUsable(c: ConfState, id: number): boolean {
 
 function onTimeoutNow(raft: Raft, role: Follower, m: Message): void {
   if (role.leader !== 0 && role.leader !== m.from) return
-  // The leader sent a later heartbeat round, so it may have ended the transfer and use its lease again. See lease.ts.
+  // Ignore a TimeoutNow that a later heartbeat round has overtaken: the leader may have ended the transfer, and be
+  // using its lease again. See lease.ts.
   if (m.context.length > 0 && role.leaderRound > decodeRound(m.context)) return
   hupForTransfer(raft)
 }
 
 /**
- * Asks the leader for a snapshot that covers this whole log, because an older one would drop acknowledged entries. Returns
- * false unless the last entry is of the current term: an entry of an earlier term may never be committed, and the snapshot
- * would never be made.
+ * Asks the leader for a snapshot that covers this whole log, because an older snapshot would drop acknowledged entries.
+ * Returns false without asking if the last entry is from an earlier term. Such an entry may never be committed, so no
+ * snapshot would ever cover it.
  */
 export function requestSnapshot(raft: Raft, role: Follower): boolean {
   if (role.leader === 0 || raft.log.pendingSnapshot !== undefined || raft.log.lastTerm !== raft.term) return false

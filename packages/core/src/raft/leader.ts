@@ -71,13 +71,15 @@ export function stepLeader(raft: Raft, role: Leader, m: Message): StepRefusal | 
     case MessageType.heartbeatResponse: {
       const pr = role.tracker.get(m.from)
       if (pr === undefined || m.from === raft.id) return "unknownPeer"
-      // Check this as leader only. A peer that crashed before its own sync may get answers to entries that it lost.
+      // Reject an acknowledgement beyond the end of the log. Only a leader checks this, because a former leader that
+      // crashed before its own sync may legitimately get answers for entries that it has lost.
       if (m.index > raft.log.lastIndex && m.type === MessageType.appendResponse && !m.reject) return "malformed"
       pr.recentActive = true
       if (m.type === MessageType.heartbeatResponse) {
         onFollowerAlive(raft, role, pr)
         onRoundAnswered(raft, role, pr, m)
-        // The target still follows: TimeoutNow was lost, or it arrived after a later heartbeat and was ignored. Send it again.
+        // If this peer is the target of a transfer and still follows, send TimeoutNow again. The earlier TimeoutNow was
+        // lost, or was ignored because it arrived after a later heartbeat.
         maybeFinishTransfer(raft, role, pr)
       } else if (m.reject) onAppendRefused(raft, role, pr, m)
       else if (onAppendAccepted(raft, role, pr, m.index)) maybeFinishTransfer(raft, role, pr)

@@ -86,7 +86,8 @@ export function onRoundsChanged(raft: Raft, role: Leader): void {
 }
 
 /**
- * An instant at or before the sending of the last round that a quorum answered. For a single voter, the current time.
+ * Returns when the last heartbeat round that a quorum answered was sent, or an earlier time. For a single voter,
+ * returns the current time.
  */
 export function quorumAckedAt(raft: Raft, role: Leader): number | undefined {
   return role.tracker.isSingleton ? raft.now : role.reads.instantOf(role.quorumRound)

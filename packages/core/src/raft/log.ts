@@ -34,7 +34,10 @@ export class RaftLog {
   committed: number
   handed: number
   applied: number
-  /** With a pending snapshot it starts at the snapshot's index, although the snapshot itself is not durable yet. */
+  /**
+   * The last durable index. A pending snapshot sets it to the snapshot's index, although that snapshot is not durable
+   * yet.
+   */
   stable: number
   /** A received snapshot that is not installed yet. */
   pendingSnapshot: Snapshot | undefined = undefined
@@ -68,7 +71,8 @@ export class RaftLog {
     this.bufferFirst = this.last + 1
     this.lastTermCache = this.ownTerm(this.last)
     this.applied = Math.max(applied, first - 1)
-    // A new commit index alone is not synced, so after a crash it may be below the applied index.
+    // The stored commit index may be below the applied index after a crash, because a change of only the commit index
+    // is not synced.
     this.committed = Math.max(committed, this.applied)
     this.handed = this.applied
     if (this.committed > this.last) fail(`commit index ${this.committed} is beyond the last entry ${this.last}`)

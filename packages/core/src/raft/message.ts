@@ -34,18 +34,24 @@ export interface Message {
   readonly type: MessageType
   readonly to: number
   readonly from: number
-  /** The sender's term; 0 in forwarded requests. In pre-votes and their grants the term that the candidate would enter. */
+  /**
+   * The sender's term, or 0 in forwarded requests. A pre-vote request and its grant carry the term that the candidate
+   * would enter.
+   */
   readonly term: number
   /** Term of the entry at `index`; in a rejected append response the term of the entry at `rejectHint`. */
   readonly logTerm: number
   /**
-   * Append: the entry before `entries`. Vote request: the candidate's last entry. Append response: the last matching entry,
-   * or with `reject` the `index` of the rejected append. Read index response: the index that must be applied before the read.
+   * The meaning depends on the type:
+   * - Append: the index of the entry before `entries`.
+   * - Vote request: the candidate's last index.
+   * - Append response: the last matching index, or with `reject` the `index` of the rejected append.
+   * - Read index response: the index that must be applied before the read.
    */
   readonly index: number
   /** The sender's commit index. In a heartbeat the highest index that the receiver may commit. */
   readonly commit: number
-  /** Vote requests and rejections: term of the entry at `commit`. Else 0. */
+  /** In vote requests and their rejections, the term of the entry at `commit`. 0 in all other messages. */
   readonly commitTerm: number
   /** Entries of an append. In read index messages one entry, whose data is the caller's context. */
   readonly entries: ReadonlyArray<Entry>

@@ -28,11 +28,17 @@ export class Progress {
   /** Index of the next entry to send; above `match`. Falls when the follower rejects an append. */
   next: number
   state: ProgressState = "probe"
-  /** Probe: an append awaits its response. Replicate: `inflights` was full after the last append. */
+  /**
+   * True if appends are paused. In state probe, an append awaits its response. In state replicate, `inflights` was full
+   * after the last append.
+   */
   appendPaused = false
-  /** State snapshot: index of the snapshot that was sent. Else 0. */
+  /** In state snapshot, the index of the snapshot that was sent. 0 in the other states. */
   pendingSnapshot = 0
-  /** Index of a snapshot that the member received and has not acknowledged: it still applies the data. Else 0. */
+  /**
+   * The index of a snapshot that the member has received but not acknowledged, because it is still applying it.
+   * Otherwise 0.
+   */
   arrivedSnapshot = 0
   /** The member asked for a snapshot at or above this index; 0 if it did not. */
   requestedSnapshot = 0
@@ -99,7 +105,7 @@ export class Progress {
     return commit > this.sentCommit && this.sentCommit < this.next - 1
   }
 
-  /** The member acknowledged all entries up to `index`. False if that was known. */
+  /** Records that the member acknowledged all entries up to `index`. Returns false if that was already known. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false
     this.match = index
@@ -110,9 +116,9 @@ export class Progress {
   }
 
   /**
-   * The member rejected an append whose previous entry was `rejected`, and its log may match up to `matchHint`. False if the
-   * rejection is outdated: the member has acknowledged that index since (replicate), or the last probe was at another index
-   * (probe).
+   * Moves `next` back after the member rejected an append whose previous entry was `rejected`. The member's log may
+   * match up to `matchHint`. Returns false if the rejection is outdated: in state replicate, the member has since
+   * acknowledged that index; in state probe, the last probe was at another index.
    */
   maybeDecreaseTo(rejected: number, matchHint: number): boolean {
     if (this.state === "replicate") {

@@ -37,7 +37,7 @@ function checkProposal(raft: Raft, role: Leader, data: Uint8Array): ProposeRefus
 }
 
 /**
- * A leader may propose a membership change only after it has applied the one before (script
+ * A leader may propose a membership change only after it has applied the previous change (script
  * confchange_one_at_a_time.txt):
  *
  * 1. Voters are A, B and C. Leader A appends "add D", sends it to B and is isolated.
@@ -45,9 +45,9 @@ function checkProposal(raft: Raft, role: Leader, data: Uint8Array): ProposeRefus
  * 3. B has applied both changes: its voters are B, C and D, and B and D are a majority.
  * 4. C has applied neither: its voters are A, B and C, and C and A are a majority. Two leaders can win the same term.
  *
- * So a new leader treats the last entry of its log as a change (`pendingConfIndex`). Waiting for the first commit of
- * the term is a second guard: the thesis needs it, because there a membership counts before it is committed (4.1,
- * erratum of 2015).
+ * So a new leader treats the last entry of its log as a change (`pendingConfIndex`). As a second guard, it also waits
+ * until it has committed an entry of its own term. The Raft thesis needs that guard, because in its algorithm a
+ * membership takes effect before it is committed (4.1, erratum of 2015).
  */
 function checkConfChange(raft: Raft, role: Leader, cc: ConfChangeV2): ProposeRefusal | undefined {
   if (!role.committedOwnTerm) return "termNotCommitted"

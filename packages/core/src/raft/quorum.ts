@@ -47,7 +47,7 @@ export function majorityVote(voters: ReadonlyArray<number>, votes: ReadonlyMap<n
   return voters.length - refused < quorum ? "lost" : "pending"
 }
 
-/** Won when both halves are won, lost as soon as one is lost. */
+/** The result of a vote in a joint configuration: won when both halves are won, and lost as soon as either is lost. */
 export function jointVote(
   incoming: ReadonlyArray<number>,
   outgoing: ReadonlyArray<number>,

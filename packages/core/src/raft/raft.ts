@@ -27,7 +27,10 @@ const preVoteAgainTicks = 3
 /** Unapplied entries are scanned for membership changes in pages of this size. */
 const scanPageBytes = 1 << 20
 
-/** The state from which a `Raft` is built, besides its log: at startup, or when a resting peer resumes (rest.ts). */
+/**
+ * The state from which a `Raft` is built, besides its log. Used at startup, and when an idle peer that has released its
+ * state resumes (rest.ts).
+ */
 export interface RaftStart {
   readonly id: number
   readonly hardState: HardState
@@ -129,7 +132,10 @@ export class Raft {
     return this.lead()
   }
 
-  /** The second half of `becomeLeader`. Also called when a resting leader resumes (rest.ts). */
+  /**
+   * Initialises the leader's role. Called by `becomeLeader`, and when an idle leader that has released its state
+   * resumes (rest.ts).
+   */
   lead(): Leader {
     const { config, log } = this
     const tracker = new Tracker(this.id, this.confState, log.lastIndex, {
@@ -162,7 +168,7 @@ export class Raft {
 
   // --- messages and membership ---
 
-  /** True if an entry with index in `(after, upTo]` changes the membership, or may: unreadable entries count as one. */
+  /** True if an entry with an index in `(after, upTo]` changes the membership. Unreadable entries count as changes. */
   hasConfChangeBetween(after: number, upTo: number): boolean {
     let from = after + 1
     while (from <= upTo) {
@@ -175,11 +181,12 @@ export class Raft {
   }
 
   /**
-   * Vote requests and rejections carry the sender's commit index and the term of that entry. If this log holds the same
-   * entry, it is committed here too (raft-rs `maybe_commit_by_vote`; script commit_by_refusal.txt).
+   * Advances the commit index from a vote request or rejection, which carries the sender's commit index and the term of
+   * that entry. If this log holds the same entry, it is committed here too (raft-rs `maybe_commit_by_vote`; script
+   * commit_by_refusal.txt).
    *
-   * A group may need it after its leader removed itself and stopped before the followers received the new commit index: they
-   * still count the removed peer as a voter, until a vote message shows them that the removal is committed.
+   * This is needed if a leader removed itself and stopped before its followers received the new commit index. The
+   * followers count the removed peer as a voter until a vote message shows them that the removal is committed.
    */
   maybeCommitByVote(m: Message): void {
     if (m.commit === 0 || m.commitTerm === 0 || this.role.kind === "leader") return
@@ -218,7 +225,7 @@ export class Raft {
     const { role } = this
     if (role.kind === "leader") {
       role.readsElsewhere = true
-      // The follower applies up to `index` before it reads, so do not let it wait for the commit index.
+      // Send the commit index at once, because the follower must apply up to `index` before it can read.
       const pr = this.config.skipBroadcastCommit ? role.tracker.get(from) : undefined
       if (pr?.canBumpCommit(this.log.committed)) {
         pr.due = "evenEmpty"
