@@ -16,6 +16,9 @@ export interface Listening {
 /** The first letters of `PRI * HTTP/2.0`, which begins every connection with HTTP/2. No method of HTTP/1.1 has them. */
 const isHttp2 = (first: Uint8Array): boolean => first[0] === 0x50 && first[1] === 0x52
 
+/** The kernel probes a connection without traffic for this long, and closes it if the client does not respond. */
+const tcpKeepaliveMs = 60_000
+
 export const listen = async (
   host: string,
   port: number,
@@ -28,6 +31,7 @@ export const listen = async (
   const server = createServer((socket) => {
     if (!room.admits(socket)) return void socket.destroy()
     sockets.add(socket)
+    socket.setKeepAlive(true, tcpKeepaliveMs)
     socket.once("close", () => sockets.delete(socket))
     // After a reset by the client `close` follows.
     socket.on("error", () => {})

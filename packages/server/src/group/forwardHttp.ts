@@ -5,6 +5,7 @@ import type { Tls } from "@reefkv/grpc"
 import { followRequest } from "@reefkv/grpc/internal"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
+import { SILENT_MS_MAX } from "../port/eventStream.ts"
 import type { HttpRequest, HttpResponse } from "../port/HttpServer.ts"
 import { parseAddress } from "../port/OnePort.ts"
 
@@ -68,6 +69,7 @@ export const forwardHttp = (
         return
       }
       const open: HttpResponse["body"] = (stream) => {
+        outgoing.setTimeout(SILENT_MS_MAX, () => outgoing.destroy())
         response.setEncoding("utf8")
         response.on("data", (text: string) => stream.write(text))
         response.on("close", () => stream.end())

@@ -5,6 +5,8 @@
 import type { HttpRequest, HttpResponse, HttpStream } from "./HttpServer.ts"
 
 const PING_MS = 15_000
+/** A reader that has received nothing for this long has missed two pings, and closes its connection. */
+export const SILENT_MS_MAX = 40_000
 
 export interface EventMessage {
   readonly id: string | number

@@ -1,11 +1,10 @@
 /** Reads a stream of server-sent events, as those of a store or of the scheduler. */
 import { Security } from "@reefkv/grpc"
 import { Effect } from "effect"
+import { SILENT_MS_MAX } from "./eventStream.ts"
 import { getFrom } from "./getFrom.ts"
 import { parseAddress } from "./OnePort.ts"
 
-/** Longer than the pause between two pings of the stream. */
-const SILENT_MS_MAX = 40_000
 /** The most text of one message. */
 const MESSAGE_CHARS_MAX = 64 * 1024 * 1024
 

@@ -43,13 +43,60 @@ export class Live {
 }
 
 const RECONNECT_MS = 2000
+/** The server sends a comment every 15 s, so a stream without a byte for this long has lost its connection. */
+const SILENT_MS_MAX = 40_000
 
-/** The browser connects again by itself after a broken connection, but not after a refused one. */
-export const follow = (live: Live, url: string): void => {
-  const source = new EventSource(url)
-  source.onmessage = (event: MessageEvent<string>) => live.receive(JSON.parse(event.data) as LiveMessage)
-  source.onerror = () => {
-    live.connectionLost()
-    if (source.readyState === EventSource.CLOSED) setTimeout(() => follow(live, url), RECONNECT_MS)
+/**
+ * Reads server-sent events until the stream ends, fails or becomes silent. `EventSource` cannot detect silence, because
+ * it reports neither comments nor the progress of a large message on a slow link.
+ */
+const readStream = async (url: string, lastId: string, onMessage: (id: string, data: string) => void) => {
+  const connection = new AbortController()
+  const watch = () => setTimeout(() => connection.abort(), SILENT_MS_MAX)
+  const lost = () => undefined
+  let timer = watch()
+  try {
+    const headers = { accept: "text/event-stream", ...(lastId !== "" && { "last-event-id": lastId }) }
+    const response = await fetch(url, { headers, cache: "no-store", signal: connection.signal }).catch(lost)
+    const reader = response?.ok ? response.body?.getReader() : undefined
+    const decoder = new TextDecoder()
+    for (let held = ""; ; ) {
+      const piece = await reader?.read().catch(lost)
+      if (piece === undefined || piece.done) return
+      clearTimeout(timer)
+      timer = watch()
+      const messages = (held + decoder.decode(piece.value, { stream: true })).split("\n\n")
+      held = messages.pop() ?? ""
+      for (const message of messages) {
+        const lines = message.split("\n")
+        const field = (start: string) => lines.find((line) => line.startsWith(start))?.slice(start.length)
+        const data = field("data: ")
+        if (data !== undefined) onMessage(field("id: ") ?? "", data)
+      }
+    }
+  } finally {
+    clearTimeout(timer)
+    connection.abort()
+  }
+}
+
+/** Connects again after each loss, and continues after the last message. Returns a function that stops reconnecting. */
+export const follow = (live: Live, url: string): (() => void) => {
+  let lastId = ""
+  let isStopped = false
+  const onMessage = (id: string, data: string): void => {
+    lastId = id
+    live.receive(JSON.parse(data) as LiveMessage)
+  }
+  const connect = (): void => {
+    if (isStopped) return
+    void readStream(url, lastId, onMessage).finally(() => {
+      live.connectionLost()
+      setTimeout(connect, RECONNECT_MS)
+    })
+  }
+  connect()
+  return () => {
+    isStopped = true
   }
 }
