@@ -49,7 +49,9 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   const isUnreadable = isUnreadablePage(cause)
   const lead = isUnreadable ? `${restartAdvice}the file is damaged: ` : ""
   const detail = cause instanceof Error ? cause.message : String(cause)
-  const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
+  // SQLITE_LOCKED is a conflict within one connection. Another process causes SQLITE_BUSY.
+  const usual = code.startsWith("SQLITE_LOCKED") ? undefined : advice[reason]
+  const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : usual
   return new EngineError({
     reason,
     message: `${what}: ${lead}${detail} (${code})${hint === undefined ? "" : `; ${hint}`}`,

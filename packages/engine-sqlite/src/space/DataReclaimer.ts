@@ -173,7 +173,8 @@ export class DataReclaimer {
     return Effect.gen({ self: this }, function* () {
       const before = sizeWithLog(path)
       if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.request(work)
-      yield* this.request({ type: "checkpoint" })
+      // A flush that has begun meanwhile has a transaction open. `awaitsCheckpoint` makes a later step catch up.
+      if (!memtables.isFlushing) yield* this.request({ type: "checkpoint" })
       if (!memtables.isFlushing && (work?.type !== "shrink" || isShort)) yield* this.request({ type: "truncateLog" })
       this.freedBytes += Math.max(0, before - sizeWithLog(path))
       return work === undefined ? ("idle" as const) : ("worked" as const)
