@@ -223,6 +223,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       ...(engine === undefined ? {} : { engine }),
       onDamage: (message) => onEvent({ type: "damaged", message }),
       onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
+      onStoreWarning: (message) => onEvent({ type: "store-warning", message }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
     })
   const { store, ...ofBackup } =

@@ -30,7 +30,7 @@ const errorIn = (where: string, problem: string): KvError => invalidArgument(ter
 /** The options that their calls do not check. The text "false" of a variable would count as true. */
 const types: ReadonlyMap<string, string> = new Map([
   ...["atomic", "fromReplicas", "keysOnly", "resendWrites", "reverse"].map((name) => [name, "boolean"] as const),
-  ...["onCertificateWarning", "onClockWarning", "onDamage", "onEvent", "onWatchWarning"].map(
+  ...["onCertificateWarning", "onClockWarning", "onDamage", "onEvent", "onStoreWarning", "onWatchWarning"].map(
     (name) => [name, "function"] as const
   )
 ])

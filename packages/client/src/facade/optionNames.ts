@@ -54,6 +54,7 @@ export const optionNames = {
     mustExist: true,
     onDamage: true,
     onClockWarning: true,
+    onStoreWarning: true,
     ...client
   }),
   connect: namesOf<Omit<NetworkClientOptions, "endpoints">>({

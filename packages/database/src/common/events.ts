@@ -78,6 +78,8 @@ export type DatabaseEvent =
   | { readonly type: "task-not-awaited"; readonly collection: string; readonly message: string }
   /** Files of an embedded database are damaged, lost or cannot be written. Calls that need them fail. */
   | { readonly type: "damaged"; readonly message: string }
+  /** Background work of an embedded database has a problem. For example, disk space could not be given back. */
+  | { readonly type: "store-warning"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
   | { readonly type: "half-restored"; readonly message: string }
   /** The system clock of an embedded database has jumped. TTLs, delays and leases follow only a jump forward. */
@@ -238,7 +240,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "reference-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "field-missing") print(`${event.collection}: ${event.message}`)
-  if (event.type === "damaged") print(event.message)
+  if (event.type === "damaged" || event.type === "store-warning") print(event.message)
   if (event.type === "task-not-awaited") print(event.message)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)

@@ -47,6 +47,8 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
   readonly onDamage?: (message: string) => void
   /** Called when the machine's clock was set forward or back. By default, the message goes to `process.emitWarning`. */
   readonly onClockWarning?: (message: string) => void
+  /** Called when background work of the store has a problem, such as giving disk space back. Default: the log. */
+  readonly onStoreWarning?: (message: string) => void
 }
 
 /** The controls that an embedded store offers in addition to its clients. */
@@ -121,12 +123,17 @@ const openClient = Effect.fnUntraced(function* (
   yield* checkMustExist(options.mustExist, directory)
   const { timeoutMs } = yield* settingsOf(options)
   const engine = yield* loadEngine(options.engine ?? (directory === undefined ? "memory" : "sqlite"))
+  const onStoreWarning = guardedListener("onStoreWarning", options.onStoreWarning)
   let holds = 0
   const host: HostOptions = {
     engine,
     directory,
     gate: new WriteGate(),
     historyMs: () => (holds > 0 ? Number.POSITIVE_INFINITY : historyMs),
+    takeWarning: (message) => {
+      onStoreWarning?.(message)
+      return onStoreWarning !== undefined
+    },
     onDamage: guardedListener("onDamage", options.onDamage) ?? (() => {}),
     onClockWarning:
       guardedListener("onClockWarning", options.onClockWarning) ??

@@ -31,6 +31,7 @@ import type { StorePart } from "../inProcess/StorePart.ts"
 import { makeIdleness } from "../time/idleness.ts"
 import { machineTime } from "../time/machineTime.ts"
 import { makeMovedClock } from "../time/movedClock.ts"
+import { divertWarnings } from "./divertWarnings.ts"
 import { withLongerLocks } from "./Outages.ts"
 import { embeddedStoreConfig } from "./regionSizes.ts"
 import { SmallRegions } from "./SmallRegions.ts"
@@ -43,6 +44,8 @@ export interface HostOptions {
   readonly historyMs: () => number
   readonly onDamage: (message: string) => void
   readonly onClockWarning: (message: string) => void
+  /** Takes a warning of the store. If it returns false, the warning is logged. */
+  readonly takeWarning?: (message: string) => boolean
   readonly gate: WriteGate
   readonly sharing?: Sharing
 }
@@ -113,6 +116,7 @@ export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<Host
   Effect.clockWith((clock) =>
     openParts(options).pipe(
       Effect.provideService(Idleness, makeIdleness(clock)),
+      divertWarnings(options.takeWarning),
       Effect.mapError((error) => openError(error, options))
     )
   )

@@ -15,7 +15,7 @@ import { InFlight } from "../guest/InFlight.ts"
 import type { DirectoryOptions, SharedDirectory } from "../protocol/SharedDirectory.ts"
 import { openOrConnect } from "./openOrConnect.ts"
 
-export interface User extends Pick<HostOptions, "historyMs" | "onDamage" | "onClockWarning"> {
+export interface User extends Pick<HostOptions, "historyMs" | "onDamage" | "onClockWarning" | "takeWarning"> {
   /** The option `historyMs`, if the user has given it. */
   readonly givenHistoryMs: number | undefined
 }
@@ -108,7 +108,8 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
     },
     onClockWarning: (message) => {
       for (const user of users) user.onClockWarning(message)
-    }
+    },
+    takeWarning: (message) => Array.from(users, (user) => user.takeWarning?.(message)).includes(true)
   }
   let isOpen = false
   let identity: ReturnType<typeof storeIdentity> | undefined
