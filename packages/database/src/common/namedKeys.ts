@@ -7,6 +7,7 @@ import type { ByteStore } from "@reefkv/client/facade"
 import { ownTransaction } from "@reefkv/client/internal"
 import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
+import { describeGroupRow } from "./groupNames.ts"
 
 /**
  * Wraps a store so that the errors of its transactions have readable key names. A transaction without options is an
@@ -23,8 +24,9 @@ const throwNamed = (error: unknown): never => {
 
 const named = (error: unknown): unknown => {
   if (!(error instanceof KvError) || error.key === undefined) return error
-  const name = describeStored(error.key)
-  if (name === undefined) return error
+  const row = describeStored(error.key)
+  if (row === undefined) return error
+  const name = describeGroupRow(error.key) ?? row
   const message = error.message.replace(printable(error.key), () => terminalLine(name))
   const { code, keyHex, reason, rowsChanged } = error
   return new KvError({ reason, code, message, keyHex, ...(rowsChanged !== undefined && { rowsChanged }), cause: error })

@@ -29,6 +29,7 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
+import { rememberGroup } from "../common/groupNames.ts"
 import { GroupRows, type KeyLists } from "./GroupRows.ts"
 import type { Messages, QueueTransaction } from "./queue.ts"
 
@@ -168,6 +169,7 @@ export class QueueRows {
       const late = (await this.renumber(given.filter(isLate))).map(route)
       all = [...given.filter((one) => !isLate(one)).map(route), ...late]
       const inLanes = all.filter(([key]) => isInLane(key))
+      for (const [key, { group }] of inLanes) if (group !== undefined) rememberGroup(key[1], group)
       const ahead = inLanes.filter(([key]) => key[2] !== timestamp || this.onRewind !== undefined)
       await this.groups.writeTails(inGroups([...late, ...inLanes.filter(([key]) => key[2] === timestamp)]))
       await this.groups.lowerFronts(inGroups(ahead))

@@ -21,6 +21,7 @@ import type { CallOrder } from "../common/CallOrder.ts"
 import { clockOffsetOf } from "../common/clockOffsetOf.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
+import { rememberGroup } from "../common/groupNames.ts"
 import type { DroppedField } from "../schemas/droppedFields.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { freshIn } from "../schemas/rewritten.ts"
@@ -125,7 +126,11 @@ export const makeWriter = <Input, Output>(
           return id
         }
         await rows.add(key, { ...(passed?.keepMs && { keepMs: passed.keepMs }), ...message }, passed?.earlier)
-        if (message.group !== undefined && key[1] > sentMs) await rows.groups.addDelayed(laneOf(message), key)
+        if (message.group !== undefined && key[1] > sentMs) {
+          const lane = laneOf(message)
+          rememberGroup(lane, message.group)
+          await rows.groups.addDelayed(lane, key)
+        }
         if (date !== undefined) await noteDate(rows, key, date)
         noteDroppedIn(tx, queue, dropped)
         return id ?? generatedId(serial)
