@@ -156,7 +156,9 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
           terminalLine(`error: the backup to ${archive.name} may lack the last changes: ${why}`)
         )
       }
-      yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes of transactions`)
+      yield* Console.error(
+        `the backup to ${terminalLine(archive.name)} has all changes of transactions from before the stop began`
+      )
       if (whyNotRaw !== undefined) yield* Console.error(terminalLine(`warning: it may lack raw keys: ${whyNotRaw}`))
       yield* (yield* Shell).hasFinished ?? Effect.void
     })

@@ -91,7 +91,8 @@ export const attendBackup = Effect.fnUntraced(function* (
       orElse: () => Effect.fail("the leader of the schedulers has not answered")
     }),
     Effect.matchEffect({
-      onSuccess: () => Effect.logInfo(`the backup to ${archive.name} has all changes of transactions`),
+      onSuccess: () =>
+        Effect.logInfo(`the backup to ${archive.name} has all changes of transactions from before the stop began`),
       onFailure: (why) =>
         onIncomplete(
           `the backup to ${archive.name} may lack the last changes: ${why}. It continues when the cluster runs with backup.to`

@@ -38,7 +38,9 @@ test.skipIf(minioPath === undefined)(
     // All nodes stop at once, and the archive still gets the last changes.
     for (const { code, stderr } of await Promise.all(nodes.map((node) => node.stop()))) {
       expect(code, stderr).toBe(0)
-      expect(stderr).toContain("the backup to s3://backups/shop has all changes")
+      expect(stderr).toContain(
+        "the backup to s3://backups/shop has all changes of transactions from before the stop began"
+      )
       expect(stderr).not.toContain("may lack the last changes")
     }
     expectNoSecret([programs.output(), ...pages].join("\n"), env)
