@@ -11,6 +11,7 @@ import { countFlag, keyArgument, switchFlag } from "../flags.ts"
 import { bytesArgument, showBytes, showEnd, showStart } from "../keys.ts"
 import type { PdRegion } from "../pdFormats.ts"
 import { clusterHealth, pdApi, print } from "../root.ts"
+import { lacksHeartbeats, silentUnderPd } from "../silentStores.ts"
 import { table } from "../table.ts"
 import { codecOf, keyForm } from "../txnKeys.ts"
 import { usualKind } from "../usualKind.ts"
@@ -54,11 +55,12 @@ const show = (regions: ReadonlyArray<Shown>): string =>
   regions.length === 0 ? "no regions" : table(HEAD, regions.map(row), NUMBERS)
 
 /** The last known leader of a region may be on a store that has died since. */
-const silentStores = Effect.map(
-  Effect.flatMap(pdApi, ({ stores }) => stores),
-  (stores) =>
-    new Set(stores.flatMap(({ store }) => (["Down", "Disconnected"].includes(store.state_name) ? [store.id] : [])))
-)
+const silentStores = Effect.gen(function* () {
+  const api = yield* pdApi
+  const unheard = (yield* api.stores).filter(lacksHeartbeats)
+  const asksStores = unheard.length > 0 && (yield* api.isPd)
+  return new Set(asksStores ? yield* silentUnderPd(unheard) : unheard.map(({ store }) => store.id))
+})
 
 const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
   const pending = new Set(region.pending_peers?.map(({ id }) => id))

@@ -101,6 +101,29 @@ test("under PD the status adds up rounded sizes, and half of the voters are no q
   expect(text).toContain("no quorum in 1 region")
 })
 
+test("a store that a new leader of PD has not heard from counts for the quorum while it answers", async () => {
+  await using tikv = await startTikv()
+  let movedTo: string | undefined
+  tikv.intercept({
+    http: async ({ url }, next) => {
+      if (!url.endsWith("/stores")) return next()
+      const body = await (await next()).json()
+      for (const { store } of body.stores)
+        Object.assign(store, { state_name: "Disconnected", address: movedTo ?? store.address })
+      return Response.json(body)
+    }
+  })
+  const text = await textAt(tikv.address, "status")
+  expect(text).toMatch(/warning +store \d+ answers, but PD has no recent heartbeat/)
+  expect(text).not.toMatch(/CRITICAL|Start /)
+  expect(await textAt(tikv.address, "regions")).not.toContain("no quorum")
+
+  using frozen = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } })
+  movedTo = `127.0.0.1:${frozen.port}`
+  expect(await textAt(tikv.address, "status")).toMatch(/CRITICAL +no quorum in 1 region/)
+  expect(await textAt(tikv.address, "regions")).toContain("no quorum")
+})
+
 test("under PD the status reports a full disk", async () => {
   await using tikv = await startTikv()
   const stores = ["5.1GiB", "4.9GiB"].map((available, i) => ({
