@@ -138,7 +138,7 @@ await runPart(async () => {
   await step("the programs start on TiKV, and find their data", async () => {
     const { text } = reader.blocks("Start the programs")[0]!
     await reader.runCommands(`export NEW=${cluster.address}`)
-    await reader.runProgram(apiVersion === "V2" ? text.replace("tikvHistoryMs", 'apiVersion: "V2", $&') : text)
+    await reader.runProgram(apiVersion === "V2" ? text : text.replace('apiVersion: "V2", ', ""))
     await using db = await connectTo(cluster)
     return await shop.verify(db)
   })

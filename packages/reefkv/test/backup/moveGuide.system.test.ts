@@ -24,7 +24,7 @@ const until = async (isTrue: () => boolean | Promise<boolean>) => {
 test(
   "the guide moves a database that is in use, and no acknowledged write is lost",
   async () => {
-    await using tikv = await startTikv()
+    await using tikv = await startTikv({ apiVersion: "V2" })
     await using programs = makePrograms({ no_proxy: "*" })
     await using reader = new Reader("move-to-tikv.md")
     const [OLD = ""] = freeAddresses(1)
@@ -71,7 +71,7 @@ test(
     expect(exports).toMatch(/^export OLD=\S+ NEW=\S+ ARCHIVE=\S+$/)
     const follower = start(follow)
     await follower.waitForLine(/^following/)
-    expect(await connect(tikv.address).catch(String)).toContain("half restored")
+    expect(await connect(tikv.address, { apiVersion: "V2" }).catch(String)).toContain("half restored")
     await writesGoOn()
     await consumer.stop()
     await writesGoOn()
@@ -88,7 +88,7 @@ test(
     await reader.runCommands(`export NEW=${tikv.address}`)
     await reader.read("Start the programs")
 
-    await using db = await connect(tikv.address, { timeoutMs: 60_000 })
+    await using db = await connect(tikv.address, { apiVersion: "V2", timeoutMs: 60_000 })
     expect(await db.in(users).by("city", "Oslo").count()).toBe(acknowledged.length)
     const lasting = acknowledged.filter((id) => id % 2 === 0)
     expect((await db.in(sessions).list().toArray()).map(([[id]]) => id)).toEqual(lasting)
