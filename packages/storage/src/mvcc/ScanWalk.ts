@@ -1,17 +1,20 @@
 /**
- * A scan at a timestamp. It reads the write family in order, and beside it the locks of the range:
+ * A scan at a timestamp. It reads the `write` column family in order, and merges in the locks of the range:
  *
  *   write family   a@30 a@20   b@25   d@10        versions of a key stand together
  *   locks          .           b      c           c has a lock, but no version yet
  *   result at 27   a@20        (lock) (lock) d@10
  *
- * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it. A count ends there.
+ * For a locked key the scan returns a pair with an error, as TiKV does, and then continues. A count stops at a locked
+ * key.
  *
- * The walk follows the engine's cursor and notes rows as offsets, so a row costs no object unless a lock or a filter concerns its key.
+ * The walk follows the engine's cursor and records rows as offsets, so a row allocates no object unless a lock or a
+ * filter applies to its key.
  *
- * Engines read many rows with one call, which is wasted on keys with many versions. The walk seeks past such a key. While it meets
- * more of them, it reads two rows for each key, and counts the versions of one ever less often. Where earlier scans have left
- * blocks (summary/BlockSummary.ts), it reads no rows: it looks up the keys that they list, or adds their counts.
+ * Engines read many rows with one call, which is wasted on a key with many versions. The walk seeks past such a key.
+ * While it keeps meeting such keys, it reads only two rows of each, and probes at growing intervals whether keys still
+ * have many versions. Where earlier scans have left summary blocks (summary/BlockSummary.ts), the walk scans no rows.
+ * It looks up the keys that a block lists, or adds the block's count.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
@@ -40,13 +43,16 @@ import {
 } from "./versionRows.ts"
 import { decodeWrite } from "./WriteRecord.ts"
 
-/** Reading more versions of a key takes longer than to seek past them. */
+/** If a key has more versions than this, seeking past them is faster than reading them. */
 const versionsMax = 16
-/** Rows for each key while the walk seeks. The second one shows whether a key has a single version. */
+/**
+ * The number of rows that are read for each key while the walk seeks. The second row shows whether the key has more
+ * than one version.
+ */
 const seekRows = 2
-/** After so many seeks at most, the walk counts the versions of a key again. */
+/** The maximum number of seeks before the walk probes again how many versions a key has. */
 const seeksMax = 32
-/** Listed keys that are looked up at once. */
+/** The maximum number of keys from summary blocks that are looked up in one batch. */
 const lookupsMax = 128
 
 export interface ScanOptions {
@@ -54,18 +60,21 @@ export interface ScanOptions {
   readonly keyOnly: boolean
   readonly limit: number
   /**
-   * Above 1, only the first of every `sampleStep` live keys is returned or counted. Locked keys are all reported, and
-   * take no place in the sample. Source: tikv `Scanner::scan` in `src/storage/txn/store.rs`.
+   * If this is above 1, only the first of every `sampleStep` live keys is returned or counted. All locked keys are
+   * reported, and do not count toward the sample. Source: tikv `Scanner::scan` in `src/storage/txn/store.rs`.
    */
   readonly sampleStep?: number
-  /** Undefined: all keys are. */
+  /** Returns true if the client may see the key. If it is undefined, all keys are shown. */
   readonly isShown?: ((key: Uint8Array) => boolean) | undefined
-  /** Keys are counted here, up to its own limit. The pairs are only the errors. */
+  /**
+   * If this is set, keys are counted here up to its own limit, instead of being returned. The reply's pairs then hold
+   * only errors.
+   */
   readonly count?: KeyCount | undefined
   readonly onSummarized?: ((scan: SummarizedScan) => void) | undefined
 }
 
-/** A finished scan that has used blocks. The view is valid only during the call. */
+/** A finished scan that has used summary blocks. The view is valid only during the callback that receives it. */
 export interface SummarizedScan {
   readonly view: ReadView
   readonly read: MvccRead
@@ -76,11 +85,11 @@ export interface SummarizedScan {
 
 interface RowsRead {
   seen: number
-  /** The keys that these rows belong to. */
+  /** The number of distinct keys among the rows that were read. */
   keys: number
-  /** The read stopped in a key with many versions. */
+  /** True if the read stopped within a key that has many versions. */
   isCut: boolean
-  /** The read stopped because the reply has enough bytes for one slice. */
+  /** True if the read stopped because the reply has enough bytes for one slice. */
   isPaused: boolean
 }
 const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, isCut: false, isPaused: false }
@@ -90,29 +99,32 @@ export class ScanWalk implements Walk {
   private readonly read: MvccRead
   private readonly options: ScanOptions
   private readonly reply: ReplyPairs
-  /** `latestTs` as a versioned key ends with it. */
+  /** The timestamp `latestTs`, encoded like the suffix of a versioned key, for comparing with rows. */
   private readonly latest = new RowCursor()
   private rowsRead = 0
   private readonly range: KeyRange
-  /** A count that needs nothing but the number of live keys. */
+  /** The count, if it needs nothing but the number of live keys (see `isPlain`). */
   private readonly plainCount: KeyCount | undefined
-  /** No key is hidden from the client or left out of a sample, and no newer version is an error. */
+  /** True if the scan has no key filter and no sampling, and does not treat a newer version as an error. */
   private readonly isPlain: boolean
   private readonly sampleStep: number
-  /** The live keys that were found, in the sample or not. */
+  /** The number of live keys that were found, including keys outside the sample. */
   private liveKeys = 0
-  /** The last row of the key whose versions are being read, if `hasCurrent`. */
+  /** The last row that was read of the current key. It is valid only if `hasCurrent` is true. */
   private readonly current = new RowCursor()
   private hasCurrent = false
-  /** The newest of these versions that the read may see. It is undefined or `found`. */
+  /** The newest version of the current key that the read may see. It is either undefined or the cursor `found`. */
   private visible: RowCursor | undefined
   private readonly found = new RowCursor()
-  /** The key has a version that is too new for the read. */
+  /** True if the current key has a version that is too new for the read. */
   private hasNewer = false
   private versions = 0
-  /** The most rows of the next read. */
+  /** The maximum number of rows for the next read from the engine. */
   private rows: number
-  /** The keys in a row that were passed by a seek, and their number at which the walk counts versions again. */
+  /**
+   * The number of consecutive keys that were skipped with a seek. When it reaches `countAt`, the walk probes the number
+   * of versions again.
+   */
   private seeks = 0
   private countAt = 0
   private readonly blocks: BlockCursor
@@ -124,7 +136,8 @@ export class ScanWalk implements Walk {
     this.reply = reply
     this.latest.setKey(appendTimestamp(EMPTY, latestTs(read)))
     this.range = range
-    // A key is finished by the row after it, and a read of `seekRows` would be taken for a seek.
+    // Read a few more rows than the limit. A key is only known to be complete when the next row is seen, and a read of
+    // just `seekRows` rows would be mistaken for seeking.
     this.rows = (options.count?.limit ?? options.limit) + seekRows
     this.over = options.limit === 0 && options.count === undefined
     this.locks = new LockCursor(range, read, options.reverse)
@@ -143,13 +156,14 @@ export class ScanWalk implements Walk {
 
   step(view: ReadView, entries: number): number {
     let seen = 0
-    // Each step copies its pairs, and a page of several steps is copied again. So a step does all the reads that it may.
+    // Do as many reads in this step as allowed, because each step copies its pairs, and a page that takes several steps
+    // is copied a second time.
     do {
       seen += Math.max(this.advance(view, entries - seen), 1)
       if (!this.reply.readValues(view)) this.over = true
     } while (!this.over && seen < entries && !this.reply.budget.isSliceFull)
     if (!this.reply.endStep(view)) this.over = true
-    // The engine may overwrite the record before the next step.
+    // Copy the record, because the engine may overwrite its buffer before the next step.
     this.visible?.setValue(new Uint8Array(this.visible.value()))
     const { blocks, options, over, range, read, reply } = this
     blocks.endStep(over)
@@ -163,11 +177,12 @@ export class ScanWalk implements Walk {
   private advance(view: ReadView, entries: number): number {
     const { blocks, options } = this
     const reader = new MvccReader(view)
-    // The first step has the latest state, whose locks are in memory.
+    // Load the locks in the first step. It reads the engine's latest state, whose locks are in memory.
     this.locks.preload(reader)
     const left = options.count?.left ?? options.limit - this.reply.count
     const wanted = Math.min(left * this.sampleStep, entries, lookupsMax)
-    // A count cannot add a block while keys before it wait.
+    // A count takes one listed key at a time, because it cannot add a whole block while earlier keys still await their
+    // lookup.
     let seen = blocks.advance(view, this.plainCount === undefined ? wanted : 1, entries)
     if (blocks.keys.length > 0) seen += this.lookUp(reader, blocks.keys.splice(0, wanted).map(bytesOfName))
     else if (blocks.stretch !== undefined) seen += this.readStretch(reader, blocks.stretch, entries)
@@ -243,7 +258,7 @@ export class ScanWalk implements Walk {
     return read
   }
 
-  /** Versions of a key come newest first, in a reverse scan oldest first. */
+  /** Examines one version of the current key. Versions come newest first, or oldest first in a reverse scan. */
   private look(row: RowCursor): void {
     if (this.visible !== undefined && !this.options.reverse) return
     if (isNewerThan(row, this.latest)) this.hasNewer = true
@@ -276,7 +291,9 @@ export class ScanWalk implements Walk {
     this.finishKey(reader)
   }
 
-  /** Adds the pair of the current key and those of locked keys before it. False: the scan is over. */
+  /**
+   * Adds the pair of the current key, after the pairs of any locked keys before it. Returns false if the scan is over.
+   */
   private finishKey(reader: MvccReader): boolean {
     const { current, hasNewer, visible } = this
     if (!this.hasCurrent) return true
@@ -285,7 +302,7 @@ export class ScanWalk implements Walk {
     this.visible = undefined
     this.hasNewer = false
     this.versions = 0
-    // The common case, in which nothing needs the key as an array.
+    // Take a fast path in the common case, in which the key need not be copied into an array.
     const mayCut = this.plainCount !== undefined && this.rowsRead >= countRowsMax
     if (this.isPlain && !mayCut && this.locks.isClearUpTo(current))
       return visible === undefined || !isPutAt(visible) || this.addPut(reader.view, visible)
@@ -296,7 +313,7 @@ export class ScanWalk implements Walk {
     const { count, isShown } = this.options
     if (!this.addKey(reader, stored, visible)) return false
     if (count === undefined || this.rowsRead < countRowsMax) return true
-    // The reply must not name a key that is hidden from the client.
+    // Do not stop at a key that is hidden from the client, because the reply would reveal that key.
     if (isShown?.(keyOf(stored).user) === false) return true
     count.cut(stored)
     return this.goesOnIf(false)
@@ -322,7 +339,7 @@ export class ScanWalk implements Walk {
     })
   }
 
-  /** Call it once for each live key. True if the key is not in the sample. */
+  /** Returns true if the next live key is outside the sample. Call this exactly once for each live key. */
   private skipsLiveKey(): boolean {
     return this.liveKeys++ % this.sampleStep !== 0
   }
@@ -333,7 +350,10 @@ export class ScanWalk implements Walk {
     return this.hasRoom(keyOnly ? this.reply.addKey(put) : this.reply.addPut(view, put))
   }
 
-  /** Adds the locked keys before `until`, or all that are left. */
+  /**
+   * Adds the locked keys before `until`, or all remaining locked keys if it is undefined. Returns false if the scan is
+   * over.
+   */
   private addLocked(reader: MvccReader, until: Uint8Array | undefined): boolean {
     for (;;) {
       const locked = this.locks.peek(reader, until)
@@ -367,7 +387,7 @@ export class ScanWalk implements Walk {
       const addError = (one: kvrpcpb.KeyError) => this.reply.add(kvrpcpb.KvPair.create({ error: one }))
       if (count === undefined) return this.hasRoom(addError(error))
       addError(error)
-      // The client can clear the next locks at the same time.
+      // Report the other loaded locks too, so that the client can resolve them together.
       for (const { key, lock } of this.locks.ahead) {
         if (isShown?.(key.user) !== false) orKeyError<unknown>(() => checkCommitted(key, lock, this.read), addError)
       }
@@ -382,7 +402,10 @@ export class ScanWalk implements Walk {
     return this.hasRoom(this.reply.add({ error: undefined, key: user, value, commitTs: 0n }))
   }
 
-  /** After a pair. `fits`: the reply is neither too large nor full. */
+  /**
+   * Returns true if the scan continues after a pair was added. `fits` is false if the reply is too large or its page is
+   * full.
+   */
   private hasRoom(fits: boolean): boolean {
     return this.goesOnIf(fits && this.reply.count < this.options.limit)
   }

@@ -1,25 +1,25 @@
 /**
- * The pessimistic locks of several transactions on one key. Each of them keeps the others from changing the key, and none
- * keeps the others from locking it in the same way. TiDB checks foreign keys with them.
+ * The shared pessimistic locks of several transactions on one key. Each lock prevents other transactions from changing
+ * the key, but not from taking a shared lock too. TiDB uses shared locks to check foreign keys.
  *
  *   free ──shared lock──▶ shared ──more transactions──▶ shared ──exclusive request──▶ closed ──last one ends──▶ free
  *
- * A closed key accepts no further transactions, so that the exclusive request is not starved. Shared locks are never on a
- * transaction's primary key, hold no values, and do not stop reads.
+ * A closed key accepts no further transactions, so that the exclusive request is not starved. Shared locks are never on
+ * a transaction's primary key, hold no values, and do not block reads.
  *
- * Bytes as in TiKV (`SharedLocks` in `components/txn_types/src/lock.rs`).
+ * The encoding is TiKV's (`SharedLocks` in `components/txn_types/src/lock.rs`).
  */
 import { EMPTY, kvrpcpb, Reader } from "@reefkv/wire"
 import { decodeLock, encodeLock, type LockRecord, lockInfoOf } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import { RecordWriter, readByte, readLetter, readSized, unknownLetter } from "./recordBytes.ts"
 
-/** Transactions that share one key. A further one waits, as if the key were closed. */
+/** The maximum number of transactions that share one key. Further transactions wait, as if the key were closed. */
 export const sharersMax = 256
 
 export interface SharedLocks {
   readonly type: "shared"
-  /** One for each transaction, of type "pessimistic" or "lock". */
+  /** One lock for each transaction, of type "pessimistic" or "lock". */
   readonly locks: ReadonlyArray<LockRecord>
   readonly isClosed: boolean
 }
@@ -34,7 +34,7 @@ export const noSharedLocks: SharedLocks = { type: "shared", locks: [], isClosed:
 
 export const acceptsSharer = ({ isClosed, locks }: SharedLocks): boolean => !isClosed && locks.length < sharersMax
 
-/** `lock` takes the place of an earlier one of its transaction. */
+/** Adds `lock`, and replaces any earlier lock of the same transaction. */
 export const withLock = (shared: SharedLocks, lock: LockRecord): SharedLocks => {
   const { locks } = withoutLock(shared, lock.startTs)
   return { ...shared, locks: [...locks, lock] }
@@ -61,7 +61,7 @@ export const encodeSharedLocks = ({ isClosed, locks }: SharedLocks): Uint8Array 
   return out.finish()
 }
 
-/** Throws WireError for bytes that are no lock. */
+/** Decodes an exclusive lock or a set of shared locks. Throws WireError if the bytes are invalid. */
 export const decodeStoredLock = (bytes: Uint8Array): StoredLock => {
   if (bytes[0] !== letter.charCodeAt(0)) return decodeLock(bytes)
   const reader = new Reader(bytes)
@@ -77,7 +77,10 @@ export const decodeStoredLock = (bytes: Uint8Array): StoredLock => {
   return { type: "shared", locks, isClosed }
 }
 
-/** Clients look into the list; the other fields say nothing. */
+/**
+ * Describes shared locks for a client. The details are in `sharedLockInfos`, and the top-level fields identify no
+ * transaction.
+ */
 export const sharedLockInfoOf = (key: MvccKey, { locks }: SharedLocks): kvrpcpb.LockInfo =>
   kvrpcpb.LockInfo.create({
     key: key.user,

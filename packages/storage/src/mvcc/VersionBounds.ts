@@ -1,36 +1,45 @@
 /**
- * For each key a timestamp that none of its versions exceeds. A transaction that began after it need not search the engine for a
- * conflict, which is most of the work of a prewrite.
+ * Keeps an upper bound for the version timestamps of each key. A transaction that began after a key's bound need not
+ * search the engine for a conflict, which is most of the work of a prewrite.
  *
- * Only the leader of a region writes versions, and it latches their keys. So a version was either written before this store's
- * leadership, and then lies below the region's floor (CommitTimestamps.ts), or it has passed through `onWrites`. Keys share
- * their bounds by a hash, so a bound can be too high. That costs only the search.
+ * Only the leader of a region writes versions, and it latches their keys. So a version was either written before this
+ * store became the leader, and then lies below the region's floor (CommitTimestamps.ts), or it has passed through
+ * `onWrites`. Keys with the same hash share a bound, so a bound can be too high, which only costs the search.
  */
 import type { WriteCommand } from "@reefkv/core"
 import { hashOf } from "@reefkv/engine/internal"
 import { TIMESTAMP_BYTES, timestampOf } from "@reefkv/wire"
 import { haveSameTimestamp } from "./MvccKey.ts"
 
-/** The table takes 512 KiB. While 10,000 other keys are written, about a seventh of a transaction's keys lose their bound. */
+/**
+ * The table has 2^16 slots, and takes 512 KiB. If 10,000 other keys are written during a transaction, hash collisions
+ * force a search for about a seventh of its keys.
+ */
 const slotBits = 16
 
-/** The high bits of this hash depend on all bytes. */
+/** Returns the slot of a key. It uses the high bits of the hash, which depend on all bytes. */
 const slotOf = (key: Uint8Array, length: number): number => hashOf(key, length) >>> (32 - slotBits)
 
-/** What a command knows about the versions of its region. Its keys are latched, and in memcomparable form. */
+/**
+ * The version bounds as seen by a command on one region. The keys that the command passes must be latched, and in
+ * memcomparable form.
+ */
 export interface RegionBounds {
-  /** The key has no version at `ts` or later. False: it may have one. */
+  /** Returns true if the key certainly has no version at `ts` or later. */
   readonly isBefore: (key: Uint8Array, ts: bigint) => boolean
-  /** No key of the region, latched or not, has a version after `ts`. False: one may have. */
+  /** Returns true if certainly no key of the region, latched or not, has a version after `ts`. */
   readonly hasNoneAfter: (ts: bigint) => boolean
 }
 
 export class VersionBounds {
   private slots: BigUint64Array | undefined
-  /** The highest of all slots. A transaction that began after it needs no hash. */
+  /** The highest bound of all slots. For a transaction that began after it, no key needs to be hashed. */
   private highest = 0n
 
-  /** `floor` is undefined if the store knows nothing about the versions of earlier leaders. */
+  /**
+   * Returns the bounds for a region whose versions from earlier leaders are at or below `floor`. If `floor` is
+   * undefined, nothing is known.
+   */
   above(floor: bigint | undefined): RegionBounds {
     const isKnown = (ts: bigint): boolean => floor !== undefined && floor < ts
     return {
@@ -39,7 +48,7 @@ export class VersionBounds {
     }
   }
 
-  /** To be called for all writes before they are proposed. It does not matter whether they fail. */
+  /** Raises the bounds. Call this for all writes before they are proposed. It does no harm if they fail afterwards. */
   onWrites(writes: ReadonlyArray<WriteCommand>): void {
     let previous: Uint8Array | undefined
     let ts = 0n

@@ -1,12 +1,13 @@
 /**
- * How a transaction ended on a key, in the write family at its commit timestamp; a rollback is at the start timestamp.
+ * A write record says how a transaction ended on a key. It is stored in the `write` column family at the commit
+ * timestamp, or at the start timestamp for a rollback.
  *
- * The rollback of one transaction and the commit of another can fall on the same timestamp, since commit timestamps of
- * async commit are calculated. Then there is one record, the commit with `hasOverlappedRollback`.
+ * The rollback of one transaction and the commit of another can fall on the same timestamp, because async commit
+ * calculates its commit timestamps. Then there is one record: the commit, with `hasOverlappedRollback`.
  *
- * Bytes as in TiKV (`components/txn_types/src/write.rs`), without its optional fields. TiKV's "GC fence" is one of them: it
- * protects a record that is written again after another replica has collected it. Here garbage is collected through the
- * log, the same on every replica.
+ * The encoding is TiKV's (`components/txn_types/src/write.rs`), without its optional fields. One of those is the "GC
+ * fence", which protects a record that is written again after another replica has collected it. ReefKV does not need
+ * the fence, because it collects garbage through the Raft log, identically on every replica.
  */
 import type { RowCursor } from "@reefkv/engine/internal"
 import { Reader, Writer } from "@reefkv/wire"
@@ -18,7 +19,7 @@ export type WriteType = "put" | "delete" | "lock" | "rollback"
 export interface WriteRecord {
   readonly type: WriteType
   readonly startTs: bigint
-  /** A longer value is in the default family at `startTs`. */
+  /** The value, if it is short. A longer value is stored in the `default` column family at `startTs`. */
   readonly shortValue?: Uint8Array | undefined
   readonly hasOverlappedRollback?: boolean
 }
@@ -38,7 +39,7 @@ export const isStoredDelete = (bytes: Uint8Array): boolean => bytes[0] === delet
 
 const protectedMark = Uint8Array.of("p".charCodeAt(0))
 
-/** A protected rollback stays when a newer rollback replaces older ones. */
+/** Creates a rollback record. A protected record is kept when a newer rollback replaces older rollback records. */
 export const rollbackRecord = (startTs: bigint, isProtected: boolean): WriteRecord => ({
   type: "rollback",
   startTs,
@@ -53,10 +54,16 @@ export const isChange = ({ type }: WriteRecord): boolean => type === "put" || ty
 
 const [valueLetter, overlapLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
 
-/** The type and start timestamp of the last record, with their bytes. Most records of a commit begin alike. */
+/**
+ * Caches the encoded type and start timestamp of the last record, because most records of a commit begin with the same
+ * bytes.
+ */
 let last: { readonly type: WriteType; readonly startTs: bigint; readonly head: Uint8Array } | undefined
 
-/** It writes from the end, and a letter is its own variable-length integer. */
+/**
+ * Encodes the head of a record. A Writer writes backwards, so the type letter is written last. An ASCII letter encodes
+ * as itself in a varint.
+ */
 const headWriter = new Writer()
 
 const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
@@ -69,7 +76,7 @@ const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
   return last.head
 }
 
-/** The result must not be changed, because equal records can share it. */
+/** Encodes a write record. The result must not be changed, because equal records can share it. */
 export const encodeWrite = ({ hasOverlappedRollback, shortValue, startTs, type }: WriteRecord): Uint8Array => {
   const head = headOf(type, startTs)
   if (shortValue === undefined && !hasOverlappedRollback) return head
@@ -85,7 +92,7 @@ export const encodeWrite = ({ hasOverlappedRollback, shortValue, startTs, type }
   return record
 }
 
-/** Throws WireError for bytes that are no write record. */
+/** Decodes a write record. Throws WireError if the bytes are invalid. */
 export const decodeWrite = (bytes: Uint8Array): WriteRecord => {
   const reader = new Reader(bytes)
   const letter = readLetter(reader)
@@ -107,8 +114,8 @@ const [shortValueLetter, rollbackLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)
 const varintBytesMax = 10
 
 /**
- * Where the short value of the record at a cursor begins, or -1 if it has none. The byte before the value is its length. Throws the
- * same errors as `decodeWrite`.
+ * Returns the offset of the short value in the record at the cursor, or -1 if the record has none. The byte before the
+ * value is its length. Throws the same errors as `decodeWrite`.
  */
 export const shortValueStart = (row: RowCursor): number => {
   const { valueEnd, valueStart, values } = row
@@ -127,7 +134,7 @@ export const shortValueStart = (row: RowCursor): number => {
   return start
 }
 
-/** Writes the start timestamp of the valid record at `start` in the form with which a versioned key ends. */
+/** Copies the start timestamp of the valid record at `start` to `out`, encoded like the suffix of a versioned key. */
 export const putStartTs = (record: Uint8Array, start: number, out: Uint8Array, outStart: number): void => {
   let low = 0
   let high = 0

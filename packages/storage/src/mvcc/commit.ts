@@ -3,7 +3,7 @@ import { aborted, commitTsExpired, txnLockNotFound } from "./KeyFailure.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccTxn } from "./MvccTxn.ts"
 
-/** A key that this transaction has already committed is left as it is. Throws KeyFailure. */
+/** Commits one key. Does nothing if this transaction has already committed the key. Throws KeyFailure. */
 export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void => {
   const { reader, startTs } = txn
   const lock = txn.lock(key)
@@ -12,9 +12,11 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
     throw txnLockNotFound(key, startTs)
   }
   if (commitTs < lock.minCommitTs) throw commitTsExpired(key, lock, commitTs)
-  // A pessimistic lock that was never prewritten is a leftover of a retried statement. It only has to go.
+  // A pessimistic lock that was never prewritten is left over from a retried statement. It is removed without a write
+  // record.
   if (lock.type !== "pessimistic") {
-    // Later requests of the transaction would not find such a commit, and could delete its long value. TiKV accepts it in ResolveLock.
+    // Refuse to commit a long value at or before the start timestamp, although TiKV accepts that in ResolveLock. Later
+    // requests of the transaction would not find such a commit record, and could delete its value.
     const hasLongValue = lock.type === "put" && lock.shortValue === undefined
     if (hasLongValue && commitTs <= startTs)
       throw aborted(`transaction ${startTs} cannot have committed at ${commitTs}, before its start`)

@@ -1,4 +1,4 @@
-/** All that a store has of a key: its lock, its write records and its values. For people who look for the cause of an error. */
+/** Lists everything that a store holds for a key, for debugging: its lock, its write records and its values. */
 import { appendTimestamp, EMPTY, kvrpcpb, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import { opOf } from "./LockRecord.ts"
@@ -16,7 +16,7 @@ const ops: Readonly<Record<WriteType, kvrpcpb.Op>> = {
   rollback: Op.Rollback
 }
 
-/** The newest records first. Undefined if they do not fit in the reply. */
+/** Describes a key, with its newest records first. Returns undefined if they do not fit in the reply. */
 export const describeKey = (reader: MvccReader, key: MvccKey, budget: ReplyBudget): kvrpcpb.MvccInfo | undefined => {
   const writes: Array<kvrpcpb.MvccWrite> = []
   const values: Array<kvrpcpb.MvccValue> = []
@@ -45,7 +45,7 @@ export const describeKey = (reader: MvccReader, key: MvccKey, budget: ReplyBudge
 }
 
 const describeLock = (lock: StoredLock): kvrpcpb.MvccLock =>
-  // The message has no place for the transactions that share a key.
+  // MvccLock has no field for the transactions that share a key, so only the lock type is reported.
   lock.type === "shared"
     ? MvccLock.create({ type: Op.SharedLock })
     : MvccLock.create({

@@ -19,10 +19,16 @@ import type { TxnMemory } from "./TxnMemory.ts"
 
 const { Op, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
 
-/** The size of the transaction is not known yet. The highest one keeps clients from resolving its locks key by key. */
+/**
+ * The `txnSize` of flushed locks. The real size is not known yet, and the maximum keeps clients from resolving the
+ * locks key by key.
+ */
 const unknownTxnSize = 2n ** 64n - 1n
 
-/** The errors for the reply. With an error nothing is written, and the client sends the whole request again. */
+/**
+ * Flushes the mutations, and returns the lock errors for the reply. If there is an error, nothing is written, and the
+ * client sends the whole request again.
+ */
 export const flush = (
   txn: MvccTxn,
   request: kvrpcpb.FlushRequest,
@@ -38,13 +44,13 @@ export const flush = (
     } catch (failure) {
       if (!(failure instanceof KeyFailure)) throw failure
       if (failure.kind === "assertion") {
-        // Any other error says more about the cause.
+        // Report a failed assertion only at the end, because any other error says more about the cause.
         assertion ??= failure
         continue
       }
       if (failure.kind !== "locked" && failure.kind !== "conflict") throw failure
       if (txn.reader.outcome(key, txn.startTs).type === "committed") {
-        // The transaction has committed, and this request arrived again.
+        // This is a duplicate of a request whose transaction has already committed.
         txn.writes.length = 0
         return []
       }
@@ -81,7 +87,7 @@ const flushKey = (
   }
   const checked = { txn, request: { assertionLevel: request.assertionLevel, forUpdateTs: 0n, primaryLock: primary } }
   const newest = checkVersions(checked, key, mutation, Action.SKIP_PESSIMISTIC_CHECK)
-  // Later assertions are about the transaction's own earlier changes.
+  // Check the assertion only on the key's first flush. Later assertions refer to the transaction's own earlier changes.
   if (existing === undefined) {
     checkAssertion(checked, key, mutation, Action.SKIP_PESSIMISTIC_CHECK, newest, true)
   }
@@ -112,7 +118,10 @@ const lockTypeOf = (op: kvrpcpb.Op): Exclude<LockType, "pessimistic" | "lock"> |
   throw aborted(`flush does not support mutations of type ${op}`)
 }
 
-/** What the transaction has flushed for the key: a value, or an empty one for a deletion. Undefined if it has flushed nothing. */
+/**
+ * Returns the value that the transaction has flushed for the key, which is empty for a deletion. Returns undefined if
+ * it has flushed nothing.
+ */
 export const readFlushed = (txn: MvccTxn, key: MvccKey): Uint8Array | undefined => {
   const lock = txn.reader.lock(key)
   if (lock === undefined || lock.startTs !== txn.startTs) return undefined

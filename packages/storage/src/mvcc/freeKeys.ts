@@ -6,14 +6,15 @@ import { isStoredDelete } from "./WriteRecord.ts"
 
 const { Assertion, Op } = kvrpcpb
 
-/** A request with fewer mutations checks each insert by itself. */
+/** The minimum number of mutations for a batched check. In a smaller request, each insert is checked separately. */
 export const checkedTogetherMin = 16
 /** The most keys in one call of the engine. */
 const seeksMax = 512
 
 /**
- * Returns 1 at the index of each insert whose key has no version, or whose newest version is a delete from before the start of
- * the transaction. Such an insert passes all checks of versions. A 0 says nothing, and the caller must check that key itself.
+ * Returns an array with a 1 at the index of each insert whose key has no version, or whose newest version is a delete
+ * from before the start of the transaction. Such an insert needs no further check of versions. For a 0, the caller must
+ * check the key itself.
  */
 export const freeKeys = (
   { reader: { view }, startTs }: MvccTxn,

@@ -1,14 +1,14 @@
 /**
- * Which versions of a key are garbage when no read is below a safe point:
+ * Finds the versions that are garbage once no read is below a safe point:
  *
  *   safe point 100      put@120  put@90  rollback@80  delete@70  put@60
- *                       keep     keep    garbage      garbage    garbage       reads at 100 and above find put@90
+ *                       keep     keep    garbage      garbage    garbage       reads at 100 find put@90
  *
  *                       put@120  delete@90  put@60
- *                       keep     garbage    garbage                            they find nothing, as before
+ *                       keep     garbage    garbage                            reads at 100 find nothing, as before
  *
- * Locks of transactions below the safe point must be gone before: the record of a primary key can be garbage, and it is what
- * decides about the other locks.
+ * The locks of transactions below the safe point must be resolved first. Resolving a lock needs the record of the
+ * transaction's primary key, and that record can be garbage.
  */
 
 import type { SafePoint, WriteCommand } from "@reefkv/core"
@@ -28,10 +28,10 @@ import type { SafePoints } from "./SafePoints.ts"
 import { areOfOneKey, isPutAt, storedIn } from "./versionRows.ts"
 import { decodeWrite, isChange, type WriteRecord } from "./WriteRecord.ts"
 
-/** After so many versions of a key above the safe point, a seek skips the others. */
+/** After this many versions of a key above the safe point, the walk seeks past the remaining newer versions. */
 const newerMax = 32
 
-/** Looks at the versions of one key, the newest first. */
+/** Classifies the versions of one key, which it must receive newest first. */
 class VersionSieve {
   readonly safePoint: bigint
   private isVisibleFound = false
@@ -40,10 +40,14 @@ class VersionSieve {
     this.safePoint = safePoint
   }
 
-  /** `last`: garbage that hides older versions, so it must stay until they are deleted. */
+  /**
+   * Classifies the next version. "last" is a delete that is garbage but hides older versions, so it must be deleted
+   * after them.
+   */
   judge(commitTs: bigint, write: WriteRecord): "keep" | "garbage" | "last" {
     if (commitTs > this.safePoint) return "keep"
-    // A transaction that began at the safe point may still prewrite, and only this record refuses that.
+    // Keep a rollback at exactly the safe point. Its transaction may still send a prewrite, which only this record
+    // blocks.
     if (write.type === "rollback" && commitTs === this.safePoint) return "keep"
     if (this.isVisibleFound || !isChange(write)) return "garbage"
     this.isVisibleFound = true
@@ -55,31 +59,35 @@ interface KeyWalk {
   readonly stored: Uint8Array
   readonly scope: number
   readonly sieve: VersionSieve
-  /** How many versions were above the safe point, and the oldest put among them. */
+  /** The number of versions above the safe point. `newerPutTs` is the timestamp of the oldest put among them. */
   newer: number
   newerPutTs: bigint | undefined
-  /** The record that the sieve calls `last`. */
+  /** The versioned key of the delete record that must be deleted last. */
   last: Uint8Array | undefined
 }
 
 /** The deletes of one proposal. */
 export interface GarbageBatch {
-  /** In stored form. */
+  /** The keys to latch, in stored form. */
   readonly keys: Array<Uint8Array>
   readonly writes: Array<WriteCommand>
-  /** Records that were read, and those of them that are garbage. */
+  /** The number of records that were read. `garbage` counts those that are deleted. */
   records: number
   garbage: number
   bytes: number
 }
 
 /**
- * Finds the garbage of a range in steps, which can end between two versions of a key. The writes of a step must be applied before
- * those of the next one; if they fail, the walk cannot go on. Garbage stays garbage, so the steps may see different states.
+ * Finds the garbage of a range in steps. A step can end between two versions of a key. The writes of a step must be
+ * applied before the writes of the next step, and the walk cannot continue if they fail. The steps may see different
+ * states of the region, because garbage never becomes live again.
  */
 export class GarbageWalk {
   over = false
-  /** By scope of safe points: the lowest one at which a record that was kept becomes garbage. */
+  /**
+   * The lowest safe point at which a kept record becomes garbage, indexed by the scope of the safe point
+   * (`SafePoints.scopeOf`).
+   */
   readonly due = new Map<number, bigint>()
   private readonly points: SafePoints
   private readonly end: Uint8Array
@@ -92,18 +100,22 @@ export class GarbageWalk {
     this.points = points
   }
 
-  /** Where a new walk must begin to find what this one has not reached. */
+  /** The key at which a new walk must begin to continue this walk. */
   get position(): Uint8Array {
     return this.key?.stored ?? this.start
   }
 
-  /** With `onDamage`, the walk reports corrupt records and leaves them out. Otherwise it throws. */
+  /**
+   * Finds the next batch of garbage. If `onDamage` is given, corrupt records are reported to it and skipped. Otherwise
+   * they cause an exception.
+   */
   step(view: ReadView, entries: number, bytesMax: number, onDamage?: (error: EngineError) => void): GarbageBatch {
     const batch: GarbageBatch = { keys: [], writes: [], records: 0, garbage: 0, bytes: 0 }
     const hasRoom = () => batch.records < entries && batch.bytes < bytesMax
     while (!this.over && hasRoom()) {
       let next: Uint8Array | undefined
-      // Most keys have a single put, which is never garbage. So a key's first put is visited only if the next row needs that.
+      // Most keys have a single put, which is never garbage. So a key's first put is only examined if the next row
+      // belongs to the same key.
       const put = new RowCursor()
       let hasPut = false
       try {
@@ -126,7 +138,7 @@ export class GarbageWalk {
         if (onDamage === undefined || !isCorruption(error)) throw error
         onDamage(error)
         batch.records++
-        // The key's delete must stay, because it may hide versions that were not read.
+        // Forget the key without deleting its delete record, which may hide versions that could not be read.
         this.key = undefined
         next = error.key && afterVersions(error.key)
       }
@@ -139,13 +151,13 @@ export class GarbageWalk {
     return batch
   }
 
-  /** True if `row` is of another key than the current one, which has nothing left to delete. */
+  /** Returns true if `row` belongs to a new key, and the current key has no delete record left to remove. */
   private mayForgetKeyAt(row: RowCursor): boolean {
     const { key } = this
     return key === undefined || (key.last === undefined && !isVersionOf(key.stored, row.key()))
   }
 
-  /** Returns where to go on, if that is not the next record. */
+  /** Processes one write record. Returns the key to seek to, or undefined to continue with the next record. */
   private visit(versioned: Uint8Array, bytes: Uint8Array, batch: GarbageBatch): Uint8Array | undefined {
     if (versioned.length <= TIMESTAMP_BYTES) return undefined
     if (this.key === undefined || !isVersionOf(this.key.stored, versioned)) {
@@ -201,7 +213,10 @@ export class GarbageWalk {
     if (known === undefined || ts < known) this.due.set(scope, ts)
   }
 
-  /** Every replica that applies the deletes learns which reads it must refuse. */
+  /**
+   * Attaches the safe points to the first delete, so that every replica that applies the deletes learns which reads it
+   * must refuse.
+   */
   private addSafePoints({ keys, writes }: GarbageBatch): void {
     const [first] = writes
     if (first?.type !== "delete") return
@@ -217,7 +232,10 @@ const isVersionedPut = (row: RowCursor): boolean =>
 const afterVersions = (versioned: Uint8Array): Uint8Array =>
   nextKey(versioned.length <= TIMESTAMP_BYTES ? versioned : appendTimestamp(storedIn(versioned), 0n))
 
-/** With API V1 raw clients can write to every column family. What is no record of a transaction is left alone. */
+/**
+ * Decodes bytes, or returns undefined if they are invalid. With API V1, raw clients can write to every column family,
+ * and data that is not a transactional record must be left alone.
+ */
 export const orUndefined = <A>(decode: (bytes: Uint8Array) => A, bytes: Uint8Array): A | undefined => {
   try {
     return decode(bytes)

@@ -16,10 +16,10 @@ import { acceptsSharer } from "./SharedLocks.ts"
 import type { TxnMemory } from "./TxnMemory.ts"
 
 export interface LockedKey {
-  /** Undefined for a key that does not exist, and if the value was not asked for. */
+  /** The key's value. It is undefined if the key does not exist, or if the value was not requested. */
   readonly value: Uint8Array | undefined
   readonly exists: boolean
-  /** The commit timestamp of a version after `forUpdateTs`; 0n without conflict. */
+  /** The commit timestamp of a version newer than `forUpdateTs`, or 0n if there is none. */
   readonly conflictTs: bigint
 }
 
@@ -51,7 +51,10 @@ export const lockPessimistically = (
 export const isForceLock = ({ wakeUpMode }: kvrpcpb.PessimisticLockRequest): boolean =>
   wakeUpMode === kvrpcpb.PessimisticLockWakeUpMode.WakeUpModeForceLock
 
-/** The transaction's own lock on the key. Throws KeyFailure if the locks of others exclude the request. */
+/**
+ * Returns the transaction's own lock on the key, if any. Throws KeyFailure if the locks of other transactions block the
+ * request.
+ */
 const checkLocks = (txn: MvccTxn, key: MvccKey, isShared: boolean): LockRecord | undefined => {
   const stored = txn.storedLock(key)
   if (stored?.type !== "shared") {
@@ -59,7 +62,7 @@ const checkLocks = (txn: MvccTxn, key: MvccKey, isShared: boolean): LockRecord |
     return stored
   }
   const own = txn.lock(key)
-  // Two transactions that both want to change what they share would wait for each other.
+  // Refuse to upgrade a shared lock, because two sharers that both upgrade would deadlock.
   if (own !== undefined && !isShared) throw aborted("a shared lock cannot become an exclusive one")
   if (own === undefined && (!isShared || !acceptsSharer(stored))) throw keyIsShared(key, stored)
   return own
@@ -103,8 +106,9 @@ const lockFree = (
 }
 
 /**
- * The newest version after `ts`, from `version` on, that is not the rollback of another transaction. TiKV reports a conflict for those
- * too. But they change nothing, and a rerun that locks its keys at its snapshot would lose to each writer that has given way to it.
+ * Starting at `version`, returns the newest version after `ts` that is not the rollback of another transaction. TiKV
+ * reports a conflict for such rollbacks too, although they change nothing. A retried transaction that locks its keys at
+ * its snapshot timestamp would then conflict with every writer that rolled back in its favour.
  */
 const firstCommit = (
   { reader, startTs }: MvccTxn,
@@ -119,7 +123,10 @@ const firstCommit = (
   return found !== undefined && found.commitTs > ts ? found : undefined
 }
 
-/** The request arrived again, or the transaction locks the key for another statement. */
+/**
+ * Handles a key that the transaction has already locked. Either the request is a duplicate, or a later statement locks
+ * the key again.
+ */
 const lockAgain = (
   txn: MvccTxn,
   request: kvrpcpb.PessimisticLockRequest,
@@ -160,7 +167,7 @@ const conflict = (
   version: Version
 ): KeyFailure => writeConflict(key, startTs, primaryLock, version, kvrpcpb.WriteConflict_Reason.PessimisticRetry)
 
-/** A lock request that arrives after the rollback of its transaction must not lock the key again. */
+/** Throws if the transaction was rolled back on this key, so that a delayed lock request cannot lock the key again. */
 const checkNotRolledBack = ({ reader, startTs }: MvccTxn, key: MvccKey): void => {
   const own = reader.newest(key, startTs)
   if (own?.commitTs === startTs && (own.write.type === "rollback" || own.write.hasOverlappedRollback)) {

@@ -41,9 +41,15 @@ export interface PrewriteOptions {
   readonly memory: TxnMemory
   /** The highest commit timestamp that can be calculated. With 0n the transaction falls back to two phases. */
   readonly commitTsMax: bigint
-  /** The client cannot fall back. A timestamp above `commitTsMax` is calculated too, and sets `MvccTxn.unconfirmedTs`. */
+  /**
+   * True if the client cannot fall back to two phases. A commit timestamp is then calculated even above `commitTsMax`,
+   * and sets `MvccTxn.unconfirmedTs`.
+   */
   readonly hasNoFallback?: boolean
-  /** No read of these keys has a pending timestamp. See AtomicWrites.ts. */
+  /**
+   * True if read timestamps that may be far in the future can be ignored, because those reads have not seen these keys.
+   * See AtomicWrites.ts.
+   */
   readonly ignoresPending?: boolean
   /** The key of each mutation, if the caller has converted them already. */
   readonly keys?: ReadonlyArray<MvccKey>
@@ -52,21 +58,21 @@ export interface PrewriteOptions {
 export type Prewritten = Pick<kvrpcpb.PrewriteResponse, "errors" | "minCommitTs" | "onePcCommitTs">
 
 interface KeyResult {
-  /** 0n: this key cannot be part of a transaction whose commit timestamp is calculated. */
+  /** The key's lowest commit timestamp, or 0n if this key forces the transaction into two phases. */
   readonly minCommitTs: bigint
 }
 
-/** The result for a mutation that adds a lock, or a version in a commit in one phase. */
+/** The result for a mutation that adds a lock or, in a one-phase commit, a version. */
 interface NewLock extends KeyResult {
   readonly key: MvccKey
   readonly type: Exclude<LockType, "pessimistic">
   readonly shortValue: Uint8Array | undefined
-  /** The lock that it replaces. */
+  /** The pessimistic lock that the new lock replaces, if any. */
   readonly pessimistic: LockRecord | undefined
 }
 
 interface Request extends PrewriteOptions {
-  /** A mutation with CheckNotExists gets a lock. See `listsCheckedKeys`. */
+  /** True if mutations with CheckNotExists get a lock too. See `listsCheckedKeys`. */
   readonly locksCheckedKeys: boolean
   calculatesCommitTs: boolean
   /** The lowest commit timestamp that can be calculated, unless a pessimistic lock demands a higher one. */
@@ -77,7 +83,7 @@ interface Request extends PrewriteOptions {
   readonly isPessimistic: boolean
   /** The result of `freeKeys`. */
   readonly free: Uint8Array | undefined
-  /** By the index of the mutation. A request can have thousands of constraints. */
+  /** The request's `forUpdateTsConstraints`, indexed by mutation. A map is used because there can be thousands. */
   readonly expectedForUpdateTs: ReadonlyMap<number, bigint> | undefined
 }
 
@@ -87,7 +93,10 @@ export interface Checked {
   readonly request: Pick<kvrpcpb.PrewriteRequest, "assertionLevel" | "forUpdateTs" | "primaryLock">
 }
 
-/** True if the request has a timestamp from the scheduler that shows `ts` to be in the past. See rule 4 in CommitTimestamps.ts. */
+/**
+ * Returns true if the request carries a timestamp from the scheduler that proves `ts` to be in the past. See rule 4 in
+ * CommitTimestamps.ts.
+ */
 const isNewerThan = ({ forUpdateTs, minCommitTs, reads, startVersion }: kvrpcpb.PrewriteRequest, ts: bigint): boolean =>
   ts <= startVersion || ts < minCommitTs || ts <= forUpdateTs || ts <= (reads?.checkTs ?? 0n)
 
@@ -95,11 +104,13 @@ const isNewerThan = ({ forUpdateTs, minCommitTs, reads, startVersion }: kvrpcpb.
 const rustTxnSize = 2n ** 64n - 1n
 
 /**
- * True if the transaction counts a key with CheckNotExists among its keys, as client-rust does. Without a lock on that
- * key, an acknowledged async commit would be rolled back. A commit in one phase needs a record there too. Otherwise a
- * later write of that key would make a repeated request report a conflict for a transaction that has committed.
+ * Returns true if the transaction lists its CheckNotExists keys as its primary key or as secondaries, as client-rust
+ * does. Such a key needs a lock, or an acknowledged async commit would be rolled back. In a one-phase commit it needs a
+ * write record. Otherwise a later write of that key would make a duplicate request report a conflict for a transaction
+ * that has committed.
  *
- * client-rust can omit the secondaries from a request without the primary key, and then only its `txnSize` shows this.
+ * client-rust can omit the secondaries from a request that lacks the primary key. Such a request is recognized by its
+ * `txnSize`.
  */
 const listsCheckedKeys = ({ mutations, primaryLock, secondaries, txnSize }: kvrpcpb.PrewriteRequest): boolean => {
   if (txnSize === rustTxnSize) return true
@@ -118,7 +129,8 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   const allowedTs = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
   const areReadsPast = isNewerThan(request, memory.givenTs) || (hasNoFallback && memory.givenTs <= memory.schedulerTs)
   const confirmedTsMax = areReadsPast ? allowedTs : 0n
-  // Also without a `commitTsMax`: a repeated request must learn what the first one has calculated.
+  // Start by calculating even if `commitTsMax` is 0n, because a duplicate request must return the timestamp that the
+  // first request calculated.
   let calculates = request.useAsyncCommit || request.tryOnePc
   const locks: Array<NewLock> = []
   const errors: Array<kvrpcpb.KeyError> = []
@@ -171,7 +183,8 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
       if (error.kind === "other") return fail(error)
       failure = error
     }
-    // The key may look like this because the transaction has committed, and this request arrived again.
+    // The failure or fallback may only mean that this request is a duplicate, and that its transaction has already
+    // committed.
     const outcome = txn.reader.outcome(key, txn.startTs)
     if (outcome.type === "committed") {
       txn.writes.length = 0
@@ -197,7 +210,8 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
       txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue })
       if (pessimistic !== undefined) txn.unlock(key)
     }
-    // The version shows it if an optimistic transaction arrives again.
+    // Only pessimistic transactions need to be remembered. A duplicate optimistic prewrite finds the committed version
+    // in its conflict check.
     if (isPessimistic) memory.onCommitted(txn.startTs)
   } else {
     for (const one of locks) txn.putLock(one.key, lockOf(r, one, calculates && request.useAsyncCommit))
@@ -205,7 +219,7 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
   return result()
 }
 
-/** Throws KeyFailure. */
+/** Prewrites one key. Throws KeyFailure. */
 const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index: number): KeyResult | NewLock => {
   const { isPessimistic, memory, request, txn } = r
   const { startTs } = txn
@@ -252,8 +266,9 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
 }
 
 /**
- * A long value is stored under the start timestamp, so two commits of one transaction would share it, and GC of the first would delete
- * it. Only the full check of an optimistic transaction excludes an earlier commit.
+ * Throws if the transaction has already committed a long value for this key. A long value is stored under the start
+ * timestamp, so two commits of one transaction would share it, and garbage collection of the first would delete it.
+ * This check is needed whenever the full conflict check of an optimistic transaction does not run.
  */
 const checkNotCommitted = ({ request, txn }: Request, key: MvccKey): void => {
   const { reader, startTs } = txn
@@ -262,7 +277,7 @@ const checkNotCommitted = ({ request, txn }: Request, key: MvccKey): void => {
   if (newest !== undefined) throw writeConflict(key, startTs, request.primaryLock, newest, Reason.Optimistic)
 }
 
-/** The lock on a key that the transaction wants for itself. Throws KeyFailure if others share it. */
+/** Returns the lock on a key that the transaction needs exclusively. Throws KeyFailure if the key has shared locks. */
 export const exclusiveLock = (txn: MvccTxn, key: MvccKey): LockRecord | undefined => {
   const stored = txn.storedLock(key)
   if (stored?.type === "shared") throw keyIsShared(key, stored)
@@ -313,8 +328,8 @@ const lockTypeOf = (op: kvrpcpb.Op): NewLock["type"] | undefined => {
 }
 
 /**
- * The key should have a pessimistic lock and has none: the lock was lost with a leader. If nothing was written since the
- * transaction started, no other transaction can have held it, and the prewrite continues.
+ * Checks a key whose pessimistic lock is missing, for example because it was lost in a leader change. If the key was
+ * not written since the transaction started, the lost lock did no harm, and the prewrite continues.
  */
 const checkUnchangedSinceStart = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation): void => {
   const { reader, startTs } = r.txn
@@ -323,13 +338,19 @@ const checkUnchangedSinceStart = (r: Request, key: MvccKey, mutation: kvrpcpb.Mu
   checkAssertion(r, key, mutation, Action.DO_PESSIMISTIC_CHECK, newest, true)
 }
 
-/** The key has no version since the start of the transaction, and an older one does not matter. */
+/**
+ * Returns true if the version bounds prove that the key was not written since the transaction started, and the mutation
+ * does not depend on older versions.
+ */
 const isUnchanged = ({ request, txn }: Request, key: MvccKey, { assertion, op }: kvrpcpb.Mutation): boolean =>
   (op === Op.Put || op === Op.Del) &&
   (assertion === Assertion.None || request.assertionLevel === AssertionLevel.Off) &&
   txn.bounds?.isBefore(key.stored, txn.startTs) === true
 
-/** Throws if another transaction has written the key since this one read it. Returns the newest version that counts. */
+/**
+ * Checks for write conflicts, and throws if another transaction has written the key since this transaction read it.
+ * Returns the newest version, not counting skipped rollbacks.
+ */
 export const checkVersions = (
   { request, txn }: Checked,
   key: MvccKey,
@@ -353,7 +374,7 @@ export const checkVersions = (
         throw conflict(version, Reason.LazyUniquenessCheck)
       }
       if (commitTs > forUpdateTs) {
-        // A rollback changed nothing.
+        // Skip another transaction's rollback, which changed nothing.
         if (write.type === "rollback") continue
         throw pessimisticLockLost(key, startTs)
       }
@@ -365,7 +386,10 @@ export const checkVersions = (
   return undefined
 }
 
-/** `newest` is the newest version, if `isLoaded`. */
+/**
+ * Checks the mutation's assertion about the key's existence. If `isLoaded` is true, `newest` is the key's newest
+ * version.
+ */
 export const checkAssertion = (
   r: Checked,
   key: MvccKey,
@@ -377,13 +401,13 @@ export const checkAssertion = (
   const { request, txn } = r
   const { assertion } = mutation
   if (assertion === Assertion.None || request.assertionLevel === AssertionLevel.Off) return
-  // Another read only for the assertion is too expensive for the level Fast.
+  // At the assertion level Fast, skip a check that would need an extra read.
   if (request.assertionLevel !== AssertionLevel.Strict && !isLoaded) return
   const isKnown = isLoaded && (newest === undefined || isChange(newest.write))
   const existing = isKnown ? newest : txn.reader.newestPut(key, newest?.commitTs)
   const exists = existing?.write.type === "put"
   if (exists === (assertion === Assertion.Exist)) return
-  // A rollback of this transaction can be the cause. It is the more helpful error.
+  // Check for a conflict first. This transaction's own rollback may be the cause, and that is the more helpful error.
   if (!isLoaded) checkVersions(r, key, mutation, action)
   throw assertionFailed(key, txn.startTs, assertion, existing)
 }

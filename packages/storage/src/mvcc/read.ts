@@ -12,8 +12,8 @@ export interface MvccRead {
   /** False for isolation level RC, which sees the newest committed value whatever is locked. */
   readonly checksLocks: boolean
   /**
-   * Isolation level RCCheckTS: the value must be the newest one, not only the newest at `ts`. The client guesses a timestamp
-   * with it, and saves the request for a current one if the guess is good enough.
+   * True for the isolation level RCCheckTS, at which a read fails if the key has a version newer than `ts`. The client
+   * can then reuse an old timestamp, and needs to request a new one only after such a failure.
    */
   readonly onlyNewest: boolean
   /** Transactions that are rolled back or will commit after `ts`. Their locks are ignored. */
@@ -30,8 +30,9 @@ const levels: ReadonlyArray<number> = [
 ]
 
 /**
- * Throws KeyFailure for an isolation level that is not supported. With `needCommitTs` the values in locks are not read, because a
- * lock does not have its transaction's commit timestamp.
+ * Builds the read options from a request's context. Throws KeyFailure for an unsupported isolation level. With
+ * `needCommitTs`, values are never taken from locks, because a lock does not contain its transaction's commit
+ * timestamp.
  */
 export const readOf = (context: kvrpcpb.Context | undefined, ts: bigint, needCommitTs = false): MvccRead => {
   const level = context?.isolationLevel ?? kvrpcpb.IsolationLevel.SI
@@ -56,8 +57,8 @@ export const blocksRead = (read: MvccRead, key: MvccKey, lock: LockRecord): bool
   if (lock.type === "lock" || lock.type === "pessimistic" || read.ignored.includes(lock.startTs)) return false
   if (read.onlyNewest) return true
   if (lock.startTs > read.ts || lock.minCommitTs > read.ts) return false
-  // A read of the newest version may return the value before the commit, because it has not happened yet. But only the
-  // lock of the primary key proves that: another key can still be locked after the commit.
+  // A read of the newest version can ignore the lock if the transaction has not committed yet. Only the primary lock of
+  // a two-phase commit proves that, because other keys can still be locked after the commit.
   const isBeforeCommit = equalBytes(key.user, lock.primary) && lock.secondaries === undefined
   return !(read.ts === TIMESTAMP_MAX && isBeforeCommit && !read.isReplicaRead)
 }
@@ -67,10 +68,10 @@ export interface FoundValue {
   readonly commitTs: bigint
 }
 
-/** The newest version of a key, as engines keep it for the next read (`ReadView.firstVersion`). */
+/** The decoded newest version of a key, which engines cache for the next read (`ReadView.firstVersion`). */
 class Newest implements Derived {
   readonly commitTs: bigint
-  /** Undefined if the version is a delete. */
+  /** The value, or undefined if the version is a delete. */
   readonly found: FoundValue | undefined
   readonly bytes: number
 
@@ -83,7 +84,10 @@ class Newest implements Derived {
 /** Memory of a `Newest` without its value, roughly. */
 const newestBytes = 100
 
-/** Undefined for a lock or a rollback: then the value is in an older version. */
+/**
+ * Decodes a key's newest record for the cache. Returns undefined for a lock or rollback record, because the value is
+ * then in an older version.
+ */
 const newestOf: Derive = (versioned, bytes, view) => {
   const write = decodeWrite(bytes)
   if (!isChange(write)) return undefined
@@ -91,34 +95,43 @@ const newestOf: Derive = (versioned, bytes, view) => {
   return new Newest(timestampOf(versioned), value)
 }
 
-/** For a lock that blocks the read. Throws KeyFailure unless its transaction is known as committed. */
+/**
+ * Checks a lock that blocks the read. Throws KeyFailure unless the client has said that the lock's transaction has
+ * committed.
+ */
 export const checkCommitted = (key: MvccKey, lock: LockRecord, read: MvccRead): void => {
   if (read.committed.includes(lock.startTs)) return
   throw read.onlyNewest ? notNewest(key, read.ts, lock) : keyIsLocked(key, lock)
 }
 
-/** The value under such a lock. */
+/**
+ * Reads the value from a blocking lock whose transaction is known to have committed. Throws KeyFailure for any other
+ * blocking lock.
+ */
 const readLocked = (reader: MvccReader, key: MvccKey, lock: LockRecord, read: MvccRead): FoundValue | undefined => {
   checkCommitted(key, lock, read)
   return lock.type === "put" ? { value: reader.valueOf(key, lock), commitTs: 0n } : undefined
 }
 
-/** Versions after this timestamp do not matter to the read. */
+/** Returns the newest timestamp whose versions matter to the read. */
 export const latestTs = ({ onlyNewest, ts }: MvccRead): bigint => (onlyNewest ? TIMESTAMP_MAX : ts)
 
-/** `change`: the newest put or delete up to `latestTs`. Throws KeyFailure if it is newer than the read. */
+/** Throws KeyFailure if `change`, the newest put or delete up to `latestTs`, is newer than the read. */
 export const checkNotNewer = (read: MvccRead, key: MvccKey, change: Version): void => {
   if (change.commitTs > read.ts) throw notNewest(key, read.ts, change)
 }
 
-/** Undefined if the key does not exist at that timestamp. Throws KeyFailure if it is locked. */
+/** Reads a key. Returns undefined if it does not exist at the read's timestamp. Throws KeyFailure if it is locked. */
 export const readKey = (reader: MvccReader, key: MvccKey, read: MvccRead): FoundValue | undefined => {
   const found = findKey(reader, key, read)
   if (found === undefined || "value" in found) return found
   return { value: reader.valueOf(key, found.write), commitTs: found.commitTs }
 }
 
-/** The same, but it returns the put instead of its value unless that is at hand. */
+/**
+ * Like `readKey`, but returns the put's version instead of its value, unless the value came from a lock or the engine's
+ * cache.
+ */
 export const findKey = (reader: MvccReader, key: MvccKey, read: MvccRead): FoundValue | Version | undefined => {
   const lock = read.checksLocks ? reader.lock(key) : undefined
   if (lock !== undefined && blocksRead(read, key, lock)) return readLocked(reader, key, lock, read)
