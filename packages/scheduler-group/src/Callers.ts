@@ -1,11 +1,16 @@
-/** The processes outside this member's group that have greeted it. Their lists of peers or members name this process. */
+/**
+ * Tracks the processes outside this member's group that have sent it a Hello request. Such a process has this member in
+ * its list of peers or members.
+ */
 
-/** A caller greets several times within this time. */
+/** A caller is forgotten after this long without a Hello request. A running caller sends several in that time. */
 const keptMs = 5_000
 const callersMax = 32
 
 export class Callers {
-  /** The address of the last caller that is in a group. `recent` returns those that are in none. */
+  /**
+   * The address of the last caller that belongs to some group. Callers without a group are listed by `recent` instead.
+   */
   greeter: string | undefined
   private readonly heardMs = new Map<string, number>()
   private readonly nowMs: () => number

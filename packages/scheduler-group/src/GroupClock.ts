@@ -1,13 +1,16 @@
 /**
- * The wall clock of the group. A new leader measures the time since its predecessor by the wall clock, and TTLs and leases follow that
- * time. With its own clock, a member that is two hours ahead would expire them all by leading for a moment.
+ * The shared wall clock of the scheduler group. A new leader uses the wall clock to measure the time since its
+ * predecessor, and TTLs and leases expire by that time. If each member used its own clock, a member that is two hours
+ * ahead would expire them all by leading for a moment.
  *
- * So each answer to a greeting carries the clock of the member that answers, and every member computes the group's time:
+ * So each Hello response carries the responder's clock, and every member computes the group's time:
  *
- * 1. If most members agree with the median of the clocks, or all of an odd number are known, the median is the agreed time.
- * 2. Otherwise, as with one member dead and one wrong, the last agreed time advances with the monotonic clock. A member that has just
- *    started gets it from the others.
- * 3. Without an agreed time the median counts, and of two clocks the earlier one: a TTL that ends late loses no data.
+ * 1. The median of the clocks becomes the agreed time if a majority of the members agrees with it, or if the group has
+ *    an odd size and all its clocks are known.
+ * 2. Otherwise, for example with one member dead and one wrong, the last agreed time advances with the monotonic clock.
+ *    A member that has just started gets the agreed time from the other members.
+ * 3. If there is no agreed time, the median is used. Of two clocks the earlier is used, because a TTL that expires late
+ *    loses no data.
  *
  * A member whose own clock is close to the result uses its own clock, which has no error from network delay.
  */
@@ -16,23 +19,26 @@ import type { grouppb } from "@reefkv/wire"
 import { type Clock, Effect } from "effect"
 import type { GroupLinks } from "./GroupLinks.ts"
 
-/** Clocks that differ by less than this, besides the error of the reading, agree. */
+/** Two clocks agree if they differ by at most this much, plus the errors of their readings. */
 const toleranceMs = 250
-/** An older reading is not used, because its clock may have been set since. */
+/** A reading expires after this long, because the clock that it describes may have been set since. */
 const readingLifeMs = 10_000
-/** Without a majority the agreed time is compared with the clocks only this often, or it would follow one that runs away in small steps. */
+/**
+ * Without a majority, the agreed time is re-anchored to a nearby clock only at this interval. More often, it would
+ * follow a clock that drifts away in small steps.
+ */
 const renewEveryMs = 10_000
 
 interface Reading {
   /** The wall clock minus this member's monotonic clock. */
   readonly offsetMs: number
-  /** Half of the greeting's round trip. */
+  /** The uncertainty of the reading: half the round-trip time of the Hello request. */
   readonly errorMs: number
 }
 
 interface ClockAnswer {
   readonly atMs: number
-  /** Members of earlier releases send no clock. */
+  /** The member's clock. Undefined for members of earlier releases, which send none. */
   readonly reading: Reading | undefined
 }
 
@@ -45,7 +51,10 @@ export class GroupClock {
   private readonly answers = new Map<number, ClockAnswer>()
   private agreed: Reading | undefined
   private renewedMs = Number.NEGATIVE_INFINITY
-  /** The result for one millisecond of the own clock, because each timestamp reads the time. */
+  /**
+   * The group's time for the current millisecond of the local clock. It is cached because every timestamp reads the
+   * time.
+   */
   private cached: { readonly ownMs: number; readonly groupMs: number } | undefined
 
   /** `otherIds` returns the members besides this one. */
@@ -54,7 +63,7 @@ export class GroupClock {
     this.otherIds = otherIds
   }
 
-  /** Unix milliseconds. */
+  /** Returns the group's time in Unix milliseconds. */
   nowMs(): number {
     const ownMs = this.own.currentTimeMillisUnsafe()
     if (this.cached?.ownMs === ownMs) return this.cached.groupMs
@@ -82,14 +91,14 @@ export class GroupClock {
     }
   }
 
-  /** The fields of this member's answer to a greeting. */
+  /** Returns the clock fields of this member's Hello response. */
   report(): Pick<grouppb.HelloResponse, "clockMs" | "agreedClockMs"> {
     const groupMs = this.nowMs()
     const clockMs = Math.max(0, Math.round(this.own.currentTimeMillisUnsafe()))
     return { clockMs, agreedClockMs: this.agreed === undefined ? 0 : Math.max(0, Math.round(groupMs)) }
   }
 
-  /** Wraps the links, so that they record the clock of every member that answers a greeting. */
+  /** Wraps the links, so that they record the clock in every Hello response. */
   reading(links: GroupLinks): GroupLinks {
     return {
       ...links,
@@ -116,7 +125,10 @@ export class GroupClock {
     return this.agreed !== undefined
   }
 
-  /** How far a member's clock is ahead of the group's; without an id, this member's. 0 if it is right or not known. */
+  /**
+   * Returns how far the clock of member `id` is ahead of the group's time. Without `id`, this member's clock is
+   * compared. Returns 0 if the clock is correct or unknown.
+   */
   aheadMs(id?: number): number {
     const monotonicMs = this.monotonicMs()
     const own = { offsetMs: this.own.currentTimeMillisUnsafe() - monotonicMs, errorMs: 0 }
@@ -144,14 +156,15 @@ export class GroupClock {
     this.answers.set(receiver.id, { atMs, reading: readingOf(clockMs) })
     if (this.otherIds().includes(receiver.id)) this.agreed ??= readingOf(agreedClockMs)
     this.cached = undefined
-    // The agreed time must be current when a member dies, also on a follower that never reads the time.
+    // Recompute the agreed time now, even on a follower that never reads the time, so that it is current if a member
+    // dies.
     this.nowMs()
   }
 
   private choose(own: Reading): Reading {
     const others = this.otherIds()
     const members = 1 + others.length
-    // A member that starts knows no other member yet, and must not take its own clock for the agreed time.
+    // Use the local clock, but do not record it as agreed: a member that is starting knows no other members yet.
     if (members === 1) return own
     const known = [own, ...others.flatMap((id) => this.answerOf(id)?.reading ?? [])]
     known.sort((a, b) => a.offsetMs - b.offsetMs)
@@ -166,7 +179,8 @@ export class GroupClock {
     if (agreed === undefined) return median
     if (this.monotonicMs() - this.renewedMs < renewEveryMs) return agreed
     this.renewedMs = this.monotonicMs()
-    // The nearest clock that still shows the agreed time renews it, so that the drift of the monotonic clock does not add up.
+    // Re-anchor the agreed time to the nearest clock that is still close to it, so that the drift of the monotonic
+    // clock does not accumulate.
     const distanceOf = ({ offsetMs }: Reading) => Math.abs(offsetMs - agreed.offsetMs)
     const [nearest = agreed] = known
       .filter((one) => agree(one, agreed, notableGapMs))

@@ -1,6 +1,7 @@
 /**
- * Applies the scheduler's fault detection (`Verdict`) to the members. Each member's replica measures its disk and its links as a store does,
- * and the answers to the greetings carry these reports. So every member has a verdict, also one that has just become the leader.
+ * Applies the scheduler's fault detection (`Verdict`) to the members of the group. Each member's replica measures its
+ * disk and its links as a store does, and the Hello responses carry these reports. So every member judges all members
+ * continuously, and a new leader has a verdict from the start.
  */
 import {
   type Fault,
@@ -20,7 +21,10 @@ import type { GroupLinks } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
 
 export class GroupHealth {
-  /** The settings of the process, or those of its last term, which include what `ctl config` has changed. */
+  /**
+   * The fault thresholds. They come from the process's settings, or from its last term as leader, which includes
+   * changes made with `ctl config`.
+   */
   config: Effect.Effect<Floors>
   private readonly verdict = new Verdict()
   private readonly answers = new Map<number, { report: metapb.HealthReport | undefined; atMs: number }>()
@@ -38,7 +42,10 @@ export class GroupHealth {
   faultOf(memberId: number): Fault | undefined {
     return this.verdict.faultOf(memberId)
   }
-  /** True if the member should not lead: it is at fault, or was recently. At most a minority is avoided. */
+  /**
+   * True if the member should not lead, because it is faulty or recently was. At most a minority of the members is
+   * avoided.
+   */
   avoids(memberId: number): boolean {
     return this.verdict.avoids(memberId)
   }

@@ -2,15 +2,21 @@
 import type { grouppb } from "@reefkv/wire"
 import { Data, type Effect } from "effect"
 
-/** `id` is random, and belongs to one data directory. It is also the id of the member's store and of its peer. */
+/**
+ * A member of the scheduler group. Its `id` is random and tied to one data directory. It is also the id of the member's
+ * store and of its Raft peer.
+ */
 export type Member = Readonly<grouppb.Member>
-/** A member as the configuration names it. */
+/** A member's name and address, as the configuration lists it. */
 export type Seat = Pick<Member, "name" | "address">
 
 /** Drops the additional fields of a `MemberStatus`. */
 export const plainMember = ({ address, id, moves, name }: Member): Member => ({ id, name, address, moves })
 
-/** Compares two records of one member. Two copies of a directory can have equal `moves`; then the address breaks the tie. */
+/**
+ * True if `one` is the newer of two records of the same member, judged by `moves`, its number of address changes. Two
+ * copies of a directory can have equal `moves`; then the address breaks the tie.
+ */
 export const isNewer = (one: Member, other: Member): boolean =>
   one.moves > other.moves || (one.moves > 0 && one.moves === other.moves && one.address < other.address)
 
@@ -19,9 +25,9 @@ export class GroupError extends Data.TaggedError("GroupError")<{
   readonly message: string
   /** The member was removed, so no group needs its directory. */
   readonly isRemoved?: boolean
-  /** The message advises an empty directory. */
+  /** True if the message advises starting again with an empty directory. */
   readonly needsEmptyDirectory?: boolean
-  /** What belongs to another cluster than the rest: the scheduler's directory, the node's store, or some of the peers. */
+  /** Which part belongs to a different cluster: the scheduler's directory, the node's store, or some of the peers. */
   readonly foreign?: "directory" | "store" | "peers"
   readonly cause?: unknown
 }> {}
@@ -38,15 +44,15 @@ export interface NoAnswer {
   readonly isDenial?: boolean
 }
 
-/** How nodes keep their group complete without an operator. */
+/** The settings with which nodes replace the members of their scheduler group automatically. */
 export interface Seating {
   /** The size of the group. Further nodes are standbys. */
   readonly seats: number
-  /** A member that has been silent for this long gives its seat to a standby. 0: never. */
+  /** A member that has been silent for this long is replaced by a standby. 0 disables the replacement. */
   readonly replaceAfterMs: number
 }
 
-/** Each call ends by itself, at the latest after `timeoutMs`. */
+/** The RPCs between members. Each call completes within `timeoutMs`, so the caller needs no timeout of its own. */
 export interface GroupLinks {
   hello(
     address: string,

@@ -1,11 +1,12 @@
 /**
  * The interface of one Raft peer: it takes ticks, messages and proposals, and returns a `Ready` with the work to do.
  *
- * One caller, synchronous. At most one Ready is outstanding: after `ready()` the caller may go on to tick and step, but
- * `hasReady()` returns false until `advanceAppend`. Committed entries may be applied later; `advanceApply` reports that.
+ * It is synchronous, and expects a single caller. At most one Ready is outstanding: after `ready()` the caller may
+ * still tick and step, but `hasReady()` returns false until `advanceAppend`. Committed entries may be applied later;
+ * `advanceApply` reports that.
  *
- * A caller with many quiet groups calls `rest()`: the node then keeps only what it must remember (rest.ts), and builds the
- * whole state again when a call needs it.
+ * A caller with many idle groups calls `rest()` to save memory. A resting node keeps only a minimal state (rest.ts),
+ * and rebuilds the full state when a call needs it.
  */
 import { fail } from "./assert.ts"
 import { countDurableVote, hup } from "./candidate.ts"
@@ -95,7 +96,7 @@ export class RawNode {
     return raft
   }
 
-  /** The full state, for reading. A resting node does not resume. */
+  /** The full state, for reading. For a resting node this is a temporary copy, so the node stays at rest. */
   private get view(): Raft {
     const { state } = this
     return state instanceof Raft ? state : this.resumed(state)
@@ -108,8 +109,8 @@ export class RawNode {
   }
 
   /**
-   * No Ready was due when the node began to rest, so the last Ready had the current term, vote, commit index and
-   * leader.
+   * Rebuilds the full state of a resting node. Term, vote, commit index and leader are taken from the last Ready. They
+   * are current, because a node only rests when no Ready is due.
    */
   private resumed(rested: Rested): Raft {
     const hardState = { term: this.handedTerm, vote: this.handedVote, commit: this.handedCommit }
@@ -209,7 +210,7 @@ export class RawNode {
     return role.kind === "follower" && requestSnapshot(this.raft, role)
   }
 
-  /** With `skipBroadcastCommit`: sends the commit index to the followers that do not have it yet. */
+  /** Sends the commit index to the followers that do not have it yet. Only needed with `skipBroadcastCommit`. */
   sendCommit(): void {
     const role = this.raft.role
     if (role.kind === "leader") sendCommit(this.raft, role)
@@ -223,10 +224,10 @@ export class RawNode {
   }
 
   /**
-   * The process of the leader has probably ended: its connections were closed. A follower then does not wait for the
-   * rest of its random election timeout, which is there for leaders that are only slow. It campaigns `delayTicks` after
-   * the first tick at which the other voters may vote, unless it receives a message from a leader first. Give each
-   * voter a different delay, so that they do not split the votes.
+   * Reports that the leader's process has probably ended, because its connections were closed. A follower then skips
+   * the random part of its election timeout. It campaigns `delayTicks` after the first tick at which the other voters
+   * may vote, unless it hears from a leader first. Give each voter a different delay, so that they do not split the
+   * votes.
    */
   reportLeaderLost(delayTicks: number): void {
     const { config, role } = this.raft
@@ -293,8 +294,8 @@ export class RawNode {
   }
 
   /**
-   * For a leader that `isOnlyAppending`: takes the `messages` of the next Ready, so that they can be sent to the
-   * followers while the Ready is delayed.
+   * Takes the `messages` of the next Ready, so that they can be sent to the followers while the Ready is delayed. Call
+   * it only on a leader for which `isOnlyAppending` is true.
    */
   takeAppends(): ReadonlyArray<Message> {
     const { raft } = this
@@ -365,11 +366,12 @@ export class RawNode {
   }
 
   /**
-   * The start of this leader's lease, or undefined while it has none: before the first commit of its term, during a leader
-   * transfer, while a peer may still act on a TimeoutNow (lease.ts), and always without `checkQuorum`.
+   * The start of this leader's lease, or undefined while it has none: before the first commit of its term, during a
+   * leader transfer, while a peer may still act on a TimeoutNow (lease.ts), and always without `checkQuorum`.
    *
-   * The lease must end within `electionTicks - 1` ticks of the fastest peer's clock. One tick less than the vote promise,
-   * because a follower's next tick may come right after it received the heartbeat.
+   * The lease must end within `electionTicks - 1` ticks of the fastest peer's clock. That is one tick less than the
+   * time for which followers ignore vote requests, because a follower's next tick may come right after it received the
+   * heartbeat.
    */
   leaseBasis(): number | undefined {
     const { leading } = this
@@ -512,16 +514,18 @@ export class RawNode {
   }
 
   /**
-   * Each synced Ready contains the commit index, unless it is durable already (script commit_index_with_next_sync.txt). Two
-   * leaders could win one term otherwise:
+   * Returns the hard state for the next Ready, or undefined if nothing needs to be written. Each synced Ready includes
+   * the commit index, unless that is durable already (script commit_index_with_next_sync.txt). Otherwise two leaders
+   * could win one term:
    *
    * 1. Voters are A, B and C. The leader adds D and then E; all five store both entries.
-   * 2. A restarts. Its log holds both changes, but its durable commit index is below the first. A counts voters A, B and C,
-   *    so its own vote and B's are a majority.
+   * 2. A restarts. Its log holds both changes, but its durable commit index is below the first. A counts voters A, B
+   *    and C, so its own vote and B's are a majority.
    * 3. C has applied both changes: its own vote and those of D and E are a majority of five.
    *
    * A leader proposes "add E" only after it has applied "add D", so the append with "add E" carries a commit index that
-   * covers "add D". Written in the same sync, it keeps A at most one change behind, and then the majorities still overlap.
+   * covers "add D". A syncs that index together with the entry. So A is at most one change behind, and the majorities
+   * still overlap.
    */
   private takeHardState(voteChanged: boolean, mustSync: boolean): HardState | undefined {
     const { term, vote, log } = this.raft

@@ -81,8 +81,9 @@ export class ReadOnly {
   }
 
   /**
-   * An instant at or before the sending of `round`, undefined when it is not remembered. A round with the same instant as
-   * the one before is not stored, so this is the instant of the last stored round at or below `round`.
+   * Returns a time at or before the sending of `round`, or undefined if the round is too old to be remembered.
+   * Consecutive rounds with the same time are stored only once, so this is the time of the last stored round at or
+   * below `round`.
    */
   instantOf(round: number): number | undefined {
     for (let i = this.rounds.length - 1; i >= 0; i--) if (this.rounds[i]! <= round) return this.instants[i]

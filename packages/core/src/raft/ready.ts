@@ -16,8 +16,8 @@ export interface Ready {
   /** Defined if leader or role changed. */
   readonly softState: SoftState | undefined
   /**
-   * Defined if it changed. Without `mustSync` only the commit index changed: it need not be written, because the next Ready
-   * with `mustSync` contains it again.
+   * Set if the hard state changed. If `mustSync` is false, only the commit index changed. It then need not be written,
+   * because the next Ready with `mustSync` contains it again.
    */
   readonly hardState: HardState | undefined
   /** The write must be durable before `messagesAfterSync` are sent and `advanceAppend` is called. */

@@ -15,8 +15,8 @@ import { type Entry, emptyBytes, entryBytes, noEntries } from "./types.ts"
 /** Returns true if the response raised the follower's match index or confirmed a probe. */
 export function onAppendAccepted(raft: Raft, role: Leader, pr: Progress, index: number): boolean {
   const { log } = raft
-  // A response can confirm a probe without raising `match`. It must reach the probed index: peers also answer appends of an
-  // earlier term with index 0, and this peer may have led that term.
+  // A response can confirm a probe without raising `match`, but only if it reaches the probed index. A lower index
+  // proves nothing: peers answer appends of an earlier term with index 0, and this peer may have sent such an append.
   const confirms = pr.state === "probe" && pr.match === index && pr.next <= index + 1
   if (!pr.maybeUpdate(index) && !confirms) return false
   if (pr.state === "replicate") pr.inflights.freeTo(index)

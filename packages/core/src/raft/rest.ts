@@ -1,13 +1,14 @@
 /**
- * The state of a quiet peer can be rebuilt from its membership, the end of its log, and a few numbers. A store with
- * thousands of groups keeps only these for the groups without traffic, because a whole `Raft` takes 1.7 KB.
+ * The minimal state of an idle peer: its membership and a few numbers, from which the full state can be rebuilt with
+ * the end of its log. A store with thousands of groups keeps only this for its idle groups, because a whole `Raft`
+ * takes 1.7 KB.
  *
- * A peer is quiet if all its entries are durable, committed and applied, and if it has nothing to send. A leader also
- * knows that every member has its whole log and has answered its last heartbeat round, and no read, proposal, transfer
- * or membership change is open.
+ * A peer may rest in this form if it is quiet: all its entries are durable, committed and applied, and it has nothing
+ * to send. A leader must also know that every member has its whole log and has answered its last heartbeat round, and
+ * must have no open read, proposal, transfer or membership change.
  *
- * What the peer does not remember: when it sent its heartbeat rounds, so a leader has no lease until a quorum has
- * answered a new one; and the ticks since the last message or quorum check, which start from 0.
+ * Two things are lost. The send times of the heartbeat rounds are dropped, so a leader has no lease until a quorum has
+ * answered a new round. And the tick counts since the last message or quorum check restart from 0.
  */
 import { Raft } from "./raft.ts"
 import type { Leader } from "./role.ts"

@@ -1,4 +1,7 @@
-/** For a router without Raft: the checks that a store makes before it takes a request, and the map that they look at. */
+/**
+ * Exports for test routers without Raft: the checks that a store makes before it accepts a request, and the region map
+ * that these checks use.
+ */
 
 export { markGroupId } from "../raftstore/disk/mark.ts"
 export {
