@@ -1,6 +1,7 @@
 /**
- * Makes dead letters of the messages that cannot be read. A take reads many rows at once, so one such row fails each take, and the error
- * does not say which it is. A message that fails its checksum together with its commit record cannot even be deleted, and stays.
+ * Turns unreadable messages into dead letters. A take, the transaction in which a consumer fetches messages, reads many
+ * rows at once. One damaged row therefore fails every take, and the error does not identify the row. If both a message
+ * and its commit record fail their checksum, the message cannot even be deleted, and stays in the queue.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
@@ -29,7 +30,7 @@ import { type Messages, messageLimits } from "./queue.ts"
 
 export const damagedText = "the stored message is damaged"
 
-/** A search reads the whole queue, so one that has found nothing is not repeated sooner. */
+/** The minimum time after a fruitless search before the next search, because each search reads the whole queue. */
 const searchAgainMs = 60_000
 const pageRows = 256
 
@@ -41,7 +42,10 @@ const isMessage = (bytes: Uint8Array): boolean => {
   }
 }
 
-/** If a value fails its checksum, all are returned as empty, which is no message. */
+/**
+ * Reads the values. If any value fails its checksum, returns empty bytes for all keys, so that each of them is treated
+ * as possibly damaged.
+ */
 const valuesAt = (reader: Pick<KvSnapshot, "getMany">, keys: ReadonlyArray<Uint8Array>) =>
   reader.getMany(keys).catch((error: unknown) => {
     if (error instanceof KvError && error.code === "damaged") return keys.map(() => new Uint8Array())
@@ -58,7 +62,10 @@ export class DamagedMessages {
     this.messages = messages
   }
 
-  /** Call it with the error of a take. Returns whether it has found any, and never rejects. */
+  /**
+   * Searches for damaged messages if the error of a take suggests damage. Returns whether any were turned into dead
+   * letters. Never rejects.
+   */
   async removeAfter(error: unknown, stopped: AbortSignal): Promise<boolean> {
     const { clock } = this.host.background
     const mayBeDamage = error instanceof KvError ? error.reason === "refused" : error instanceof TypeError

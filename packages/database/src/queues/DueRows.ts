@@ -1,6 +1,7 @@
 /**
- * The rows of a queue in the transaction that takes messages. It works on stored bytes, because a table would read each row again before
- * it deletes it, and that is a further round trip for each job.
+ * Reads and writes the rows of a queue in a take, the transaction in which a consumer fetches messages. It works
+ * directly on the stored bytes, because a table would read each row again before deleting it, which would cost one more
+ * round trip per job.
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
@@ -41,9 +42,9 @@ export interface Page {
   readonly rows: ReadonlyArray<Found>
 }
 
-/** The watch tells of further messages. */
+/** The most new messages that `first` returns. The consumer learns of further messages from its watch. */
 const sentMax = 128
-/** Above the highest `groupConcurrency`. */
+/** An upper bound for slot numbers, which is above the highest allowed `groupConcurrency`. */
 const slotsMax = 1_024
 
 export interface FirstRead {
@@ -76,7 +77,7 @@ export class DueRows {
     return { from, end: last === undefined ? to : keyAfter(last.stored[0]), rows }
   }
 
-  /** The values are read too, so `size` learns of their bytes. */
+  /** Returns the keys in the range. The scan reads the values too, so `size` is adjusted to their sizes. */
   async keys(from: QueueKey, to: QueueKey, limit: number, size?: PageSize): Promise<Array<QueueKey>> {
     const rows = await this.scan(from, to, limit, (key, { length }) => ({ key, length }))
     size?.cut(rows, ({ length }) => length)
@@ -89,8 +90,9 @@ export class DueRows {
   }
 
   /**
-   * Reads keys, and the locators from a timestamp on. With ReefKV's stores that is one request, which also takes the timestamp.
-   * It stores `leaseMs` if that is the longest lease of the queue.
+   * The first read of a take. It reads `keys`, and the locators of the messages sent since the timestamp `since`. With
+   * ReefKV's stores this is a single request, which also fetches the transaction's timestamp. It also stores `leaseMs`
+   * if that is longer than the longest lease recorded for the queue.
    */
   async first(keys: ReadonlyArray<QueueKey>, since: bigint | undefined, leaseMs: number): Promise<FirstRead> {
     const leaseKeys = leaseMs > longestLeaseMs() ? [longestLeaseKey(this.messages.name)] : []
@@ -107,12 +109,14 @@ export class DueRows {
     return this.scan(from, promotionAt(toMs), limit, (key, bytes) => [key, valueIn(bytes) as Promotion] as const)
   }
 
-  /** A queue has no indexes and no expiry, so nothing else belongs to a row. */
+  /** Deletes a row. A queue has no indexes and no expiry, so there are no other entries to delete. */
   delete(key: QueueKey): void {
     this.txn.delete(this.storedKey(key))
   }
 
-  /** Unlike the put of a table, it does not make the commit depend on the lease of a shape. */
+  /**
+   * Writes a message. Unlike the `put` of a table, this does not tie the commit to the lease of the collection's shape.
+   */
   put([key, message]: Stored): void {
     this.txn.put(this.storedKey(key), encodeExactly(message, this.messages.limits))
   }

@@ -1,7 +1,9 @@
 /**
- * Brings the messages of a dead process back to the start of a backlog. The key of such a message has the end of its lease, so it is
- * behind all messages that were due before. A message with a lane has a promotion for this. For the others that would cost each job two
- * more writes, so a consumer in a backlog reads the keys of the due messages once instead.
+ * Moves the messages of a dead process to the front of a backlog. The key of a leased message contains the end of its
+ * lease, so after the lease the message sorts behind all messages that were due earlier.
+ *
+ * A message with a priority or a group is moved forward by its promotion row. For other messages, such a row would cost
+ * two more writes per job. Instead, a consumer that has a backlog scans the keys of the due messages once.
  */
 import { encodeValue, hasLane, lanesEnd, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
@@ -32,7 +34,10 @@ export class EndedLeases {
     this.isProcessed = isProcessed
   }
 
-  /** Looks behind the consumer's `cursor`, if it is time to. Returns the earliest time to which it has moved a message. */
+  /**
+   * Scans the messages after the consumer's `cursor` for ended leases, at most once per `intervalMs`. Returns the
+   * earliest due time to which it has moved a message.
+   */
   async moveToFront(cursor: QueueKey): Promise<number | undefined> {
     const { clock, failed, messages, transaction } = this.holder
     if (clock.nowMs() < this.lookAtMs) return undefined
@@ -42,7 +47,7 @@ export class EndedLeases {
       this.next = next
       return frontMs
     } catch (error) {
-      // The consumer can take messages all the same.
+      // Only report the error, because the consumer can still take messages.
       failed("looking for ended leases of", error)
       return undefined
     } finally {
@@ -52,7 +57,7 @@ export class EndedLeases {
 
   private async look(rows: QueueRows, from: QueueKey, cursorMs: number): Promise<Look> {
     const keys = await rows.messages.list({ from, to: keyAt(await rows.nowMs()), limit: keysMax }).keys()
-    // A message under the key of its sending was never taken.
+    // Skip messages whose due time is still their send time, because they were never taken.
     const candidates = keys.filter((key) => key[1] !== queueMsOf(key[2]) && !this.isProcessed(key))
     const size = new PageSize(movedMax)
     const moved: Array<Stored> = []
@@ -69,10 +74,11 @@ export class EndedLeases {
       for (const [i, key] of page.entries()) {
         const message = found[i]
         if (message?.lease?.endMs !== key[1] || hasLane(message)) continue
-        // Not the time of its sending alone: a message that was delayed for a month has not waited for a month.
+        // Move the message to just before the cursor, but not before its send time. The send time alone would be too
+        // early, because a message that was delayed for a month has not been waiting for a month.
         const endMs = Math.max(queueMsOf(key[2]), cursorMs - 1)
         await rows.messages.delete(...key)
-        // The lease moves too, so that the taker learns of the crash.
+        // Keep the lease valid under the new key, so that the next consumer sees that the previous attempt has crashed.
         const lease = { ...message.lease, endMs }
         moved.push([queueKeys.waiting(endMs, serialOf(key)), { ...message, hasPlace: true, lease }])
       }

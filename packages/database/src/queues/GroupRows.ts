@@ -1,20 +1,25 @@
 /**
- * The rows that keep a group in order. A lane is sorted by the timestamps at which the senders' transactions have begun.
+ * The helper rows that keep the messages of a group in order. A lane is the key range with the due messages of one
+ * group and priority. It is sorted by the start timestamps of the senders' transactions.
  *
- * - Each of them writes the lane's *tail*. So no two overlap, the order is that of their commits, and no new message appears before one
- *   that a consumer has seen. Taking a message does not write the tail.
- * - A message that is put further ahead, such as a retry, sets the lane's *front*. Consumers read from there until the lane is empty.
- * - A delayed message can commit after its time, when consumers have passed its promotion. So the lane has a row with its first
- *   *delayed* message. When that is due, `Promoter` reads the promotions from there.
- * - With `keepOrder`, a message that waits for its next attempt is in a *group hold*, and consumers take no other of its group.
+ * - Each sender writes the lane's *tail* row, so concurrent senders conflict. The lane is therefore in commit order,
+ *   and no new message can appear before a message that a consumer has already seen.
+ * - A message that is inserted earlier in the lane, such as a retry, sets the lane's *front* row. Consumers read from
+ *   the front until the lane is empty.
+ * - A delayed message can commit after its due time, when consumers have already scanned past its promotion row. So
+ *   the lane's *delayed* row names its first delayed message. When that message is due, `Promoter` reads the
+ *   promotions from its time on.
+ * - With `keepOrder`, a message that waits for its next attempt is listed in the *group hold* row, and consumers take
+ *   no other message of its group.
  *
- * A take writes neither the tail nor the delayed row, because senders write them. With `groupOrder: "none"`, senders do not either.
+ * A consumer that takes messages writes neither the tail nor the delayed row, so that it does not conflict with
+ * senders. With `groupOrder: "none"`, senders do not write these rows either.
  */
 import { priorityStep, type QueueKey, queueKeys } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
 import { isBefore, keyAt } from "./keyOrder.ts"
 
-/** Each of these rows is a list of the keys of messages. */
+/** The table of the helper rows. The value of each row is a list of message keys. */
 export type KeyLists = Table<QueueKey, ReadonlyArray<QueueKey>, ReadonlyArray<QueueKey>, never>
 
 export interface GroupState {
@@ -37,13 +42,17 @@ export class GroupRows {
   async writeTails(keys: ReadonlyArray<QueueKey>): Promise<void> {
     if (!this.isOrdered) return
     for (const lane of new Set(keys.map((key) => key[1]))) {
-      // Only the conflict matters, so no row stays. A table does not write the delete of a missing row.
+      // Write and delete the tail, because only the write conflict matters. The put is needed because a table skips the
+      // delete of a missing row.
       const tail = queueKeys.tail(lane)
       await Promise.all([this.table.put(tail, []), this.table.delete(...tail)])
     }
   }
 
-  /** It also writes a front that stays, because a concurrent take would move that past the new message. */
+  /**
+   * Moves the front of each lane back to the given key, if that key is earlier. An unchanged front is written too, to
+   * conflict with a concurrent consumer that would move the front past the new message.
+   */
   async lowerFronts(keys: ReadonlyArray<QueueKey>): Promise<void> {
     if (keys.length === 0) return
     const stored = await this.table.getMany(keys.map(([, lane]) => queueKeys.front(lane)))
@@ -71,8 +80,9 @@ export class GroupRows {
   }
 
   /**
-   * Forgets the first delayed messages that are due in this time. The later ones of their lanes have committed by now, so they need no
-   * row, unless they are due and are left for another move from `restMs` on.
+   * Clears the delayed rows whose time lies between `fromMs` and `toMs`. Later delayed messages of these lanes have
+   * committed by now, so they need no row. If due messages are left for another move, the rows are set to `restMs`
+   * instead.
    */
   async passDelayed(lanes: ReadonlyArray<number>, fromMs: number, toMs: number, restMs?: number): Promise<void> {
     const all = await this.delayedMs(lanes)
@@ -103,7 +113,10 @@ export class GroupRows {
     )
   }
 
-  /** An older package moves and deletes a message without its hold. */
+  /**
+   * Returns whether any of the listed messages still exists and so holds its group back. The check is needed because an
+   * older release moves and deletes messages without updating the hold.
+   */
   async holds(keys: ReadonlyArray<QueueKey> | undefined): Promise<boolean> {
     return keys !== undefined && (await this.table.getMany(keys)).some((message) => message !== undefined)
   }

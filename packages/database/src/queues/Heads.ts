@@ -1,20 +1,23 @@
 /**
- * What one consumer knows of its queue: which lanes have messages, and where each begins. A scan from there passes no deletion markers
- * of finished jobs. The messages without a priority and a group count as one more lane.
+ * Tracks, for one consumer, which lanes have messages and where each lane begins. A lane is the key range with the due
+ * messages of one priority and group. The messages without a priority and a group form the plain lane, which is sorted
+ * by due time. The head of a lane is the key at which the next scan starts, so that the scan skips the tombstones of
+ * finished jobs.
  *
- * A row has the time at which its transaction began, so it can commit behind a head. In a lane, the watch tells of every such commit.
- * The rows that are sorted by time are not watched in a backlog. For them there is the *look-back*: when the clock passes a multiple
- * of 2^k ms, the last 2^(k+1) ms are read again. So a row is late by less than twice the time of its transaction, and is read again
- * once for each k. For example, with a sender S and a consumer C:
+ * A row's key has the time at which its transaction began, so a row can commit at a position that a head has already
+ * passed. For a priority or group lane, the watch reports every such commit. The rows that are sorted by time are not
+ * watched during a backlog. They are found by the *look-back*: whenever the clock passes a multiple of 2^k ms, the last
+ * 2^(k+1) ms are read again. A row is therefore late by less than twice the duration of its transaction, and is read
+ * again once for each k. For example, with a sender S and a consumer C:
  *
  *    1,000 ms   S begins a transaction and sends message m, whose key gets the time 1,000.
- *    1,024 ms   C passes a multiple of 1,024 and reads the last 2,048 ms again. It cannot see m, which is not committed.
- *    1,300 ms   S commits. C has taken newer messages meanwhile, so m is behind its head.
+ *    1,024 ms C passes a multiple of 1,024 and reads the last 2,048 ms again. It cannot see m, which is not committed.
+ *    1,300 ms   S commits. C has taken newer messages meanwhile, so its head is already past m.
  *    1,344 ms   C passes a multiple of 64 and reads again from 1,216, which does not reach m.
  *    1,408 ms   C passes a multiple of 128 and reads again from 1,152, which does not reach m either.
  *    1,536 ms   C passes a multiple of 512 and reads again from 512. It finds m, 236 ms after a transaction of 300 ms.
  *
- * The look-back decides only how soon a message is found. The order of a group depends on `GroupRows`.
+ * The look-back decides only how soon a message is found. The order within a group is ensured by `GroupRows`.
  */
 import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
 import { PageSize } from "../common/PageSize.ts"
@@ -24,45 +27,62 @@ import { isBefore, keyAt } from "./keyOrder.ts"
 export const plainLane = laneOf({})
 const plainStart = keyAt(lanesEnd)
 
-/** Every take reads the plain lane so far back, so that a message with a usual commit is not overtaken by its sender's next one. */
+/**
+ * Every take rereads this many milliseconds of the plain lane, so that a message whose commit takes a normal time is
+ * not overtaken by the same sender's next message.
+ */
 export const recentMs = 64
-/** The look-back of this period covers `fullScanMs`. It also resets skipped and blocked lanes, in case a consumer has died. */
+/**
+ * From this period on, a look-back rereads the last `fullScanMs`. It also resets skipped and blocked lanes, in case
+ * another consumer has died.
+ */
 const longPeriodMs = 4_096
-/** The look-back of this period reads the whole queue, for what older packages have moved. */
+/**
+ * At this period, the look-back rereads the whole queue, to find messages that consumers of older releases have moved.
+ */
 const fullScanMs = 65_536
 const [scanPagesMax, scanKeysMax] = [32, 256]
-/** The most lanes of one priority that a full scan collects. Further groups are served after these. */
+/** The most lanes of one priority that a full scan collects. Further groups are served after the collected lanes. */
 const lanesMax = 16_384
 const headsMax = 4 * lanesMax
 
 export class Heads {
-  /** By the first lane of a priority: the next lane of the round robin. */
+  /** The next lane of the round robin within each priority. The map's key is the first lane of the priority. */
   readonly nextLanes = new Map<number, number>()
-  /** Where the consumer goes on in a lane in which it has skipped ahead of other consumers. */
+  /** The position at which this consumer continues in each lane where it has skipped ahead of other consumers. */
   readonly cursors = new Map<number, QueueKey>()
-  /** The keys that were seen next in the plain lane. To get them costs less than a scan. */
+  /** The next keys of the plain lane, as an earlier take has seen them. Reading known keys is cheaper than a scan. */
   ahead: ReadonlyArray<QueueKey> = []
-  /** The last take has ended among recent messages. The next one reads those again, so it has no use for `ahead`. */
+  /**
+   * True if the last take has ended among messages of the last `recentMs`. The next take scans that time again, so it
+   * does not need `ahead`.
+   */
   isAmongRecent = false
-  /** The plain lane had more messages than the consumer took. */
+  /** True if the plain lane had more due messages than the consumer took. */
   isBacklog = false
   promotionsFromMs = lanesEnd
-  /** The consumer has met a group that a message held back. The delete of a message can then give it work. */
+  /**
+   * True once the consumer has found a group that is held back by a message. From then on, the deletion of a message
+   * can make other messages available.
+   */
   hasMetHold = false
-  /** Of the last take. */
+  /** The timestamp of the last take. */
   timestamp: bigint | undefined
   /** The lanes that are not read until their group has a free slot. */
   readonly blocked = new Set<number>()
-  /** In ascending order. */
+  /** The lanes that may have messages, in ascending order. */
   private readonly lanes = [plainLane]
-  /** Also of lanes that are empty now. */
+  /** The head of each known lane, including lanes that are now empty. */
   private readonly heads = new Map<number, QueueKey>()
-  /** The first look-back reads the whole queue, however early the clock is. */
+  /**
+   * The time of the last look-back. It starts at minus infinity, so that the first look-back reads the whole queue
+   * whatever the clock shows.
+   */
   private lastMs = Number.NEGATIVE_INFINITY
   private scanFrom = lanesEnd
-  /** Where the full scan before this one had to stop. */
+  /** The lane at which the previous full scan had to stop. */
   private resumeAt = lanesEnd
-  /** The first lane of the highest priority that has had more lanes than there is room for. */
+  /** The first lane of the highest priority that has had more lanes than can be tracked. */
   private overflow = lanesEnd
 
   headOf(lane: number): QueueKey {
@@ -73,17 +93,17 @@ export class Heads {
     return this.lanes.length > 1
   }
 
-  /** The first lane that the full scan has yet to read. Lower priorities wait for it. */
+  /** The first lane that the full scan has not read yet. Lower priorities must wait until the scan has passed it. */
   get unscanned(): number {
     return this.countAt(this.scanFrom) < lanesMax ? this.scanFrom : lanesEnd
   }
 
-  /** The first lane from this one on that may have messages. */
+  /** Returns the first lane at or after `from` that may have messages. */
   next(from: number): number {
     return this.lanes[this.indexOf(from)] ?? lanesEnd
   }
 
-  /** A message may be under this key. */
+  /** Records that a message may exist under this key, and moves the lane's head back if necessary. */
   add(key: QueueKey): void {
     const lane = key[1] < lanesEnd ? key[1] : plainLane
     if (isBefore(key, this.headOf(lane))) {
@@ -94,7 +114,10 @@ export class Heads {
     else this.activate(lane)
   }
 
-  /** A message has come back to this key, or has stopped holding its group back in all priorities. */
+  /**
+   * Makes the consumer read again from this key. Called when a message has returned to the key, or has stopped holding
+   * back its group. The group's lanes in all priorities are activated.
+   */
   rewind(key: QueueKey): void {
     this.add(key)
     this.cursors.delete(key[1] < lanesEnd ? key[1] : plainLane)
@@ -102,14 +125,20 @@ export class Heads {
     if (key[1] < lanesEnd) for (const first of this.nextLanes.keys()) this.activate(first + (key[1] % priorityStep))
   }
 
-  /** A slot of the group of this lane may be free. Without a lane, of any group. */
+  /**
+   * Unblocks the lanes of the given lane's group, because one of its slots may be free. Without `lane`, unblocks all
+   * lanes.
+   */
   unblock(lane?: number): void {
     const lanes =
       lane === undefined ? this.blocked : [...this.nextLanes.keys()].map((first) => first + (lane % priorityStep))
     for (const one of lanes) if (this.blocked.has(one)) this.activate(one)
   }
 
-  /** Call it after the commit of a take. An idle lane is not read until something happens to it. */
+  /**
+   * Moves a lane's head forward. Must be called after the take has committed. An idle lane is not read again until it
+   * is activated.
+   */
   advance(lane: number, head: QueueKey, isIdle: boolean): void {
     this.setHead(lane, head)
     const makesRoom = firstLaneAt(lane) === firstLaneAt(this.scanFrom) && this.countAt(lane) >= lanesMax
@@ -156,13 +185,14 @@ export class Heads {
       }
       this.scanFrom = Math.min(lanesEnd, (keys[limit - 1]?.[1] ?? lanesEnd) + laneStep)
       if (this.scanFrom >= firstLaneAt(this.resumeAt)) this.scanFrom = Math.max(this.scanFrom, this.resumeAt)
-      // A long lane is passed by a seek, and many short ones by a longer page.
+      // Size the next page by the number of lanes just found. A long lane is then skipped by a seek, and many short
+      // lanes are read in one larger page.
       limit = Math.min(size.rows, 2 * Math.max(1, firsts.length))
     }
   }
 
   private setHead(lane: number, head: QueueKey): void {
-    // To forget a head is safe: its lane is then read from the start.
+    // Forgetting the heads is safe, because their lanes are then read from the start.
     if (this.heads.size >= headsMax) this.heads.clear()
     this.heads.set(lane, head)
   }

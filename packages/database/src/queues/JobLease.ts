@@ -1,10 +1,11 @@
 /**
- * What a job holds: its message, and a slot if its group has a limit. The lease is the time in the message's key, so each renewal moves
- * it. The message can go first, by `done`, `postpone`, a timeout or a stop. The slot stays until the handler returns.
+ * The lease of a running job on its message, and on a concurrency slot if its group has a limit. The end of the lease
+ * is the time in the message's key, so each renewal moves the message to a new key. The job can give up its message
+ * early, by `done`, `postpone`, a timeout or a stop. It keeps the slot until the handler returns.
  *
- * A function that computes without a pause for longer than the lease may lose its message to another process. Its success counts
- * all the same, wherever the message is by then. Otherwise the processes would take it from each other until it is a dead letter.
- * `Attempt` decides whether a return is a success.
+ * A handler that blocks the event loop for longer than the lease may lose its message to another process. Its success
+ * still counts, and deletes the message wherever it is by then. Otherwise the processes would keep taking the message
+ * from each other until it is a dead letter. `Attempt` decides whether the handler's return is a success.
  */
 
 import type { ByteStore } from "@reefkv/client/facade"
@@ -29,7 +30,7 @@ import { holderOf, QueueRows, type Stored, slotOf, without } from "./QueueRows.t
 import { callsOf, type Messages, type QueueTransaction, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
-/** How many of its latest keys a message is looked for under. */
+/** How many of the message's most recent keys are remembered and searched. */
 const keysMax = 8
 
 export interface Taken {
@@ -50,10 +51,16 @@ export interface Holder {
   readonly failed: (work: string, error: unknown) => void
 }
 
-/** Deletes the message and frees its slot in the consumer's next take. False: it was not under its key, or the take has failed. */
+/**
+ * Deletes the message and frees its slot as a part of the consumer's next take. Resolves with false if the message was
+ * not under its key, or if the take has failed.
+ */
 export type Acknowledge = (stored: Stored) => Promise<boolean>
 
-/** `QueueRows` leaves the slot of such a message alone. */
+/**
+ * Returns the message without its slot number, so that `QueueRows` does not touch the slot when it writes or deletes
+ * the message.
+ */
 const withoutSlot = (message: Message): Message => {
   if (message.lease?.slot === undefined) return message
   const { slot: _, ...lease } = message.lease
@@ -64,23 +71,30 @@ export class JobLease {
   private readonly holder: Holder
   private readonly taken: Taken
   private readonly serial: Serial
-  /** Called when another consumer has the message, or may get it because the store does not answer. */
+  /**
+   * Called when another consumer has taken the message, or may take it because the lease could not be renewed in time.
+   */
   private readonly onLost: (reason: KvError) => void
-  /** A renewal must see the key that the one before it has written. */
+  /**
+   * Runs the lease's transactions one at a time, because each must see the key that the previous renewal has written.
+   */
   private readonly inOrder = makeSequence()
-  /** What the next renewal writes. */
+  /** The message as the next renewal will write it. */
   private message: Taken["message"]
   /** The key of the last renewal that is known to have committed. */
   private key: QueueKey
-  /** Newest first. A transaction sees the key of its start, which can be older than `key`, or be committed but not reported. */
+  /**
+   * The message's recent keys, newest first. A transaction may find the message under any of them: its snapshot can
+   * predate `key`, and a later renewal can have committed without being acknowledged.
+   */
   private keys: ReadonlyArray<QueueKey>
   /** When the lease of `key` ends, by the clock of this process. */
   private endMs: number
-  /** The program has called `done` or `postpone`. Its transaction may have committed or not. */
+  /** True once the program has called `done` or `postpone`, whether or not that transaction has committed. */
   private isDone = false
   private isPostponed = false
   private readonly slot: readonly [QueueKey, Slot] | undefined
-  /** The attempt has ended, and its handler goes on. */
+  /** True if the attempt has ended, but its handler is still running. */
   private isHung = false
 
   constructor(holder: Holder, taken: Taken, onLost: (reason: KvError) => void) {
@@ -99,7 +113,8 @@ export class JobLease {
     const { clock, failed, leaseMs, messages } = this.holder
     const lose = () => this.onLost(errorIn(messages.name, "the lease of the message has ended", "deadline"))
     const lease = new Renewals(clock, leaseMs, this.endMs)
-    // Also after the lease is over: a function that goes on should keep its message if it can.
+    // Continue to renew even after the lease has ended, because a handler that is still running should keep its message
+    // if possible.
     for (;;) {
       await lease.untilDue(signal)
       if (signal.aborted) return
@@ -116,7 +131,10 @@ export class JobLease {
     }
   }
 
-  /** Keeps the slot for a handler that outlasts its attempt. Call it before the outcome is stored. */
+  /**
+   * Keeps renewing the slot for a handler that runs longer than its attempt. Must be called before the outcome is
+   * stored.
+   */
   async keepSlotUntil(returned: AbortSignal, closed: AbortSignal): Promise<void> {
     if (returned.aborted) return
     this.isHung = true
@@ -136,7 +154,10 @@ export class JobLease {
     return hasMessage && (hasSlot || this.slot === undefined) && this.hasTimeLeft
   }
 
-  /** Stores that the job of a suspect runs, and whether a lost lease is its fault from now on. Returns what `confirm` does. */
+  /**
+   * Records in a suspect message that its job is running. With "alone", a lost lease is blamed on this message from now
+   * on. Like `confirm`, returns whether the job may begin.
+   */
   markRunning(company: "alone" | "with others"): Promise<boolean> {
     const { isAlone: _, ...lease } = this.message.lease
     this.message =
@@ -146,7 +167,10 @@ export class JobLease {
     return this.confirm()
   }
 
-  /** Deletes the message in a transaction of the program. Only one transaction can, so only one has its other writes. */
+  /**
+   * Deletes the message in a transaction of the program. Only one transaction can delete the message, so the other
+   * writes of that transaction happen only once.
+   */
   async done(tx: Pick<QueueTransaction, "in">): Promise<void> {
     this.isDone = true
     const { messages } = this.holder
@@ -155,7 +179,10 @@ export class JobLease {
     throw errorIn(messages.name, "another consumer has taken the message", "conflict")
   }
 
-  /** Lets the message wait again without a counted attempt, in a transaction of the program or in one of its own. */
+  /**
+   * Returns the message to the queue without counting an attempt. Uses the program's transaction if `tx` is given, and
+   * otherwise a separate transaction.
+   */
   async postpone({ atMs, delayMs }: Due, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
     this.isDone = true
     this.isPostponed = true
@@ -165,12 +192,14 @@ export class JobLease {
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
       const nowMs = await rows.nowMs()
       const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(this.holder.store) }
-      // A message that is due would go into its lane, under another key.
+      // Make the due time at least 1 ms in the future, because a message that is already due would be moved into its
+      // lane, under another key.
       const key = queueKeys.waiting(Math.max(nowMs + 1, await rows.msAfter(delayMs), timeOfDate(date)), this.serial)
       const rest = without(this.taken.message, "isSuspect", "lease")
       const message: Message = { ...rest, hasPlace: true, ...(hasLane(rest) && { isPostponed: true }) }
       await rows.unlink([[own, withoutSlot(this.message)]])
-      // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
+      // Start the delete and the put together, so that a transaction that has not awaited this call cannot commit only
+      // the delete.
       await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])
       await rows.put([[key, message]])
       if (date !== undefined) await noteDate(rows, key, date)
@@ -182,10 +211,12 @@ export class JobLease {
   private rowsIn(tx: Pick<QueueTransaction, "in"> & Partial<QueueTransaction>): QueueRows {
     const { clock, leaseMs, messages } = this.holder
     const { endMs, message } = this.taken
-    // The program need not pass a transaction with `timestamp`, so the time is that of the take plus what has passed since.
+    // Estimate the database's time as the timestamp of the take plus the time elapsed since, because the program's `tx`
+    // need not have `timestamp`.
     const counted = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
     const timestamp = async (): Promise<bigint> => {
-      // The clock of this process stands still while its machine is paused.
+      // Prefer the transaction's timestamp if it is later, because this process's clock stands still while its machine
+      // is suspended.
       const begun = (await tx.timestamp?.()) ?? counted
       return begun > counted ? begun : counted
     }
@@ -196,7 +227,8 @@ export class JobLease {
 
   async succeed(acknowledge: Acknowledge): Promise<void> {
     if (!this.isDone && (await acknowledge([this.key, this.message]))) return
-    // After `done` the message is nearly always gone, and each search would read all that wait.
+    // Do not search the queue after `done`. The message is then nearly always gone, and the search would read all
+    // waiting messages.
     await this.end(async (rows) => (await this.finishOwn(rows)) || this.isDone || this.finishAnywhere(rows))
   }
 
@@ -218,12 +250,12 @@ export class JobLease {
     })
   }
 
-  /** Lets the message wait where it was, as if it had not been taken. */
+  /** Returns the message to its original position in the queue, as if it had not been taken. */
   handBack(): Promise<boolean> {
     const { dueMs, message } = this.taken
     return this.move(async (rows) => {
       await rows.put([[queueKeys.waiting(dueMs, this.serial), { ...without(message, "lease"), hasPlace: true }]])
-      // The other consumers have passed that key.
+      // Make the other consumers read that key again, because they have already scanned past it.
       if (!hasLane(message)) await rows.rewind(queueKeys.waiting(dueMs, this.serial))
     })
   }
@@ -235,7 +267,7 @@ export class JobLease {
     )
   }
 
-  /** Renews what the job still holds. */
+  /** Renews the leases on the message and on the slot, as far as the job still holds them. */
   private renew(options: { timeoutMs?: number } = {}): Promise<{ hasMessage: boolean; hasSlot: boolean }> {
     return this.inOrder(async () => {
       const { clock, leaseMs, messages, transaction } = this.holder
@@ -258,7 +290,10 @@ export class JobLease {
     })
   }
 
-  /** After the end of the lease, another job can have the slot. */
+  /**
+   * Renews the slot. Returns false if the job has no slot, or if another job has taken the slot after the lease had
+   * ended.
+   */
   private async renewSlot({ slots }: QueueRows, endMs: number): Promise<boolean> {
     if (this.slot === undefined) return false
     const [key, own] = this.slot
@@ -282,7 +317,8 @@ export class JobLease {
   /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */
   private move(write: (rows: QueueRows) => Promise<void>): Promise<boolean> {
     return this.end(async (rows) => {
-      // A consumer that took the message after this lease hands it back under the key of this lease, with a newer count of attempts.
+      // Check the owner, and not only the key. Another consumer may have taken the message after this lease and handed
+      // it back under the same key, with a newer count of attempts.
       if (!(await this.deleteAt(rows, await this.findOwn(rows)))) return false
       await write(rows)
       return true
@@ -290,7 +326,8 @@ export class JobLease {
   }
 
   private async deleteOwn(rows: QueueRows): Promise<boolean> {
-    // A postponed message can be due at the very time at which its lease would have ended.
+    // After `postpone`, do not delete by key alone, because the postponed message can be due exactly when its lease
+    // would have ended, and so have the same key.
     return (!this.isPostponed && (await this.deleteAt(rows, this.key))) || this.deleteAt(rows, await this.findOwn(rows))
   }
 
@@ -303,8 +340,9 @@ export class JobLease {
   private async findOwn({ messages }: QueueRows): Promise<QueueKey | undefined> {
     const { key: last, keys, message } = this
     for (const key of new Set([last, ...keys])) {
-      // The lease of another consumer can end at the same time as one that this consumer could not commit. An older package copies the
-      // lease, but counts an attempt.
+      // Compare the take's timestamp, because another consumer's lease can end at the same time as a renewal that this
+      // consumer could not commit. Also compare the attempts, because an older release copies the lease but counts an
+      // attempt.
       const found = await messages.get(...key)
       if (found?.lease?.taken === message.lease.taken && found.attempts === message.attempts) return key
     }
@@ -326,7 +364,10 @@ export class JobLease {
     return true
   }
 
-  /** A consumer of an older package takes the message after the lease, and moves it by a lease or by the time until the next attempt. */
+  /**
+   * Searches for a message that a consumer of an older release has taken after this lease. Such a consumer moves the
+   * message forward by one lease or by a retry delay, which bounds the searched range.
+   */
   private search(rows: QueueRows): Promise<Stored | undefined> {
     const { clock, leaseMs } = this.holder
     const [, fromMs] = this.taken.key

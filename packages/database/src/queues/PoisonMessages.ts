@@ -1,18 +1,22 @@
 /**
- * Finds the messages that kill their process. A suspect runs alone among the jobs of its queue, like the writer of a readers-writer
- * lock, so that a crash can be blamed on it. While it waits, the consumers of that queue take no messages, so their jobs come to an end.
+ * Isolates messages that may crash their process. A suspect message runs alone among the jobs of its queue, like the
+ * writer of a readers-writer lock, so that a crash can be attributed to it. While a suspect is waiting, the queue's
+ * consumers take no new messages, so the running jobs drain.
  */
 import type { Clock } from "../common/Clock.ts"
 import { msMax } from "../common/duration.ts"
 
-/** A message runs alone after so many lost leases. One says nothing about the message: processes are killed for many reasons. */
+/**
+ * A message becomes a suspect after this many lost leases. A single lost lease proves nothing, because processes are
+ * killed for many reasons.
+ */
 export const crashesOfSuspect = 2
 
 export class PoisonMessages {
   private readonly clock: Clock
-  /** The jobs that run, and the consumers that are taking messages. */
+  /** The number of running jobs, plus the number of consumers that are taking messages right now. */
   private sharing = 0
-  /** Exists while a job runs alone, and is aborted afterwards. */
+  /** Set while a job runs alone. It is aborted when that job stops running alone. */
   private loneJob: AbortController | undefined
   /** The jobs that wait to run alone. Each counts towards the concurrency of its consumer, which bounds their number. */
   private readonly line = new Set<AbortController>()
@@ -38,9 +42,13 @@ export class PoisonMessages {
   }
 
   /**
-   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if the job
-   * is still waiting after `patienceMs`: the line can be long, and other jobs may wait for one that is held back. A job that is alone by then
-   * stays so until `endAlone`. In all cases the caller has entered, and must `leave`.
+   * Waits until no other job runs, and returns true. The caller must then call `endAlone` later.
+   *
+   * Returns false if the signal is aborted, or if the job is still waiting after `patienceMs`. That limit is needed
+   * because the waiting line can be long, and running jobs may depend on a job that is held back. If another job is
+   * running alone at that moment, this call still waits for its `endAlone`.
+   *
+   * In either case the caller counts as a running job afterwards, and must call `leave`.
    */
   async enterAlone(patienceMs: number, signal: AbortSignal): Promise<boolean> {
     const admitted = new AbortController()
@@ -55,7 +63,7 @@ export class PoisonMessages {
     return isAlone
   }
 
-  /** Other jobs may run beside the one that was alone. */
+  /** Ends the exclusive run, so that other jobs may start again. */
   endAlone(): void {
     this.loneJob?.abort()
     this.loneJob = undefined

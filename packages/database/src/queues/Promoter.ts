@@ -1,10 +1,12 @@
 /**
- * Moves the delayed and postponed messages of groups to the end of their lanes when they are due. A move writes the lane's tail, so it
- * can wait for the group's senders. Therefore each lane has a transaction of its own, and the take does not wait for it. Only when many
- * lanes are due at once do they first try a shared transaction, which costs much less.
+ * Moves the delayed and postponed messages of groups to the end of their lanes when they are due. A lane is the key
+ * range with the due messages of one group and priority. A move writes the lane's tail row, so it can be blocked by the
+ * group's senders. Each lane is therefore moved in a separate transaction, for which the take, the consumer's fetch of
+ * messages, does not wait. Only if many lanes are due at once is a shared transaction tried first, because that is much
+ * cheaper.
  *
- * The take reports each due message that it finds. Until that message is moved, the take reads its lane only up to the position that
- * the message will get. For example, with a message that is due at 200:
+ * The take reports each due message that it finds. Until that message is moved, the take reads its lane only up to the
+ * position that the message will get. For example, with a message that is due at 200:
  *
  *    lane before the move:  sent at 100 │ sent at 300                  only the first one can be taken
  *    lane after the move:   sent at 100, due at 200, sent at 300
@@ -19,22 +21,22 @@ import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored } from "./QueueRows.ts"
 import type { QueueTransaction } from "./queue.ts"
 
-/** The most transactions at a time. */
+/** The most move transactions that run at the same time. */
 const movesMax = 256
-/** With more new lanes than this, they are moved in batches. */
+/** If more lanes than this are waiting for their first move, they are moved in batches. */
 const singleLanesMax = 8
 const batchLanesMax = 256
 const batchesMax = 2
-/** A batch that has failed is split into so many. */
+/** A batch that has failed is split into this many parts. */
 const batchParts = 16
 const batchTimeoutMs = 3_000
-/** With so many lanes that wait for a move, the consumer reads no further promotions. */
+/** Once this many lanes are waiting for a move, the consumer reads no further promotions. */
 const lanesMax = 65_536
-/** Longer than the default timeout of the senders that a move queues behind. */
+/** The timeout of a move. It exceeds the default timeout of the senders whose locks the move may wait for. */
 const moveTimeoutMs = 60_000
-/** How long a consumer that stops waits for its moves. Another consumer repeats one that is given up. */
+/** How long a stopping consumer waits for its running moves. If a move is abandoned, another consumer repeats it. */
 const stopWaitMs = 2_000
-/** After an error of the store. */
+/** The pause before a move is retried after an error of the store. */
 const pauseMs = 1_000
 
 export interface PromoterOptions extends Holder, Pick<QueueHost, "background"> {
@@ -43,14 +45,17 @@ export interface PromoterOptions extends Holder, Pick<QueueHost, "background"> {
   readonly onMoved: () => void
 }
 
-/** The due times of the messages that one lane waits for. */
+/** The range of due times of the messages that still have to be moved into one lane. */
 interface Pending {
-  /** Infinite when all are moved. */
+  /** The earliest due time that is not moved yet. Infinite once all messages are moved. */
   fromMs: number
   lastMs: number
-  /** What takes see of `fromMs`. It rises only between two takes, because the snapshot of a running take lacks the move. */
+  /**
+   * The value of `fromMs` that takes use. It rises only between two takes, because the snapshot of a running take does
+   * not include the move.
+   */
   limitMs: number
-  /** The lane is queued, or its transaction is running. */
+  /** True while the lane is queued for a move, or its move is running. */
   isActive: boolean
   readonly moved: PromiseWithResolvers<void>
 }
@@ -59,7 +64,7 @@ export class Promoter {
   readonly scanner: PromotionScanner
   private readonly options: PromoterOptions
   private readonly lanes = new Map<number, Pending>()
-  /** The lanes that wait for their first transaction, in the order in which they get one. */
+  /** The lanes that wait for their first move, in the order in which the moves will start. */
   private readonly queued = new Set<number>()
   /** The lanes of each transaction that must be repeated or continued. */
   private readonly unfinished: Array<ReadonlyArray<number>> = []
@@ -80,17 +85,20 @@ export class Promoter {
     return this.lanes.size >= lanesMax
   }
 
-  /** The lanes that have begun to wait since the last `settle`. Each promise resolves when its lane waits for nothing. */
+  /**
+   * The lanes that have started to wait for a move since the last `settle`. Each promise resolves when all due messages
+   * of its lane are moved.
+   */
   get newLanes(): ReadonlyMap<number, Promise<void>> {
     return this.added
   }
 
-  /** The time at which the first message became due that the lane waits for. */
+  /** Returns the due time of the first message that still has to be moved into the lane. */
   limitMsOf(lane: number): number | undefined {
     return this.lanes.get(lane)?.limitMs
   }
 
-  /** A message of this lane is due, and was not in the lane at the caller's snapshot. */
+  /** Records that a message of this lane is due, but was not yet in the lane in the caller's snapshot. */
   add(lane: number, dueMs: number): void {
     let pending = this.lanes.get(lane)
     if (pending === undefined) {
@@ -105,7 +113,7 @@ export class Promoter {
     pending.lastMs = Math.max(pending.lastMs, dueMs)
   }
 
-  /** Call it before each take. */
+  /** Makes the finished moves visible to the consumer. Must be called before each take. */
   settle(heads: Heads): void {
     this.added.clear()
     if (this.changed.size === 0) return
@@ -113,14 +121,15 @@ export class Promoter {
       const pending = this.lanes.get(lane)
       if (pending?.isActive === false) this.lanes.delete(lane)
       else if (pending !== undefined) pending.limitMs = pending.fromMs
-      // The lane's front leads to the messages that were put before the head.
+      // Activate the lane at its current head. Messages that were moved before the head are found through the lane's
+      // front row.
       heads.add(heads.headOf(lane))
     }
     this.changed.clear()
     if (this.lanes.size === 0) this.scanner.forget()
   }
 
-  /** Call it after each take. */
+  /** Starts the moves of the waiting lanes. Must be called after each take. */
   startMoves(): void {
     const { background, onMoved, stopped } = this.options
     while (this.moves < movesMax && !stopped.aborted) {
@@ -144,7 +153,10 @@ export class Promoter {
     }
   }
 
-  /** Call it after the last take. It lets the running moves end, unless the database is closing. */
+  /**
+   * Waits briefly for the running moves, unless the database is closing, and then aborts them. Must be called after the
+   * last take.
+   */
   async end(closing: AbortSignal): Promise<void> {
     const idle = new AbortController()
     this.onIdle = () => idle.abort(null)
@@ -178,7 +190,10 @@ export class Promoter {
     return pending
   }
 
-  /** Returns how many of the due messages it has moved. A batch has one short attempt, so that it waits for no lane's senders. */
+  /**
+   * Runs one move, and returns whether all, some or none of the due messages were moved. A batch gets only one short
+   * attempt, so that the senders of one lane cannot delay the other lanes.
+   */
   private async tryMove(lanes: ReadonlyArray<number>): Promise<"all" | "some" | "none"> {
     const { background, clock, failed, stopped, transaction } = this.options
     while (background.isDeferred() && !stopped.aborted) await clock.pause(deferredMs, stopped)
@@ -193,7 +208,7 @@ export class Promoter {
       })
       const { fromMs, keys, nowMs, restMs } = moved
       this.scanner.forget(keys)
-      // A take may have found an earlier message meanwhile.
+      // Do not advance a lane for which a take has found an earlier message meanwhile.
       for (const pending of all.filter((one) => one.fromMs >= fromMs)) {
         const leftMs = restMs ?? (pending.lastMs > nowMs ? nowMs : Number.POSITIVE_INFINITY)
         pending.fromMs = Math.max(pending.fromMs, leftMs)
@@ -209,9 +224,12 @@ export class Promoter {
     }
   }
 
-  /** Moves the lanes' messages that were due from `fromMs` to `nowMs`, or only up to `restMs` if they are too many. */
+  /**
+   * Moves the lanes' messages that were due between `fromMs` and `nowMs`. If there are too many, stops at the due time
+   * that it returns as `restMs`.
+   */
   private async move(tx: QueueTransaction, lanes: ReadonlyArray<number>, knownMs: number) {
-    // Other consumers watch the lanes, so no row has to tell them of the move.
+    // No wake-up row is written for the move, because other consumers watch the lanes themselves.
     const rows = new QueueRows(tx, this.options.messages, () => {})
     const nowMs = queueMsOf(await tx.timestamp())
     const fromMs = Math.min(knownMs, ...(await rows.groups.delayedMs(lanes)).map((dueMs) => dueMs ?? knownMs))

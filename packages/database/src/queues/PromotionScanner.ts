@@ -1,6 +1,7 @@
 /**
- * Finds the due messages of groups for `Promoter`. Promotions are sorted by time and do not name their group, so one scan serves all
- * the moves that have asked since the previous scan began.
+ * Finds the due messages of groups for `Promoter`. It scans promotions, the rows that mark when a message becomes due.
+ * Promotions are sorted by time and do not name their group, so one scan serves all moves that have asked since the
+ * previous scan began.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
@@ -12,12 +13,15 @@ import type { Messages } from "./queue.ts"
 
 /** The most messages that one transaction moves into their lanes. */
 export const promotionsMax = 512
-/** The cache saves reading a message again in each scan. It is emptied when it has this many entries. */
+/**
+ * The size at which the cache is cleared. The cache holds each message's lane and size, so that the message need not be
+ * read in each scan.
+ */
 const cachedMax = 131_072
 
 export interface DueMessages {
   readonly keys: Array<QueueKey>
-  /** When the first message was due that did not fit into `keys`. */
+  /** The due time of the first message that did not fit into `keys`. */
   restMs?: number
 }
 
@@ -29,7 +33,7 @@ interface Request extends DueMessages {
   bytes: number
 }
 
-/** It is the same for a message and its promotion. */
+/** Returns a cache key that is the same for a message and for its promotion. */
 const nameOf = ([, dueMs, sent, number]: QueueKey): string => `${dueMs} ${sent} ${number}`
 
 export const messageKeyOf = (promotion: QueueKey): QueueKey => queueKeys.waiting(promotion[1], serialOf(promotion))
@@ -46,7 +50,10 @@ export class PromotionScanner {
     this.messages = messages
   }
 
-  /** Reads at a snapshot that is taken after this call, so it finds every message that the caller's transaction can see. */
+  /**
+   * Finds the lanes' messages that are due in the given time. The scan's snapshot is taken after this call, so it finds
+   * every message that the caller's transaction can see.
+   */
   find(lanes: ReadonlyArray<number>, fromMs: number, toMs: number): Promise<DueMessages> {
     const answer = Promise.withResolvers<DueMessages>()
     this.requests.push({ lanes, fromMs, toMs, answer, keys: [], bytes: 0 })
@@ -54,19 +61,21 @@ export class PromotionScanner {
     return answer.promise
   }
 
-  /** The lane of a message that is known to have a promotion, and to join the end of a group. */
+  /**
+   * Returns the cached lane of a message, if the message is known to have a promotion and to join the end of a group.
+   */
   cachedLane(key: QueueKey): number | undefined {
     return this.cache.get(nameOf(key))?.lane
   }
 
-  /** Call it with the message of a promotion. */
+  /** Caches the lane and size of a message that was found through its promotion. */
   remember({ bytes, stored }: Found): void {
     if (!joinsGroup(stored)) return
     if (this.cache.size >= cachedMax) this.cache.clear()
     this.cache.set(nameOf(stored[0]), { lane: laneOf(stored[1]), bytes })
   }
 
-  /** Without keys, it forgets all messages. */
+  /** Removes the messages from the cache. Without `keys`, clears the whole cache. */
   forget(keys?: ReadonlyArray<QueueKey>): void {
     if (keys === undefined) this.cache.clear()
     else for (const key of keys) this.cache.delete(nameOf(key))
@@ -74,7 +83,8 @@ export class PromotionScanner {
 
   private async serve(): Promise<void> {
     this.isScanning = true
-    // Moves that have started together ask in consecutive microtasks. With one scan they also commit together.
+    // Wait for one microtask, because moves that have started together ask in consecutive microtasks. If they share one
+    // scan, they also commit together.
     await Promise.resolve()
     while (this.requests.length > 0) {
       const requests = this.requests.splice(0)
@@ -90,9 +100,13 @@ export class PromotionScanner {
     this.isScanning = false
   }
 
-  /** A request leaves `open` when it is full. The scan then skips the times that only that request needed. */
+  /**
+   * Scans the promotions for all open requests. A request is removed from `open` when it is full, and the scan then
+   * skips the times that only that request needed.
+   */
   private async scan(due: DueRows, open: Set<Request>): Promise<void> {
-    // A lane has one transaction at a time, so a request can only replace that of a run which was given up.
+    // A lane has only one move at a time. If two requests have the same lane, the earlier request belongs to an
+    // abandoned attempt, and can be replaced.
     const byLane = new Map([...open].flatMap((request) => request.lanes.map((lane) => [lane, request] as const)))
     const toMs = Math.max(...[...open].map((request) => request.toMs))
     const size = new PageSize(promotionsMax)
@@ -121,7 +135,7 @@ export class PromotionScanner {
   }
 
   private async entriesOf(due: DueRows, keys: ReadonlyArray<QueueKey>) {
-    // The cache can be emptied during the read.
+    // Look up all entries before the read, because the cache can be cleared meanwhile.
     const all = keys.map((key) => this.cache.get(nameOf(key)))
     const unknown = [...keys.entries()].filter(([i]) => all[i] === undefined)
     const found = await due.getMany(unknown.map(([, key]) => key))

@@ -1,6 +1,7 @@
 /**
- * The part of a take that handles due promotions. It moves retries, ended leases and messages that have only a priority into their
- * lanes, because none of them writes a tail. It leaves the messages that join the end of a group to `Promoter`.
+ * The part of a consumer's take that handles due promotions, the rows that mark when a message becomes due. It moves
+ * retries, messages with ended leases and messages that have only a priority into their lanes, because these moves
+ * write no tail row and so cannot be blocked by senders. Messages that join the end of a group are left to `Promoter`.
  */
 import { generatedId, hasLane, laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../common/PageSize.ts"
@@ -17,15 +18,15 @@ const readMax = 4_096
 export interface TakeRows {
   readonly rows: QueueRows
   readonly due: DueRows
-  /** What the consumer remembers if this run commits. */
+  /** Callbacks that update the consumer's state if this attempt of the take commits. */
   readonly afterCommit: Array<() => void>
   readonly nowMs: number
 }
 
 interface Handled {
-  /** No due promotion is left for the next take. */
+  /** True if no due promotion is left for the next take. */
   readonly isComplete: boolean
-  /** False if all were left to `Promoter`, so that what the take has read before is still true. */
+  /** False if all promotions were left to `Promoter`. The take's earlier reads are then still valid. */
   readonly hasWritten: boolean
 }
 
@@ -33,7 +34,10 @@ export class Promotions {
   private readonly heads: Heads
   private readonly promoter: Promoter
   private readonly processed: ReadonlySet<string>
-  /** Where a scan goes on that was too long for one take. It does not start again for a look-back, or it might never end. */
+  /**
+   * The key at which a scan continues that was too long for one take. A look-back does not restart such a scan, because
+   * the scan might then never end.
+   */
   private resumeAt: QueueKey | undefined
 
   constructor(heads: Heads, promoter: Promoter, processed: ReadonlySet<string>) {
@@ -68,7 +72,8 @@ export class Promotions {
         else if (to === true && this.processed.has(generatedId(serialOf(key)))) leftMs = Math.min(leftMs, key[1])
         else unknown.push(key)
       }
-      // An older package leaves the promotion behind when it moves a message.
+      // The message of a promotion can be missing, because an older release leaves the promotion behind when it moves a
+      // message.
       const all = await due.getMany(unknown.map(messageKeyOf))
       const readBytes = all.reduce((sum, found) => sum + (found?.bytes ?? 0), 0)
       size.cut(page, () => 1 + readBytes / page.length)
@@ -95,7 +100,10 @@ export class Promotions {
     return { isComplete: from === undefined, hasWritten: count > 0 }
   }
 
-  /** For due messages of groups that the take has passed in the plain lane. An older package moves them without a promotion. */
+  /**
+   * Hands due group messages that the take has found in the plain lane over to `Promoter`, and writes their missing
+   * promotions. An older release moves messages there without writing a promotion.
+   */
   async adopt({ afterCommit, due, rows }: TakeRows, passed: ReadonlyArray<readonly [QueueKey, number]>): Promise<void> {
     const { promoter } = this
     const keys = passed

@@ -24,6 +24,9 @@ export interface QueueAccess<Input, Output>
    * a `priority` or a `group`.
    */
   consume(handle: (job: Job<Output, Input>) => unknown, options?: ConsumeOptions): Consumer
-  /** Counts the messages in each state, as of one moment. It reads those that are due within the longest lease. */
+  /**
+   * Counts the messages in each state, in one snapshot. To find the running messages, it reads the messages that are
+   * due within the queue's longest lease.
+   */
   counts(): Promise<QueueCounts>
 }

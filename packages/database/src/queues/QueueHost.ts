@@ -1,4 +1,4 @@
-/** What the queues of a database need of it. */
+/** The services that a database provides to its queues. */
 
 import type { ByteStore } from "@reefkv/client/facade"
 import type { QueueKey } from "@reefkv/format/internal"
@@ -21,18 +21,30 @@ export interface QueueHost {
   readonly processName?: string | undefined
   readonly background: Background
   readonly restoreGate: RestoreGate
-  /** True if reads can lack the newest rows. A write is expensive then, because it must first get them. */
+  /**
+   * Returns true if reads can lack the newest rows, as on a standby. A write is then expensive, because it must first
+   * fetch those rows.
+   */
   readonly mayBeStale: () => boolean
   readonly onEvent: OnEvent
   readonly transaction: Transact
-  /** For the changes that a program asks for. They are decided on current data, even if they find nothing to change. */
+  /**
+   * Runs a transaction for a change that the program has requested. The change is decided on current data, even if it
+   * finds nothing to do.
+   */
   readonly write: Transact
-  /** For a program's change that often finds nothing to do. It commits only if it writes. */
+  /**
+   * Runs a transaction for a program's change that often finds nothing to do. The transaction commits only if it
+   * writes.
+   */
   readonly writeIfChanged: Transact
   readonly snapshot: () => QueueSnapshot
 }
 
-/** Reports an error of the store in background work. While the database closes, such errors are expected. */
+/**
+ * Reports an error of the store in background work. Errors while the database is closing are expected, and are not
+ * reported.
+ */
 export const reportFailure = ({ background, onEvent }: QueueHost, work: string, error: unknown): void => {
   if (!background.signal.aborted) onEvent({ type: "failed", work, error })
 }
