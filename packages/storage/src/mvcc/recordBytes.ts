@@ -9,7 +9,10 @@ const INITIAL_BYTES = 512
 /** A variable-length integer of 64 bits takes at most this many bytes. */
 const VARINT_BYTES_MAX = 10
 
-/** The memory of the last finished writer, for the next one. A larger array than at first is not kept. */
+/**
+ * The buffer of the last finished writer, which the next writer reuses. A buffer that has grown beyond `INITIAL_BYTES`
+ * is not kept.
+ */
 let spare: Uint8Array | undefined
 
 /** Writes one record from its first byte to its last. */
@@ -25,7 +28,7 @@ export class RecordWriter {
     this.room(1)
     this.bytes[this.length++] = value
   }
-  /** A letter that announces the next field. */
+  /** Writes the letter that tags the next field. */
   letter(letter: string): void {
     this.byte(letter.charCodeAt(0))
   }
@@ -52,12 +55,14 @@ export class RecordWriter {
     this.bytes.set(value, this.length)
     this.length += value.length
   }
-  /** The length is signed in TiKV's form, so it takes twice its value. */
+  /**
+   * Writes bytes with a length prefix. TiKV encodes the length as a signed (zigzag) varint, which doubles its value.
+   */
   sized(value: Uint8Array): void {
     this.varint(BigInt(value.length * 2))
     this.raw(value)
   }
-  /** Call it once, as the last method. The result can be a view into a slab. */
+  /** Returns the record, which can be a view into a slab. The writer must not be used afterwards. */
   finish(): Uint8Array {
     const { bytes, length } = this
     if (bytes.length > INITIAL_BYTES) return bytes.slice(0, length)
@@ -76,7 +81,7 @@ export class RecordWriter {
   }
 }
 
-/** The next `length` bytes. Throws WireError if the record ends before. */
+/** Reads the next `length` bytes. Throws WireError if the record is too short. */
 export const readRaw = (reader: Reader, length: number): Uint8Array => {
   const start = reader.pos
   if (length > reader.limit - start) {

@@ -1,13 +1,13 @@
 /**
- * Rollback of one key. It removes the transaction's lock and value, and leaves a rollback record at the start timestamp, so
- * that a prewrite that arrives later fails.
+ * Rollback of one key. It removes the transaction's lock and value, and leaves a rollback record at the start
+ * timestamp, so that a delayed prewrite fails.
  *
- * Two things can happen to that record:
- * - A newer rollback deletes older ones, because conflicts leave many on a hot key. Protected records stay: those of
- *   primary keys, those that other transactions have acted on, and those of pipelined transactions, which may flush the key
- *   once more.
- * - Another transaction may have committed at the same timestamp. Then its record gets a flag instead, and only if the
- *   rollback is protected.
+ * There are two special cases:
+ * - A newer rollback deletes older rollback records, because conflicts leave many on a hot key. Protected records are
+ *   kept. A record is protected if it is on a primary key, if another transaction has relied on it, or if it belongs to
+ *   a pipelined transaction, which may flush the key again.
+ * - Another transaction may have committed at the same timestamp, so that there is no place for the record. If the
+ *   rollback is protected, that commit record gets a flag instead. Otherwise nothing is recorded.
  *
  * Source: tikv `src/storage/txn/actions/{cleanup,check_txn_status}.rs`.
  */
@@ -42,8 +42,9 @@ export const rollbackKey = (
 }
 
 /**
- * As `rollbackKey`, but a key without the transaction's lock gets no record. The rollback must be recorded on another key,
- * because a late prewrite can still lock this one. Throws KeyFailure if the transaction has committed.
+ * Like `rollbackKey`, but writes no rollback record if the transaction has no lock on the key. A delayed prewrite can
+ * then still lock this key, so the rollback must be recorded on another key. Throws KeyFailure if the transaction has
+ * committed.
  */
 export const rollbackIfLocked = (txn: MvccTxn, key: MvccKey): void => {
   if (txn.lock(key)?.startTs === txn.startTs) {
@@ -62,7 +63,8 @@ export const removeLock = (
   { replacesOlder }: { readonly replacesOlder: boolean }
 ): void => {
   const outcome = txn.reader.outcome(key, txn.startTs)
-  // A prewrite that skips the check of versions can lock a key again after its commit.
+  // The transaction can have committed despite this lock, because a duplicate prewrite that skips the conflict check
+  // locks the key again.
   if (outcome.type === "committed") throw new AlreadyCommitted(txn.startTs, outcome.commitTs)
   if (outcome.type === "unknown") {
     if (lock.type === "put" && lock.shortValue === undefined) txn.deleteValue(key)
@@ -77,8 +79,8 @@ export const removeLock = (
 export type WhenUnknown = "rollback" | "protected rollback" | "fail" | "ignore"
 
 /**
- * The end of a transaction that has no lock on the key; `rolledBackNow` if this call decided it. `other` is the lock of
- * another transaction on the key.
+ * Determines the outcome of a transaction that has no lock on the key. Returns `rolledBackNow` if this call has rolled
+ * it back. `other` is another transaction's lock on the key, if there is one.
  */
 export const decideWithoutLock = (
   txn: MvccTxn,
@@ -98,8 +100,8 @@ export const decideWithoutLock = (
 }
 
 /**
- * Another transaction holds the lock and may commit at exactly this start timestamp, if its commit timestamp is calculated.
- * Its commit would overwrite the rollback record, so its lock has to remember the rollback.
+ * Records this transaction's rollback in the lock of another transaction that uses async commit. That transaction's
+ * calculated commit timestamp may equal this start timestamp, and its commit would then overwrite the rollback record.
  */
 export const noteRollback = (txn: MvccTxn, key: MvccKey, other: LockRecord): void => {
   if (other.secondaries === undefined || txn.startTs < other.minCommitTs) return

@@ -1,14 +1,14 @@
 /**
- * The state of another transaction, asked by one that met its locks. The primary key decides:
+ * Determines the status of a transaction whose locks another transaction has met. The primary key decides:
  *
  *   primary key                        answer                       change
  *   locked, not expired                the lock                     `minCommitTs` rises above the reader's timestamp
  *   locked, expired                    rolled back                  rollback
- *   committed, or rolled back before   that                         none
+ *   committed, or rolled back before   that outcome                 none
  *   neither lock nor record            rolled back, or an error     rollback, if the request asks for it
  *
- * With async commit the locks of all keys decide, not the primary key alone: see `checkSecondaryLocks`.
- * Source: tikv `src/storage/txn/actions/check_txn_status.rs`, `commands/check_secondary_locks.rs`.
+ * With async commit the locks of all keys decide, not the primary key alone: see `checkSecondaryLocks`. Source: tikv
+ * `src/storage/txn/actions/check_txn_status.rs`, `commands/check_secondary_locks.rs`.
  */
 import { equalBytes, type kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { primaryMismatch } from "./KeyFailure.ts"
@@ -30,12 +30,13 @@ export type TxnStatus =
   | { readonly type: "locked"; readonly lock: LockRecord; readonly isPushed: boolean }
   | { readonly type: "committed"; readonly commitTs: bigint }
   | { readonly type: "rolledBack" }
-  /** Decided by this request. */
+  /** The outcomes that this request itself has decided. */
   | { readonly type: "expired" | "pessimisticLockExpired" | "rolledBackNow" | "ignored" }
 
 /**
- * Throws KeyFailure. A timestamp that `mayBeFar` does not raise `minCommitTs`, because the transaction could not commit
- * before that time. Such a reader waits for the lock, or asks again. For `mayPush`, see RefusedCommits.ts.
+ * Checks a transaction's status at its primary key. Throws KeyFailure. A timestamp for which `mayBeFar` is true does
+ * not raise `minCommitTs`, because the transaction could then not commit until that future time. Such a reader waits
+ * for the lock, or asks again. For `mayPush`, see RefusedCommits.ts.
  */
 export const checkTxnStatus = (
   txn: MvccTxn,
@@ -55,7 +56,8 @@ export const checkTxnStatus = (
 
   if (request.verifyIsPrimary && !equalBytes(key.user, lock.primary)) {
     if (resolvingPessimisticLock || lock.type !== "pessimistic") throw primaryMismatch(key, lock)
-    // The caller met a prewritten lock, and that names the right primary key. So this pessimistic lock is a leftover.
+    // The caller met a prewritten lock, which names this key as the primary key. This pessimistic lock names another,
+    // so it is a leftover.
     const status = decideWithoutLock(txn, key, undefined, whenUnknown)
     txn.unlock(key)
     return status
@@ -86,7 +88,10 @@ export const checkTxnStatus = (
   return { type: "locked", lock: pushed, isPushed }
 }
 
-/** A lock without `minCommitTs` is from a client that does not expect it to rise. */
+/**
+ * Raises the lock's `minCommitTs` above the reader's timestamp. A lock without `minCommitTs` is not changed, because
+ * its client does not expect it to rise.
+ */
 const pushMinCommitTs = (
   txn: MvccTxn,
   key: MvccKey,
@@ -103,9 +108,10 @@ const pushMinCommitTs = (
 export type SecondaryLocks = Pick<kvrpcpb.CheckSecondaryLocksResponse, "locks" | "commitTs">
 
 /**
- * The locks of an async-commit transaction on these keys, if all of them are there: then it counts as committed. Otherwise
- * its end, with no locks: a commit timestamp, or 0n if it is rolled back. A key without lock and record gets a protected
- * rollback, so that a late prewrite cannot change the answer.
+ * Checks the secondary keys of an async commit. If all of them are locked, it returns their locks, and the transaction
+ * counts as committed as far as these keys go. Otherwise it returns no locks, and the transaction's outcome: a commit
+ * timestamp, or 0n for a rollback. A key with neither lock nor record gets a protected rollback, so that a delayed
+ * prewrite cannot change the answer.
  */
 export const checkSecondaryLocks = (txn: MvccTxn, keys: ReadonlyArray<Uint8Array>): SecondaryLocks => {
   const locks: Array<kvrpcpb.LockInfo> = []

@@ -1,4 +1,7 @@
-/** Rows of the write family as a scan meets them. It decides about most of them by their bytes, without decoding or copying. */
+/**
+ * Helpers for the rows of the `write` column family during a scan. Most of them work on the raw bytes, without decoding
+ * or copying.
+ */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { appendTimestamp, EMPTY, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
@@ -31,7 +34,10 @@ class RowChange implements Change {
   }
 }
 
-/** Undefined for a lock or a rollback. Throws WireError for a record of no known type. */
+/**
+ * Wraps a put or delete record. Returns undefined for a lock or a rollback. Throws WireError for an unknown record
+ * type.
+ */
 const changeIn = (versioned: Uint8Array, record: Uint8Array): Change | undefined => {
   if (record[0] === putLetter || record[0] === deleteLetter) return new RowChange(versioned, record)
   decodeWrite(record)
@@ -46,10 +52,10 @@ export const isChangeAt = (row: RowCursor): boolean => {
   return false
 }
 
-/** For a row that is a put or a delete. */
+/** Returns true if the row is a put, and false if it is a delete. The row must be one of the two. */
 export const isPutAt = (row: RowCursor): boolean => row.values[row.valueStart] === putLetter
 
-/** From the end, where neighbouring keys differ. */
+/** Returns true if both rows are versions of the same key. It compares from the end, where neighbouring keys differ. */
 export const areOfOneKey = (a: RowCursor, b: RowCursor): boolean => {
   const length = a.keyEnd - a.keyStart
   if (length !== b.keyEnd - b.keyStart) return false
@@ -58,21 +64,21 @@ export const areOfOneKey = (a: RowCursor, b: RowCursor): boolean => {
   return true
 }
 
-/** Compares the timestamps with which both keys end. */
+/** Returns true if the timestamp at the end of `row`'s key is newer than that of `other`. */
 export const isNewerThan = (row: RowCursor, other: RowCursor): boolean => {
   for (let i = row.keyEnd - versionBytes, j = other.keyEnd - versionBytes; j < other.keyEnd; i++, j++)
     if (row.keys[i] !== other.keys[j]) return row.keys[i]! < other.keys[j]!
   return false
 }
 
-/** As `storedIn`, for the row at a cursor. */
+/** Returns the stored key of the row at a cursor, without its timestamp. */
 export const storedAt = ({ keyEnd, keyStart, keys }: RowCursor): Uint8Array => {
   const stored = newBytes(Math.max(0, keyEnd - keyStart - versionBytes))
   copyBytes(keys, keyStart, stored.length, stored, 0)
   return stored
 }
 
-/** The key in stored form, in a slab. */
+/** Returns a versioned key without its timestamp. The copy is allocated in a slab. */
 export const storedIn = (versioned: Uint8Array): Uint8Array => {
   const stored = newBytes(Math.max(0, versioned.length - versionBytes))
   for (let at = 0; at < stored.length; at++) stored[at] = versioned[at]!
@@ -90,7 +96,7 @@ export const changeAt = (view: ReadView, stored: Uint8Array, ts: bigint): Change
 
 export interface Visible {
   readonly change: Change | undefined
-  /** The key has a put or a delete that is too new for the read. */
+  /** True if the key has a put or a delete that is too new for the read. */
   readonly hasNewer: boolean
 }
 

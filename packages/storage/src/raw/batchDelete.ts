@@ -1,4 +1,4 @@
-/** RawBatchDelete: all keys or none. */
+/** RawBatchDelete deletes several keys atomically. */
 import { type kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { acceptRequest, checkKey } from "./checks.ts"

@@ -1,4 +1,4 @@
-/** RawBatchGet: a pair for each key that is there, in the order of the request. */
+/** RawBatchGet returns a pair for each key that exists, in the order of the request. */
 import { type kvrpcpb, pairBytes, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { PageFill } from "../region/PageFill.ts"
@@ -6,7 +6,10 @@ import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { acceptRequest, checkKey, refusedPair } from "./checks.ts"
 import { liveValue, toStoredKey } from "./entries.ts"
 
-/** Values that are read before the size of the reply is checked. All at once could be far more than the memory. */
+/**
+ * The number of values that are read before the size of the reply is checked. Reading all values at once could exhaust
+ * the memory.
+ */
 const valuesAtOnce = 64
 
 export const rawBatchGet: Command<kvrpcpb.RawBatchGetRequest, kvrpcpb.RawBatchGetResponse> = {

@@ -1,4 +1,7 @@
-/** RawBatchPut: all pairs or none. `ttls` has none, one for all pairs, or one for each; the deprecated `ttl` is not read, as in TiKV. */
+/**
+ * RawBatchPut writes several pairs atomically. `ttls` is empty, or has one TTL for all pairs, or has one TTL for each
+ * pair. The deprecated field `ttl` is ignored, as in TiKV.
+ */
 import { type kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { checkValue } from "../region/sizeLimits.ts"

@@ -1,7 +1,7 @@
 /**
- * What a raw request may not be, decided before anything is read or written. Each check returns the refusal's text, or
- * undefined when there is nothing to refuse. These become the response's `error`, not a region error: asking another
- * store would not help. Source: wire contract 4.2, 4.3; tikv `Storage::check_api_version`.
+ * Validates raw requests before anything is read or written. Each check returns an error text, or undefined if the
+ * request is valid. The text becomes the response's `error` rather than a region error, because asking another store
+ * would not help. Source: wire contract 4.2, 4.3; tikv `Storage::check_api_version`.
  */
 import type { WriteCommand } from "@reefkv/core"
 import { type ApiVersion, EMPTY, kvrpcpb, otherVersionAdvice, printable, splitKeyspace } from "@reefkv/wire"
@@ -18,8 +18,9 @@ const requestApis: ReadonlyMap<number, ApiVersion> = new Map([
 ])
 
 /**
- * V1TTL and DUAL stores answer V1 clients, which do not know of them. Clients find out the version from "this store serves …";
- * those of older releases use transactions only if that is V1.
+ * Checks the request's API version. V1TTL and DUAL stores also accept V1 requests, whose clients do not know those
+ * versions. Clients detect the store's version from the words "this store serves …" in the error. A DUAL store calls
+ * itself V1 there, because clients of older releases use transactions only with V1.
  */
 export const checkApi = (config: StorageConfig, context: kvrpcpb.Context | undefined): string | undefined => {
   const sent = context?.apiVersion ?? kvrpcpb.APIVersion.V1
@@ -30,10 +31,13 @@ export const checkApi = (config: StorageConfig, context: kvrpcpb.Context | undef
   return `Api version in request does not match with TiKV storage: this store serves ${apiVersion === "DUAL" ? "V1 (dual)" : apiVersion}, the request is ${asked ?? `unknown version ${sent}`}. ${otherVersionAdvice(config.apiVersion)}`
 }
 
-/** The column family of raw requests that name none. */
+/** Returns the column family for raw requests that name none. */
 export const usualFamily = (api: ApiVersion): DataFamily => (api === "DUAL" ? "raw" : "default")
 
-/** The column family a request names, or undefined for a name this API does not have. With DUAL none is one of transactions. */
+/**
+ * Returns the column family for the name in a request, or undefined if this API version has no such family. With DUAL,
+ * raw requests never get a column family of transactions.
+ */
 export const familyOf = (config: StorageConfig, cf: string): DataFamily | undefined => {
   const { apiVersion } = config
   if (cf === "") return usualFamily(apiVersion)
@@ -48,7 +52,10 @@ const unknownFamily = (config: StorageConfig, cf: string): string =>
     ? `invalid cf name: ${JSON.stringify(cf)}; API V2 has only the unnamed one`
     : `invalid cf name: ${JSON.stringify(cf)}; expected default, lock or write`
 
-/** The column family to work on, unless the API version, the family's name, or `wrong` refuses the request. */
+/**
+ * Returns the request's column family, or a refusal if its API version or family name is invalid. `wrong` is the result
+ * of the caller's other checks, and also causes a refusal.
+ */
 export const acceptRequest = (
   config: StorageConfig,
   request: { readonly context: kvrpcpb.Context | undefined; readonly cf: string },
@@ -61,7 +68,7 @@ export const acceptRequest = (
   return wrong === undefined ? cf : { refused: wrong }
 }
 
-/** How a reply of pairs, which has no `error` field, refuses a request. Source: tikv `extract_kv_pairs`. */
+/** Builds the pair that carries a refusal, for replies that have no `error` field. Source: tikv `extract_kv_pairs`. */
 export const refusedPair = ({ refused }: Refused): kvrpcpb.KvPair => ({
   error: kvrpcpb.KeyError.create({ abort: refused }),
   key: EMPTY,
@@ -70,8 +77,9 @@ export const refusedPair = ({ refused }: Refused): kvrpcpb.KvPair => ({
 })
 
 /**
- * For keys that are read or written; bounds of ranges are checked with the range. The empty key is a key like any other in
- * V1 and V1TTL; in V2 it lacks the mode byte. Source: tikv `Storage::check_api_version`, `ApiV2::parse_key_mode`.
+ * Validates a key that is read or written. Range bounds are validated separately. The empty key is valid in V1 and
+ * V1TTL, but not in V2, because it lacks the mode byte. Source: tikv `Storage::check_api_version`,
+ * `ApiV2::parse_key_mode`.
  */
 export const checkKey = (
   config: StorageConfig,
@@ -81,17 +89,25 @@ export const checkKey = (
   return checkKeySize(config, key) ?? (config.apiVersion === "V2" ? checkKeyspace(context, key) : undefined)
 }
 
-/** `ttl` in seconds, 0 for none. The sum with today must stay a number that the stored form can hold. */
+/**
+ * Validates a TTL in seconds, where 0 means none. The TTL is limited so that the expiry time fits into the stored form.
+ */
 export const checkTtl = (config: StorageConfig, ttl: number): string | undefined => {
   if (ttl === 0) return undefined
   if (config.apiVersion === "V1") return ttlDisabled
   return ttl > TTL_SECONDS_MAX ? `the ttl of ${ttl} s is over the limit of ${TTL_SECONDS_MAX} s` : undefined
 }
-/** A hundred thousand years: above any meant value, far below where seconds stop being exact. */
+/**
+ * The largest TTL, a hundred thousand years. That exceeds any real need, and keeps expiry times well within the exact
+ * integers.
+ */
 const TTL_SECONDS_MAX = 100_000 * 366 * 86_400
 export const ttlDisabled = "ttl is not enabled, but get put request with ttl"
 
-/** V2: the key must carry the raw mode byte and, when the request names its keyspace, that keyspace. */
+/**
+ * Checks a key for API V2. It must have the raw mode byte, and must be in the request's keyspace if the request names
+ * one.
+ */
 export const checkKeyspace = (context: kvrpcpb.Context | undefined, key: Uint8Array): string | undefined => {
   const split = splitKeyspace(key)
   if (split === undefined || split.mode !== "raw") {

@@ -1,4 +1,7 @@
-/** RawChecksum: the xor over the live pairs of the CRC-64/XZ of key then value, with keys as requests write them. */
+/**
+ * RawChecksum computes the CRC-64/XZ of each live pair, and returns the XOR of the results. Each CRC covers the key, in
+ * the form used in requests, followed by the value.
+ */
 import { kvrpcpb, RawChecksum, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"

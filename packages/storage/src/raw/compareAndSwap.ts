@@ -1,7 +1,7 @@
 /**
- * RawCompareAndSwap: writes if and only if the live value is the one that the request names, and answers with the value
- * before either way. `delete` removes the key instead. What keeps the comparison true until the write is applied stands in
- * command/AtomicWrites.ts.
+ * RawCompareAndSwap writes a value only if the current value equals the expected one. It returns the previous value in
+ * either case. With `delete`, it removes the key instead. command/AtomicWrites.ts explains why the comparison stays
+ * true until the write is applied.
  */
 import { EMPTY, equalBytes, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
@@ -24,7 +24,7 @@ export const rawCompareAndSwap: Command<kvrpcpb.RawCASRequest, kvrpcpb.RawCASRes
     }
     const storedKey = toStoredKey(config.apiVersion, key)
     const expected = request.previousNotExist ? undefined : request.previousValue
-    // Made now, and not after the wait for the latch: a time to live begins when the request arrives, as for a put.
+    // Build the write before waiting for the latch, so that its TTL starts when the request arrives, as for a put.
     const write = request.delete
       ? deleteEntry(env, cf, key)
       : putEntry(env, cf, key, value, ttl, context?.regionId ?? 0)

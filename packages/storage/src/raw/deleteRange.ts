@@ -1,6 +1,6 @@
 /**
- * RawDeleteRange: `[startKey, endKey)`, with startKey in the region and endKey in it or its end. An empty endKey is the
- * region's end.
+ * RawDeleteRange deletes `[startKey, endKey)`, which must lie within one region. An empty `endKey` means the end of the
+ * region.
  */
 import { compareBytes, type kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"

@@ -1,6 +1,7 @@
 /**
- * Raw entries between requests and the engine: keys in the form that is stored (plain in V1, memcomparable in V2), values
- * with their expiry. An entry past its expiry counts as absent, whether or not it is still stored.
+ * Converts raw entries between the form in requests and the form in the engine. Stored keys are plain in V1 and
+ * memcomparable in V2, and stored values carry their expiry time. An expired entry counts as absent, whether or not it
+ * is still stored.
  */
 import type { WriteCommand } from "@reefkv/core"
 import {
@@ -16,16 +17,19 @@ import {
 import type { Environment } from "../command/Command.ts"
 import type { DataFamily } from "./checks.ts"
 
-/** A write of one key; a range has no latch. */
+/** A write of a single key. Range deletions are excluded, because they cannot be latched. */
 export type EntryWrite = Exclude<WriteCommand, { readonly type: "deleteRange" }>
 
 export const toStoredKey = (api: ApiVersion, key: Uint8Array): Uint8Array => toRegionKey(api, "raw", key)
 
-/** Throws WireError for a stored key that is not of this API's form. */
+/** Decodes a stored key. Throws WireError if it is not valid for this API version. */
 export const fromStoredKey = (api: ApiVersion, key: Uint8Array): Uint8Array =>
   api === "V2" ? decodeMemcomparable(key) : key
 
-/** The value with its expiry, or undefined when there is none or it has expired. Throws WireError for another form. */
+/**
+ * Decodes a stored value with its expiry time. Returns undefined if it is absent or has expired. Throws WireError if it
+ * is malformed.
+ */
 export const liveValue = (
   api: ApiVersion,
   stored: Uint8Array | undefined,
@@ -37,8 +41,8 @@ export const liveValue = (
 }
 
 /**
- * `ttl` in seconds, 0 for none. The expiry is an instant, fixed here and stored: every replica applies the same bytes,
- * whatever its clock says.
+ * Builds the write for a put. `ttl` is in seconds, and 0 means none. The absolute expiry time is computed here and
+ * stored, so that every replica applies the same bytes, whatever its clock says.
  */
 export const putEntry = (
   env: Environment,

@@ -1,4 +1,4 @@
-/** RawGet. `not_found` for a key that is absent or past its expiry. */
+/** RawGet reads one key. It answers `not_found` if the key is absent or has expired. */
 import { EMPTY, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { acceptRequest, checkKey } from "./checks.ts"

@@ -1,4 +1,4 @@
-/** RawGetKeyTTL: seconds left to live, 0 for a value that stays. */
+/** RawGetKeyTTL returns the seconds until a value expires, or 0 if it never expires. */
 import { kvrpcpb, services, ttlSeconds } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { acceptRequest, checkKey, ttlDisabled } from "./checks.ts"
@@ -21,7 +21,8 @@ export const rawGetKeyTtl: Command<kvrpcpb.RawGetKeyTTLRequest, kvrpcpb.RawGetKe
       type: "read",
       keys: [key],
       reply: (view) => {
-        // The clock is read once: in a value's last second two reads could differ, and a ttl of 0 means that it stays.
+        // Read the clock only once. Otherwise a value in its last second could be found alive and then get a TTL of 0,
+        // which means that it never expires.
         const nowSeconds = env.nowSeconds()
         const live = liveValue(config.apiVersion, view.get(cf, key), nowSeconds)
         const ttl = live === undefined ? 0 : ttlSeconds(live.expirySeconds, nowSeconds)

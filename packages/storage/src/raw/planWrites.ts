@@ -1,4 +1,7 @@
-/** The plan of a raw write, and its reply: `RawPutResponse` and its three siblings have the same two fields. */
+/**
+ * Builds the plan and the reply of a raw write. The responses of RawPut, RawBatchPut, RawDelete and RawBatchDelete all
+ * have the same two fields.
+ */
 import type { errorpb } from "@reefkv/wire"
 import type { Plan } from "../command/Command.ts"
 import type { EntryWrite } from "./entries.ts"
@@ -14,8 +17,8 @@ export const refusedWrite = (error: string): Plan<WriteResponse> => ({ type: "an
 export const writeRegionError = (regionError: errorpb.Error): WriteResponse => ({ regionError, error: "" })
 
 /**
- * `forCas`: the writes are serialized with compare-and-swaps of the same keys. Without it a put can be applied between a
- * swap's read and its write, and the swap then overwrites a value that it never compared with.
+ * Plans raw writes. With `forCas`, they are serialized with compare-and-swaps of the same keys. Without it, a put can
+ * be applied between a swap's read and its write, and the swap then overwrites a value that it never compared.
  */
 export const planWrites = (writes: ReadonlyArray<EntryWrite>, forCas: boolean): Plan<WriteResponse> => {
   if (writes.length === 0) return { type: "answer", reply: written }

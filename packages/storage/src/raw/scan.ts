@@ -1,8 +1,10 @@
 /**
- * RawScan and RawBatchScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower
- * one (inclusive), and pairs come in descending order. Pairs stay inside the region. Fewer than `limit` means that the
- * region's part of the range holds no more: where a limit of the store would cut it shorter, the scan is refused instead.
- * Only a RawScan with a `PageLimit` can end earlier, and its reply then has a `PageCut`.
+ * RawScan and RawBatchScan read `[startKey, endKey)` within one region. With `reverse`, `startKey` is the exclusive
+ * upper bound, `endKey` is the inclusive lower bound, and the pairs are in descending order.
+ *
+ * A reply with fewer than `limit` pairs means that the region has no more pairs in the range. So a scan that would
+ * exceed one of the store's limits is refused rather than truncated. Only a RawScan with a `PageLimit` can end earlier,
+ * and its reply then has a `PageCut`.
  */
 
 import { type kvrpcpb, services } from "@reefkv/wire"
@@ -58,7 +60,10 @@ export const rawScan: Command<kvrpcpb.RawScanRequest, kvrpcpb.RawScanResponse> =
   onSent: releasePairs
 }
 
-/** Each range as in RawScan, `eachLimit` pairs at most from each; all ranges begin in the one region. */
+/**
+ * RawBatchScan scans each range as RawScan does, and returns at most `eachLimit` pairs from each. All ranges must begin
+ * in the request's region.
+ */
 export const rawBatchScan: Command<kvrpcpb.RawBatchScanRequest, kvrpcpb.RawBatchScanResponse> = {
   method: services.Tikv.methods.RawBatchScan,
   needs: ({ ranges, reverse }) => ({ right: "read", ranges: ranges.map((range) => askedRange(range, reverse)) }),

@@ -1,4 +1,4 @@
-/** The range of a raw request in the form in which keys are stored and regions are bounded. */
+/** Converts the range of a raw request to stored form, which the engine's keys and the bounds of regions use. */
 import {
   compareBytes,
   type KeyRange,
@@ -13,7 +13,10 @@ import type { Refused } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { checkKeyspace } from "./checks.ts"
 
-/** A request's range in stored form, or why it is refused. An empty `end` is +∞; an empty range is legal. */
+/**
+ * Returns a request's range in stored form, or the reason for refusing it. An empty `end` means no upper bound. An
+ * empty range is valid.
+ */
 export const storedRange = (
   config: StorageConfig,
   context: kvrpcpb.Context | undefined,
@@ -30,7 +33,10 @@ export const storedRange = (
   return { start: toRegionBound("V2", "raw", within.start), end: toRegionBound("V2", "raw", within.end) }
 }
 
-/** V2: both bounds lie in one keyspace, where the end may be the keyspace's own; an open bound is the keyspace's. */
+/**
+ * Checks that a range of API V2 lies within one keyspace. An empty bound is replaced by the start or the end of that
+ * keyspace.
+ */
 const keyspaceRange = (
   context: kvrpcpb.Context | undefined,
   start: Uint8Array,
@@ -46,7 +52,10 @@ const keyspaceRange = (
   return { start: start.length > 0 ? start : low, end: end.length > 0 ? end : high }
 }
 
-/** All ranges of a request. In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */
+/**
+ * Converts all ranges of a request. In a reverse request, `startKey` is the exclusive upper bound and `endKey` is the
+ * lower bound.
+ */
 export const storedRanges = (
   config: StorageConfig,
   context: kvrpcpb.Context | undefined,

@@ -1,4 +1,4 @@
-/** Walks over raw entries: a scan that collects live pairs, a checksum that adds them up. */
+/** Walks over raw entries. PairWalk collects the live pairs for a scan, and ChecksumWalk computes their checksum. */
 import type { ReadView } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { isExpired, type KeyRange, nextKey, type RawChecksum } from "@reefkv/wire"
@@ -10,7 +10,7 @@ import type { StorageConfig } from "../StorageConfig.ts"
 import { type DataFamily, usualFamily } from "./checks.ts"
 import { fromStoredKey } from "./entries.ts"
 
-/** The part common to all walks: position, slices, and what is alive. */
+/** The base class of the raw walks. It tracks the position, divides the work into slices, and skips expired entries. */
 abstract class RangeWalk implements Walk {
   over = false
   refusal: Refused | undefined
@@ -38,7 +38,7 @@ abstract class RangeWalk implements Walk {
     this.keyOnly = options.keyOnly
   }
 
-  /** A live entry in walking order, whose user value ends at `valueEnd`. Returns false to stop the walk. */
+  /** Receives each live entry in scan order. The user's value ends at `valueEnd`. Returns false to stop the walk. */
   protected abstract take(row: RowCursor, valueEnd: number): boolean
 
   /** How many more live entries the walk can use. */
@@ -46,14 +46,15 @@ abstract class RangeWalk implements Walk {
     return Number.POSITIVE_INFINITY
   }
 
-  /** The step must end, although it may read more entries. */
+  /** True if the current step must end even though it has not read all the entries that it may. */
   protected get isSliceFull(): boolean {
     return false
   }
 
   step(view: ReadView, entries: number): number {
     let seen = 0
-    // An engine reads ahead up to the limit. So the first scan is short, and each one after expired entries is twice as long.
+    // An engine reads ahead up to the scan's limit, so ask only for the entries that are wanted. If expired entries
+    // make another scan necessary, it is about twice as long.
     while (!this.over && seen < entries && !this.isSliceFull)
       seen += this.scan(view, Math.min(entries - seen, this.wanted + seen))
     return seen
@@ -72,7 +73,8 @@ abstract class RangeWalk implements Walk {
         end: this.end,
         limit: entries,
         reverse: this.reverse,
-        // Expiries and flags stand behind the value: without them only V1 knows what is alive.
+        // Only V1 can skip the values. In other versions, the expiry time and the flags are stored at the end of the
+        // value.
         keyOnly: this.keyOnly && api === "V1"
       },
       (row) => {
@@ -85,7 +87,7 @@ abstract class RangeWalk implements Walk {
       }
     )
     const last = seen === 0 ? undefined : at.key()
-    // Nothing lies before the empty key, and as an end it would stand for no end at all.
+    // A reverse walk is over at the empty key. No key precedes it, and as an end bound it would mean unbounded.
     this.over = stopped || (seen < entries && !this.isSliceFull) || (this.reverse && last?.length === 0)
     if (last !== undefined) {
       if (this.reverse) this.end = last
@@ -96,8 +98,9 @@ abstract class RangeWalk implements Walk {
 }
 
 /**
- * Collects at most `limit` live pairs. A client takes fewer pairs than its limit as the end of the region, so nothing but
- * `limit` and the client's own `PageLimit` may cut the result short: where a bound of ours would, the walk is refused instead.
+ * Collects at most `limit` live pairs. A client treats a result with fewer pairs as the end of the region, so only
+ * `limit` and the client's own `PageLimit` may truncate it. If one of the store's limits is exceeded, the walk is
+ * refused instead.
  */
 export class PairWalk extends RangeWalk {
   private readonly pairs: PairWriter
@@ -125,7 +128,10 @@ export class PairWalk extends RangeWalk {
     this.over = options.limit === 0
   }
 
-  /** After `scanPairsMax` pairs, one more entry shows whether the range holds more. */
+  /**
+   * At least one entry is always wanted, because after `scanPairsMax` pairs one more entry shows whether the range has
+   * more.
+   */
   protected override get wanted(): number {
     return Math.max(1, this.left)
   }
@@ -136,7 +142,7 @@ export class PairWalk extends RangeWalk {
 
   override step(view: ReadView, entries: number): number {
     const seen = super.step(view, entries)
-    // The engine may overwrite the values before the next step.
+    // Copy the values, because the engine may overwrite its buffers before the next step.
     if (this.refusal === undefined) this.pairs.copyPending()
     return this.budget.endSlice() ? entries : seen
   }
@@ -163,7 +169,7 @@ export class PairWalk extends RangeWalk {
   }
 }
 
-/** Adds up live pairs. */
+/** Adds each live pair to a checksum. */
 export class ChecksumWalk extends RangeWalk {
   private readonly sum: RawChecksum
 

@@ -1,16 +1,19 @@
 /**
- * Throttles reads that can wait, such as those of a backup, on the thread that also serves clients.
+ * Throttles low-priority reads, such as those of a backup, on the thread that also serves clients.
  *
- * While clients use the store, the reads pause after each slice, so that they take at most `shareMax` of the time. Otherwise the next
- * slice follows as soon as the thread has done what else is due.
+ * While clients use the store, the reads pause after each slice, so that they take at most `shareMax` of the time.
+ * Otherwise they only yield to the event loop between slices.
  */
 import { Effect, Semaphore } from "effect"
 
-/** With the sending of what was read it is about a twentieth. */
+/** The share of the time that background reads get on a busy store. Sending the data raises the total to about 5%. */
 const shareMax = 0.04
-/** How often the activity is looked at. */
+/** How often the activity is sampled. */
 const windowMs = 100
-/** Less activity than this in a second is not slowed down by the reads. A write causes two or three. */
+/**
+ * The activity per second from which the store counts as busy. Below it, background reads do not slow clients down. One
+ * write counts as two or three.
+ */
 const busyPerSecond = 80
 
 export interface BackgroundThrottleOptions {
@@ -21,10 +24,10 @@ export interface BackgroundThrottleOptions {
 
 export class BackgroundThrottle {
   private readonly options: BackgroundThrottleOptions
-  /** Several reads at once would take several shares. */
+  /** Runs one background read at a time, because each concurrent read would take its own share of the time. */
   private readonly reading = Semaphore.makeUnsafe(1)
   private isBusy = false
-  /** When the activity was looked at last, and what it was. */
+  /** The time of the last sample. `seen` is the activity count at that time. */
   private lookedMs: number
   private seen: number
 
@@ -34,7 +37,10 @@ export class BackgroundThrottle {
     this.seen = options.activity()
   }
 
-  /** Calls `slice` until it returns true. `isBusy`: clients use the store, so the slice must be short. */
+  /**
+   * Calls `slice` until it returns true. If its argument `isBusy` is true, clients are using the store, and the slice
+   * must be short.
+   */
   run(slice: (isBusy: boolean) => boolean): Effect.Effect<void> {
     return this.reading.withPermit(
       Effect.gen({ self: this }, function* () {
@@ -44,7 +50,7 @@ export class BackgroundThrottle {
           const startMs = monotonicMs()
           this.look(startMs)
           const isOver = slice(this.isBusy)
-          // Also after the last slice: another read may follow at once.
+          // Pause even after the last slice, because another read may follow at once.
           if (this.isBusy) {
             const tookMs = monotonicMs() - startMs
             yield* Effect.sleep(tookMs / shareMax - tookMs)

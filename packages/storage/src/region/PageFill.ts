@@ -1,13 +1,17 @@
 /**
- * How much of a `PageLimit` the rows of one reply have used. A page ends with the row that fills it, so it has at least one.
+ * Tracks how much of a `PageLimit` the rows of one reply have used. A page ends with the row that fills it, so it has
+ * at least one row.
  *
- * Values of the default family are read after their keys, several at a time. If they alone fill the page, the rows behind
- * the last one are dropped again. Keys and short values only end the search for more rows: dropping rows for their sake
- * could leave very few. A page is therefore below twice its limit, plus one row.
+ * Long values are read from the `default` column family in batches, after their keys. If those values alone fill the
+ * page, the rows after the value that filled it are dropped again. Keys and short values only stop the search for more
+ * rows, because dropping rows on their account could leave very few. A page is therefore smaller than twice its limit
+ * plus one row.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 
-/** An integer, which is faster to count down than Infinity. No reply is as large. */
+/**
+ * The budget of a page without a limit. No reply is this large, and an integer is faster to count down than Infinity.
+ */
 const unlimitedBytes = 2 ** 31 - 1
 
 export class PageFill {
@@ -20,7 +24,7 @@ export class PageFill {
     this.leftForLate = this.left
   }
 
-  /** No further row may be added, and the reply must have a `PageCut`. */
+  /** True if no further row may be added. The reply must then have a `PageCut`. */
   get isFull(): boolean {
     return this.left <= 0
   }
@@ -29,14 +33,14 @@ export class PageFill {
     this.left -= bytes
   }
 
-  /** For a value that was read after its key. Returns false if the rows behind it must be dropped. */
+  /** Counts a value that was read after its key. Returns false if the rows after it must be dropped. */
   addLate(bytes: number): boolean {
     this.left -= bytes
     this.leftForLate -= bytes
     return this.leftForLate > 0
   }
 
-  /** For the reply to a scan. */
+  /** The `PageCut` for the reply to a scan, or undefined if the page is not full. */
   get cut(): kvrpcpb.PageCut | undefined {
     return this.isFull ? { keys: 0 } : undefined
   }

@@ -6,18 +6,27 @@ import type { Refused } from "./Walk.ts"
 
 /** Bytes a pair costs in a reply besides its key and value. */
 const PAIR_OVERHEAD_BYTES = 16
-/** Beyond the usual limit, a scan reads this share of it in one event-loop tick: 8 MiB by default. */
+/**
+ * If a reply may exceed the usual size limit, each further event-loop tick reads this share of that limit, which is 8
+ * MiB by default.
+ */
 const sliceShare = 1 / 8
 
-/** Shared by all ranges of one request. */
+/** The size budget of one reply, which all ranges of the request share. */
 export class ReplyBudget {
   private left: number
   readonly max: number
   private readonly sliceBytes: number
-  /** The value of `left` below which the slice is full. It is never above 0 without a `ReplyLimit`. */
+  /**
+   * The value of `left` below which the current slice is full. It can only be positive if a `ReplyLimit` allows a
+   * larger reply than usual.
+   */
   private sliceEnd: number
   private readonly reservation: Reservation | undefined
-  /** `reservation` is the request's part of the process's memory for replies. If it is short, the request runs again. */
+  /**
+   * `reservation` is the request's part of the process's memory for replies. If that memory runs out, the request is
+   * retried later.
+   */
   constructor(max: number, reservation?: Reservation) {
     this.reservation = reservation
     this.max = reservation?.limit?.bytes ?? max
@@ -25,17 +34,20 @@ export class ReplyBudget {
     this.sliceBytes = max * sliceShare
     this.sliceEnd = this.max - max
   }
-  /** The walk should end its step, so that a reply of a whole region does not hold up the store's other requests. */
+  /**
+   * True if the walk should end its step, so that a reply with a whole region does not block the store's other
+   * requests.
+   */
   get isSliceFull(): boolean {
     return this.left < this.sliceEnd
   }
-  /** Call it at the end of a walk's step. Returns true if the slice was full, and begins the next one. */
+  /** Call this at the end of a walk's step. If the slice was full, it begins the next slice and returns true. */
   endSlice(): boolean {
     if (!this.isSliceFull || this.left < 0) return false
     this.sliceEnd = this.left - this.sliceBytes
     return true
   }
-  /** False: the pair no longer fits. */
+  /** Takes the size of a pair from the budget. Returns false if the pair does not fit. */
   take(key: Uint8Array, value: Uint8Array): boolean {
     return this.takeBytes(key.length + value.length + PAIR_OVERHEAD_BYTES)
   }

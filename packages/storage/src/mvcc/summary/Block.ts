@@ -1,6 +1,7 @@
 /**
- * What a scan has learned about a range of the write family: how many keys are live there, and which ones if they are few. Locks are
- * no part of it. Keys and bounds are names, which are stored keys as `mapKey` gives them, because strings are small and compare fast.
+ * A block summarizes what a scan has learned about a range of the `write` column family: how many keys are live there
+ * and, if they are few, which keys. It does not cover locks. Keys and bounds are held as names, which are stored keys
+ * converted by `mapKey`, because strings are small and compare fast.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { EMPTY } from "@reefkv/wire"
@@ -8,46 +9,55 @@ import { mapKeyOfPrefix, newBytes } from "@reefkv/wire/internal"
 import { visibleAt } from "../versionRows.ts"
 
 export interface Block {
-  /** Both bounds lie between the versions of two keys. */
+  /** The start of the block's range. Neither `start` nor `end` falls among the versions of one key. */
   readonly start: string
   readonly end: string
-  /** Only the keys in `changed` have a put or a delete after it. */
+  /** The timestamp that the block describes. Only the keys in `changed` have a put or a delete after it. */
   readonly ts: bigint
-  /** From this timestamp on, a key that is neither in `keys` nor in `changed` is absent. At most `ts`. */
+  /** From this timestamp on, a key that is neither in `keys` nor in `changed` is absent. It is at most `ts`. */
   readonly deletedTs: bigint
   /** The number of keys that are live at `ts`. */
   readonly count: number
-  /** Ascending. All live keys if the block `isListed`, else two keys of the block between which they lie. */
+  /**
+   * If `isListed` is true, all live keys in ascending order. Otherwise two keys of the block that enclose all its live
+   * keys.
+   */
   readonly keys: ReadonlyArray<string>
   readonly isListed: boolean
-  /** The keys that a scan has to look up. It only grows, which does no harm to a scan of an earlier state. */
+  /**
+   * The keys that were written after the block was built, which a scan must look up. The set only grows, and extra keys
+   * do no harm to a scan of an earlier state.
+   */
   changed: Set<string> | undefined
-  /** An estimate of the rows that a plain scan reads. No answer depends on it. */
+  /** An estimate of the rows that a plain scan of the range would read. It only affects performance, never a result. */
   rows: number
-  /** The number of the summary's evictions when the block was last used. */
+  /** The value of the summary's eviction counter when the block was last used. */
   usedAt: number
 }
 
 export interface BlockLimits {
-  /** A scan ends a block after so many rows. A block that has grown to twice as many is read anew. */
+  /**
+   * The number of rows after which a scan ends a block. A block that has grown to twice as many rows is dropped and
+   * built again.
+   */
   readonly rowsMax: number
-  /** Fewer rows are read faster than a jump over them. */
+  /** The minimum number of rows that is worth a block. Reading fewer rows is faster than seeking past them. */
   readonly rowsMin: number
-  /** With more changed keys, it is faster to read the block anew. */
+  /** The maximum number of changed keys in a block. With more, it is faster to scan its range again. */
   readonly changedMax: number
-  /** The memory of all blocks of a store. */
+  /** The memory limit for all blocks of a store. */
   readonly bytesMax: number
 }
 
 export const defaultBlockLimits: BlockLimits = { rowsMax: 512, rowsMin: 16, changedMax: 48, bytesMax: 4 * 2 ** 20 }
 
-/** To look a key up takes about as long as to read so many rows. */
+/** Looking up one key takes about as long as scanning this many rows. */
 export const rowsPerLookup = 4
 
 export const isWorthListing = (keys: number, rows: number, { rowsMin }: BlockLimits): boolean =>
   keys * rowsPerLookup <= Math.max(rows, rowsMin)
 
-/** Sorts after every name. */
+/** The name of an unbounded end. It sorts after every other name. */
 export const openEnd = "\u0100"
 
 export const nameIn = (versioned: Uint8Array): string =>
@@ -72,7 +82,10 @@ const outermost = (keys: ReadonlyArray<string>): Array<string> => (keys.length =
 
 const later = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 
-/** The block with the count and the keys that a read at `readTs` finds, which must not be before `block.ts`. */
+/**
+ * Looks up the block's changed keys, and returns a block with the count and keys that a read at `readTs` finds.
+ * `readTs` must not be before `block.ts`.
+ */
 export const caughtUp = (block: Block, view: ReadView, readTs: bigint, limits: BlockLimits): Block => {
   const names = [...(block.changed ?? [])]
   const stored = names.map(bytesOfName)
@@ -97,13 +110,13 @@ export const caughtUp = (block: Block, view: ReadView, readTs: bigint, limits: B
   return { ...block, ts, deletedTs, count, keys: isListed ? keys : outermost(keys), isListed, changed, rows }
 }
 
-/** One block in place of two small neighbours, if they can be one. */
+/** Merges two small adjacent blocks. Returns undefined if they cannot be merged. */
 export const joined = (left: Block, right: Block, limits: BlockLimits): Block | undefined => {
   const rows = left.rows + right.rows
   const count = left.count + right.count
   const { isListed } = left
   if (left.end !== right.start || rows > limits.rowsMax || isListed !== right.isListed) return undefined
-  // A changed key was counted at the timestamp of its own block.
+  // Blocks with changed keys cannot be merged, because each counted such a key as of its own timestamp.
   if (left.changed !== undefined || right.changed !== undefined) return undefined
   if (isListed && !isWorthListing(count, rows, limits)) return undefined
   const keys = [...left.keys, ...right.keys]

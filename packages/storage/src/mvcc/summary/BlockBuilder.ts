@@ -1,10 +1,13 @@
-/** Makes a block of the keys that a scan passes. Most scans keep none, so it copies and decodes nothing before the end. */
+/**
+ * Builds a summary block (Block.ts) from the keys that a scan passes. Most scans keep no block, so the builder
+ * postpones copying and decoding until `build`.
+ */
 import { RowCursor } from "@reefkv/engine/internal"
 import { mapKey, timestampOf } from "@reefkv/wire"
 import { afterVersions, isNewerThan, isPutAt, storedAt } from "../versionRows.ts"
 import { type Block, type BlockLimits, isWorthListing, nameIn } from "./Block.ts"
 
-/** A cursor of the builder's own, at the key of `row`. */
+/** Points `own`, a cursor that belongs to the builder, at the key of `row`. */
 const movedTo = (row: RowCursor, own = new RowCursor()): RowCursor => {
   own.takeKey(row)
   return own
@@ -20,10 +23,13 @@ export class BlockBuilder {
   private readonly from: string
   private readonly reverse: boolean
   private readonly limits: BlockLimits
-  /** For each live key in the order of the scan: the array with one of its rows, and that row's start and end in it. */
+  /**
+   * For each live key, in scan order, the buffer that contains one of its rows. `liveBounds` has that row's start and
+   * end offsets.
+   */
   private readonly live: Array<Uint8Array> = []
   private readonly liveBounds: Array<number> = []
-  /** A row of each key with a version that is too new. */
+  /** One versioned key for each key that has a version too new for the scan. */
   private readonly changed: Array<Uint8Array> = []
   private last: RowCursor | undefined
   private newest: RowCursor | undefined
@@ -51,14 +57,14 @@ export class BlockBuilder {
     return isWorthListing(this.live.length, this.rows, this.limits)
   }
 
-  /** The bound behind the last key. */
+  /** The bound that follows the last added key, in scan direction. */
   get reached(): string {
     const { last } = this
     if (last === undefined) return this.from
     return this.reverse ? nameIn(last.key()) : mapKey(afterVersions(storedAt(last)))
   }
 
-  /** The block that ends at `to`, unless it is of no use. */
+  /** Builds the block that ends at `to`. Returns undefined if its range is empty or it has too many changed keys. */
   build(to: string): Block | undefined {
     const { changed, from, isListed, live, reverse, rows } = this
     const [start, end] = reverse ? [to, from] : [from, to]

@@ -1,4 +1,7 @@
-/** Leads one scan through the blocks of its range, and makes new blocks of the rows that the scan reads between them. */
+/**
+ * Guides one scan through the summary blocks (Block.ts) of its range, and builds new blocks from the rows that the scan
+ * reads between them.
+ */
 import type { ReadView } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { type KeyRange, mapKey } from "@reefkv/wire"
@@ -8,11 +11,14 @@ import { type Block, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Blo
 import { BlockBuilder } from "./BlockBuilder.ts"
 import { firstAfter, type ScanBlocks } from "./BlockSummary.ts"
 
-/** Adds all keys of a block to a count. False if they have to be counted one by one. */
+/** Adds all keys of a block to a count. Returns false if they have to be counted one by one instead. */
 export type CountBlock = (block: Block, view: ReadView) => boolean
 
 export class BlockCursor {
-  /** What the scan reads next: it takes these keys out and looks them up, and then it reads the rows of `stretch`. */
+  /**
+   * The keys that the scan must look up next, and remove from this list. After them, it scans the rows of the range
+   * `stretch`.
+   */
   readonly keys: Array<string> = []
   stretch: KeyRange | undefined
   hasUsedBlocks = false
@@ -23,7 +29,7 @@ export class BlockCursor {
   private readonly countBlock: CountBlock | undefined
   private readonly start: string
   private readonly end: string
-  /** The bound behind `keys` and `stretch`, and the position of the next block. */
+  /** The bound up to which `keys` and `stretch` cover the range. `at` is the index of the next block. */
   private reached: string
   private at: number
   private builder: BlockBuilder | undefined
@@ -54,7 +60,10 @@ export class BlockCursor {
     return this.keys.length === 0 && this.stretch === undefined && this.isAtEnd
   }
 
-  /** Passes blocks until there is something to read, or it has done the work of `rowsMax` rows. Returns that work. */
+  /**
+   * Moves through the blocks until there is something to read, or until its work equals reading `rowsMax` rows. Returns
+   * that work, in rows.
+   */
   advance(view: ReadView, keysWanted: number, rowsMax: number): number {
     const { keys, read, reverse } = this
     let rows = 0
@@ -83,7 +92,7 @@ export class BlockCursor {
     return rows
   }
 
-  /** The scan has read a key of the stretch. */
+  /** Adds a key that the scan has read from `stretch` to the block that is being built. */
   onKey(row: RowCursor, rows: number, visible: RowCursor | undefined, hasNewer: boolean): void {
     const { builder } = this
     if (builder === undefined) return
@@ -98,12 +107,16 @@ export class BlockCursor {
   endStretch(): void {
     this.stretch = undefined
     if (this.builder === undefined || this.isAtEnd) return
-    // However small the gap before a block is, it would cost each scan a call of the engine.
+    // Keep a block even for a small gap before the next block, because otherwise the gap would cost each scan an engine
+    // call.
     this.keep(this.builder, this.reached)
     this.builder = undefined
   }
 
-  /** Gives the summary the new blocks after each step, because a long scan may never end. */
+  /**
+   * Hands the new blocks to the summary. This happens after each step, because a long scan may be abandoned before its
+   * end.
+   */
   endStep(isLast: boolean): void {
     const { blocks, builder } = this
     if (isLast && builder !== undefined && builder.rows >= blocks.limits.rowsMin) this.keep(builder)
@@ -118,7 +131,10 @@ export class BlockCursor {
     return this.reverse ? this.reached <= this.start : this.reached >= this.end
   }
 
-  /** Only a count has a use for blocks without a list. Other scans read through them, and may find parts that are worth one. */
+  /**
+   * Returns the next usable block. Only a count can use a block that does not list its keys. Other scans read its rows,
+   * and may find parts that are worth listing.
+   */
   private nextBlock(): Block | undefined {
     for (const { known } = this.blocks; this.at >= 0 && this.at < known.length; this.at += this.reverse ? -1 : 1) {
       const block = known[this.at]!

@@ -1,13 +1,14 @@
 /**
- * The blocks of a store (Block.ts). With them a list reads only its live keys, and a count reads only the keys that have changed.
- * Scans make them, and they are only in memory. Four rules keep them true:
+ * The in-memory cache of a store's summary blocks (Block.ts), which scans build. With blocks, a scan reads only the
+ * live keys of a range, and a count reads only the keys that have changed. Four rules keep the blocks correct:
  *
- * 1. A new version marks its key in its block before it is visible (`mark`).
- * 2. A scan reads the state of its start, with the blocks of that moment. So the writes since then are marked in the blocks that it
- *    adds, and if these writes are not known, it adds none.
- * 3. A block without a list finds out whether it has counted a marked key by reading that key at its own timestamp. It is dropped if
- *    that read could change: by a late commit, or by garbage collection, which leaves only the newest state of a key as it was.
- * 4. A range deletion drops the blocks that it overlaps, and any change of a region drops those of the region.
+ * 1. Before a new version becomes visible, its key is marked as changed in its block (`mark`).
+ * 2. A scan reads the data and the blocks as of its start. So the writes since then are marked in the blocks that it
+ *    adds. If those writes are no longer known, the scan adds no blocks.
+ * 3. A block that does not list its keys finds out whether it has counted a marked key by reading that key at the
+ *    block's timestamp. The block is dropped if the result of that read could change. That can happen through a late
+ *    commit, or through garbage collection, which preserves only the newest state of a key.
+ * 4. A range deletion drops the blocks that it overlaps, and any change of a region drops all blocks of that region.
  */
 import type { WriteCommand, WriteObserver } from "@reefkv/core"
 import { versionBytes } from "@reefkv/engine"
@@ -24,16 +25,22 @@ import {
   openEnd
 } from "./Block.ts"
 
-/** The memory of the writes that are kept for rule 2. */
+/** The memory limit for the recent writes that are kept for rule 2. */
 const recentBytesMax = 2 ** 19
-/** An eviction sorts all blocks, so it frees more than is needed. */
+/**
+ * The share of the memory limit that is still in use after an eviction. An eviction sorts all blocks, so it frees more
+ * than is needed.
+ */
 const keptShare = 7 / 8
-/** An unused block loses half of its worth in so many evictions. With few, a large count would evict its own first blocks. */
+/**
+ * The value of an unused block halves after this many evictions. With a small number, a large count would evict its own
+ * first blocks.
+ */
 const halfLifeEvictions = 64
 
 interface Written {
   readonly name: string
-  /** Undefined if garbage collection has removed a version. */
+  /** The timestamp of the written version, or undefined if garbage collection has removed a version. */
   readonly commitTs: bigint | undefined
 }
 
@@ -46,17 +53,19 @@ class RecentWrites {
 
 /** The summary of a region for one scan. */
 export interface ScanBlocks {
-  /** Ascending, without overlaps. */
+  /** The region's blocks, sorted and without overlaps. */
   readonly known: ReadonlyArray<Block>
   readonly limits: BlockLimits
   readonly evictions: number
-  /** Takes blocks that are true in the scan's state. */
+  /** Adds new blocks, which must be correct for the state that the scan reads. */
   readonly add: (blocks: ReadonlyArray<Block>) => void
-  /** If a scan is abandoned without it, writes are kept until `recentBytesMax`. */
+  /**
+   * Ends the scan. If a scan is abandoned without this call, recent writes are kept until they reach `recentBytesMax`.
+   */
   readonly close: () => void
 }
 
-/** The position of the first block that ends after `name`. */
+/** Returns the index of the first block that ends after `name`. */
 export const firstAfter = (blocks: ReadonlyArray<Block>, name: string): number =>
   firstNotBelow(blocks.length, (at) => blocks[at]!.end <= name)
 
@@ -66,7 +75,8 @@ const deletesVersions = (write: WriteCommand): write is Extract<WriteCommand, { 
   write.type === "deleteRange" && write.cf === "write"
 
 const writtenBy = (writes: ReadonlyArray<WriteCommand>): Array<Written> => {
-  // Raw commands of API V1 reach the write family too, so another delete may change any state, and a key may have no timestamp.
+  // Raw commands of API V1 can write to this column family too. So a delete that is not garbage collection may change
+  // the state at any timestamp, and a key may lack a timestamp.
   const removedTs = writes.some(isCollection) ? undefined : 0n
   const written: Array<Written> = []
   for (const write of writes) {
@@ -78,7 +88,7 @@ const writtenBy = (writes: ReadonlyArray<WriteCommand>): Array<Written> => {
 
 export class BlockSummary implements WriteObserver {
   private readonly limits: BlockLimits
-  /** Scans hold these arrays, so each change makes a new one. */
+  /** The blocks of each region. Running scans hold these arrays, so each change creates a new array. */
   private readonly regions = new Map<RegionId, ReadonlyArray<Block>>()
   /** The writes of the batch that is being written. */
   private applied: Array<ReadonlyArray<WriteCommand>> = []
@@ -113,13 +123,18 @@ export class BlockSummary implements WriteObserver {
     if (this.applied.length > 0) this.applied = []
   }
 
-  /** The data may have changed without a batch, so what running scans have found is dropped too. */
+  /**
+   * Drops the blocks of a region. Running scans can no longer add blocks either, because the data may have changed
+   * without a write batch.
+   */
   forget(regionId: RegionId): void {
     this.replace(regionId, "", openEnd)
     this.forgetWrites()
   }
 
-  /** Call it in the event-loop tick in which the scan takes its state. */
+  /**
+   * Returns the region's blocks for a new scan. Call this in the same event-loop tick in which the scan takes its view.
+   */
   forScan(regionId: RegionId): ScanBlocks {
     const { evictions, limits, recent } = this
     const seen = recent.written.length
@@ -143,7 +158,7 @@ export class BlockSummary implements WriteObserver {
     this.recent = new RecentWrites()
   }
 
-  /** Undefined if the batch deletes a range. */
+  /** Returns the keys of the batch that is being written, or undefined if that batch deletes a range. */
   private inOpenBatch(): Array<Written> | undefined {
     return this.applied.some((writes) => writes.some(deletesVersions)) ? undefined : this.applied.flatMap(writtenBy)
   }
@@ -174,7 +189,10 @@ export class BlockSummary implements WriteObserver {
     if (!isKept) this.replace(regionId, block.start, block.end)
   }
 
-  /** False if the block is not true any more, or saves nothing. */
+  /**
+   * Records a write in a block. Returns false if the block must be dropped, because it is no longer correct or saves no
+   * work.
+   */
   private mark(block: Block, { commitTs, name }: Written): boolean {
     if (commitTs === undefined) {
       block.rows = Math.max(block.count, block.rows - 1)
@@ -185,7 +203,7 @@ export class BlockSummary implements WriteObserver {
     return block.changed.add(name).size <= this.limits.changedMax
   }
 
-  /** Drops the blocks that overlap the range. */
+  /** Drops the blocks that overlap the range, and inserts the block `by` if it is given. */
   private replace(regionId: RegionId, start: string, end: string, by?: Block): void {
     const blocks = this.regions.get(regionId) ?? []
     const from = firstAfter(blocks, start)
@@ -200,7 +218,7 @@ export class BlockSummary implements WriteObserver {
     else this.regions.set(regionId, blocks)
   }
 
-  /** Past the bound, drops the blocks that save the fewest rows for their memory. */
+  /** If the memory limit is exceeded, drops the blocks that save the fewest rows per byte. */
   private evict(): void {
     const { bytesMax } = this.limits
     if (this.bytes <= bytesMax) return
@@ -209,7 +227,7 @@ export class BlockSummary implements WriteObserver {
       const halvings = Math.floor((this.evictions - block.usedAt) / halfLifeEvictions)
       return { block, bytes, worth: block.rows / bytes / 2 ** halvings }
     })
-    // Among equals the last used go first, because a repeated scan needs them last.
+    // Among blocks of equal value, drop the most recently used first, because a repeated scan reaches them last.
     ranked.sort((a, b) => a.worth - b.worth || b.block.usedAt - a.block.usedAt)
     const dropped = new Set<Block>()
     for (const { block, bytes } of ranked) {
