@@ -1,9 +1,10 @@
 /**
- * One member of a group of schedulers, on the provided engine and log.
+ * One member of a group of schedulers, on the provided engine and Raft log. Its lifecycle:
  *
- *   made: it answers `hello` ─▶ `start`: it enters a group (discover.ts) and runs its replica (replica.ts)
- *     ─▶ while it leads, a scheduler runs on the replicated records (Leadership.ts, termScheduler.ts)
- *   the scope of `start` closes ─▶ it hands the leadership over; its links must be open until then
+ * 1. Once created, it answers Hello requests.
+ * 2. `start` enters a group (discover.ts), and runs the member's Raft replica (replica.ts).
+ * 3. While the member leads, a scheduler runs on the replicated records (Leadership.ts, termScheduler.ts).
+ * 4. When the scope of `start` closes, the member transfers the leadership. Its links must stay open until then.
  */
 
 import type { RouterService, StoreStartError } from "@reefkv/core"
@@ -44,28 +45,37 @@ export interface GroupMember<A> extends LeaderRequests, Pick<Leadership<{ readon
   readonly health: GroupHealth
   /** The wall clock of the group, in Unix milliseconds. */
   groupTimeMs(): number
-  /** 0 until the member is in a group, or a standby of one. */
+  /** The cluster id, or 0 until the member has entered a group or become its standby. */
   clusterId(): ClusterId
-  /** Undefined until the replica runs. */
+  /** The router of the member's replica, or undefined until the replica runs. */
   router(): RouterService | undefined
-  /** False until a member that has joined has received the records. */
+  /**
+   * True once the member's replica has the scheduler's records. A member that has just joined must first receive them.
+   */
   hasRecords(): boolean
-  /** True for a node that knows its group and has no seat in it. */
+  /** True for a standby: a node that knows its group, but is not a member of it. */
   isStandby(): boolean
-  /** True while the directory is at a new address, and may still prove to be a copy. */
+  /**
+   * True while the directory runs at a new address, and it is not yet confirmed that it was moved rather than copied.
+   */
   isMoving(): boolean
   /** True while the files hold neither records nor an id, so that no other member can depend on them. */
   isBlank(): boolean
-  /** Why the member is in no group yet. */
+  /** The reason why the member has not entered a group yet, or undefined once its replica runs. */
   waitsFor(): string | undefined
   hello(request: grouppb.HelloRequest): grouppb.HelloResponse
-  /** True on a standby once a leader has answered that all stores of its node are removed, including this one. */
+  /** True on a standby if the leader has reported that all stores of this node, including `storeId`, are removed. */
   isRemovedWith(storeId: StoreId): boolean
-  /** Hands the leadership over, and opens no further term. A leader without a successor serves until its scope closes. */
+  /**
+   * Transfers the leadership, and never leads again. A leader without a successor keeps serving until its scope closes.
+   */
   readonly retire: Effect.Effect<void>
-  /** Unsafe: see keepAlone.ts. */
+  /** Makes this member the only member of its group. Unsafe: see keepAlone.ts. */
   readonly keepAlone: Effect.Effect<void, SchedulerError>
-  /** Returns when the member is in a group, which may have no leader yet. A standby waits here for a seat. */
+  /**
+   * Starts the member, and completes when it is in a group, which may have no leader yet. For a standby it completes
+   * only when the standby becomes a member.
+   */
   readonly start: Effect.Effect<void, MemberError, Scope.Scope>
   /** Fails when the member cannot continue: it was removed, or its disk has failed. */
   readonly failed: Effect.Effect<never, MemberError>
@@ -84,7 +94,7 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
     }
     return readEngine(() => readRoster(engine)).pipe(
       Effect.map((roster) => roster && view.onRoster(roster)),
-      // The replica checks its records again after a failed read, and the next round reads the roster.
+      // Report a failed read to the replica, which rechecks its records. The next round reads the roster again.
       Effect.catch((error) =>
         isFailedRead(error) ? Effect.sync(() => router.onDamage(error, regionId)) : Effect.die(error)
       ),
@@ -93,10 +103,13 @@ const watchReplica = ({ engine, health, view }: LocalMember, router: RouterServi
     )
   })
 
-/** The replica checks unreadable records again by itself. They are reported once they have been unreadable for this long. */
+/** Unreadable records are reported only after this long, because the replica first rechecks them by itself. */
 const unreadableMsMax = 10_000
 
-/** Reports a lost write in a replica that keeps running because the group has no quorum without it. Any other replica halts. */
+/**
+ * Reports a lost write in a replica that keeps running because the group has no quorum without it. A replica that is
+ * not needed halts instead.
+ */
 const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMember, notices: typeof Notices.Service) {
   const raftLog = Context.get(engines, RaftLog)
   if (engine.digests === undefined && raftLog.mismatches === undefined) return
@@ -114,7 +127,8 @@ const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMe
     yield* Effect.sleep(helloIntervalMs)
     unreadableMs = engine.digests?.mismatches().some((one) => one.isUnreadable) ? unreadableMs + helloIntervalMs : 0
     const [notice] = current()
-    // The advice tells the two kinds of notices apart, and stays the same while further ranges are found.
+    // Log a notice only if its advice changes. The advice identifies the kind of damage, whereas the text changes as
+    // more ranges are found.
     if (notice !== undefined && notice.advice !== logged) yield* Effect.logError(`${notice.text}. ${notice.advice}`)
     logged = notice?.advice
   }
@@ -152,7 +166,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     }).pipe(Effect.provideContext(member.engines))
     view.router = router
     const scope = yield* Effect.scope
-    // The transfer ends the term that asks for it, so it runs outside of that term.
+    // Run the leader transfer in the member's scope, because the transfer closes the scope of the term that requested
+    // it.
     const handOver = (to: number): Effect.Effect<void> =>
       Effect.suspend(() => own.resign(() => to)).pipe(Effect.forkIn(scope), Effect.flatMap(Fiber.join), Effect.asVoid)
     const open = (write: Write) =>

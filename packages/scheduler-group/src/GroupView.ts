@@ -7,11 +7,14 @@ import { emptyRoster, type Roster, regionId } from "./records.ts"
 
 /** A member that has not answered for this long is not healthy. */
 export const silenceMs = 2 * (helloIntervalMs + helloTimeoutMs)
-/** Far more than a group has members. */
+/** The maximum number of known members and callers. It is far more than any group has members. */
 const addressesMax = 256
 
 export interface MemberStatus extends Member {
-  /** False until the joint change that promotes it is complete, because the old voters are needed until then. */
+  /**
+   * True for a full voter. It stays false until the joint change that promotes the member is complete, because the old
+   * voters are needed until then.
+   */
   readonly isVoter: boolean
   readonly isHealthy: boolean
   readonly leaderPriority: number
@@ -22,13 +25,13 @@ interface Known {
   heardMs: number
   /** The last committed entry that the member is known to have had on its disk. */
   acknowledgedIndex?: number
-  /** When the first and the last round of greetings ended that the member has missed since `heardMs`. */
+  /** The end times of the first and the latest Hello round that the member has missed since `heardMs`. */
   missed?: { readonly firstMs: number; readonly lastMs: number } | undefined
 }
 
 export class GroupView {
   readonly self: Member
-  /** Undefined until the replica runs. */
+  /** The router of this member's replica. Undefined until the replica runs. */
   router: RouterService | undefined
   /** The roster that was read last. */
   roster: Roster = emptyRoster
@@ -43,7 +46,10 @@ export class GroupView {
     this.learn([self])
   }
 
-  /** The address with more moves wins, so any source may be used. No other member can change this member's own address. */
+  /**
+   * Adds or updates the records of members. The record with more address changes wins, so the records may come from any
+   * source. This member's own record is never changed.
+   */
   learn(members: ReadonlyArray<Member>): void {
     for (const member of members) {
       const known = this.known.get(member.id)
@@ -64,12 +70,12 @@ export class GroupView {
   onHeard(member: Member): void {
     this.learn([member])
     const known = this.known.get(member.id)!
-    // An older copy of a member's directory is not that member.
+    // Ignore a sender at an outdated address: it runs on an older copy of the member's directory.
     if (member.id === this.self.id || known.member.address !== member.address) return
     known.member = { ...known.member, name: member.name }
     Object.assign(known, { heardMs: this.nowMs(), missed: undefined })
   }
-  /** Call this when a round of greetings begins, and the returned function when the round ends. */
+  /** Call this when a round of Hello requests begins, and call the returned function when the round ends. */
   beginRound(): () => void {
     const beganMs = this.nowMs()
     const greeted = this.members().flatMap(({ id }) => this.known.get(id) ?? [])
@@ -81,14 +87,20 @@ export class GroupView {
     }
   }
 
-  /** A new leader has no progress of a member that is down, so all members keep what earlier leaders have reported. */
+  /**
+   * Records the log indexes that members have acknowledged, as leaders have reported them. All members keep these,
+   * because a new leader has no progress information about a member that is down.
+   */
   onAcknowledged(reports: ReadonlyArray<grouppb.Acknowledged>): void {
     for (const { index, id } of reports) {
       const known = this.known.get(id)
       if (known !== undefined) known.acknowledgedIndex = Math.max(known.acknowledgedIndex ?? 0, index)
     }
   }
-  /** Only applied entries count: the others may be truncated later, or not be on the leader's own disk yet. */
+  /**
+   * Returns the highest index that each member is known to have acknowledged. Only applied entries count, because later
+   * entries may be truncated, or may not be on the leader's own disk yet.
+   */
   acknowledged(): Array<grouppb.Acknowledged> {
     const applied = this.router?.region(regionId)?.appliedIndex ?? 0
     const progress = this.router?.progress(regionId) ?? []
@@ -100,18 +112,24 @@ export class GroupView {
     return this.known.get(id)?.member
   }
 
-  /** The members, and all others that were named or have greeted. */
+  /** Returns the members, and all other processes that were named in a list or have sent a Hello request. */
   everyKnown(): ReadonlyArray<Member> {
     return Array.from(this.known.values(), ({ member }) => member)
   }
 
-  /** For how long the member has missed all greetings. A pause of this process does not count. */
+  /**
+   * Returns how long the member has not answered any Hello request. Time in which this process was paused does not
+   * count.
+   */
   silentMs(id: number): number {
     const missed = id === this.self.id ? undefined : this.known.get(id)?.missed
     return missed === undefined ? 0 : missed.lastMs - missed.firstMs
   }
 
-  /** Sorted by name. The region's peers are the members; before the first snapshot, the roster lists them. */
+  /**
+   * Returns the members, sorted by name. They are the peers of the group's region, or the roster's members until the
+   * first snapshot has arrived.
+   */
   members(): ReadonlyArray<MemberStatus> {
     const peers = this.router?.region(regionId)?.region.peers ?? []
     const all = this.ids().flatMap((id) => this.known.get(id) ?? [])
@@ -133,7 +151,9 @@ export class GroupView {
     return this.members().filter(({ id }) => id !== this.self.id)
   }
 
-  /** Those of `others`, in any order. Each timestamp needs them. */
+  /**
+   * The ids of the other members, in any order. It is cheaper than `others`, because it is called for every timestamp.
+   */
   otherIds(): ReadonlyArray<number> {
     return this.ids().filter((id) => id !== this.self.id && this.known.has(id))
   }
@@ -142,7 +162,10 @@ export class GroupView {
     return (peers.length > 0 ? peers : this.roster.members).map(({ id }) => id)
   }
 
-  /** A node can take the address and name of a node that is down. Commands need unique names, so the latter gets its id appended. */
+  /**
+   * Returns a unique name for the member, as commands need one. A new node can take over the address and name of a node
+   * that is down. The node that was heard from less recently then gets its id appended.
+   */
   private uniqueName({ id, name }: Member, all: ReadonlyArray<Known>): string {
     const lastHeard = ({ heardMs, member }: Known) => (member.id === this.self.id ? Number.POSITIVE_INFINITY : heardMs)
     const holder = all
@@ -150,13 +173,19 @@ export class GroupView {
       .reduce((best, one) => (lastHeard(one) > lastHeard(best) ? one : best))
     return holder.member.id === id ? name : `${name}-${id}`
   }
-  /** The roster may still have the name that the member had before a move. */
+  /**
+   * Returns the member's leader priority. It is looked up by the name in the roster, which may still be the name from
+   * before an address change.
+   */
   private priorityOf(member: Member): number {
     const { name } = this.roster.members.find(({ id }) => id === member.id) ?? member
     return this.roster.leaderPriorities?.find(([one]) => one === name)?.[1] ?? 0
   }
 
-  /** A member without a replica, as after its removal, has no member list. It greets every member that it knows of. */
+  /**
+   * Returns the members to send Hello requests to. A member without a replica, for example after its removal, has no
+   * member list, so it contacts every member that it knows of.
+   */
   toGreet(): ReadonlyArray<Member> {
     const hasReplica = this.router?.region(regionId) !== undefined
     return hasReplica ? this.members() : this.everyKnown()
@@ -167,12 +196,18 @@ export class GroupView {
     return this.member(this.router?.region(regionId)?.leaderPeerId ?? this.followedId)
   }
 
-  /** False also for a member that greets the others, but answers none of their greetings. */
+  /**
+   * True if the member is healthy and answers Hello requests. It is not enough that the member sends requests of its
+   * own.
+   */
   answers({ id, isHealthy }: MemberStatus): boolean {
     return isHealthy && this.silentMs(id) < silenceMs
   }
 
-  /** `isNode` says whether the member at an address is part of a node, or a separate scheduler. */
+  /**
+   * Returns a warning for each member that does not answer. `isNode` says whether the member at an address is part of a
+   * node, or a separate scheduler process.
+   */
   problems(isNode: (address: string) => boolean): ReadonlyArray<Problem> {
     const voters = this.voters()
     const isAtRisk = (voters.filter((member) => this.answers(member)).length - 1) * 2 <= voters.length

@@ -10,12 +10,15 @@ import { Deferred, Effect, Latch } from "effect"
 
 /** One run of the scheduler. After a failed write, the next run can begin in the same Raft term. */
 export class Tenure {
-  /** Raft would keep a leader whose disk is full, so that leader resigns. Source: tikv/pd#499. */
+  /**
+   * Set if a write failed on a full disk. The leader then resigns, because Raft alone would never replace it. Source:
+   * tikv/pd#499.
+   */
   isDiskFull = false
   /** Opens when the tenure accepts no more requests. */
   readonly ended = Latch.makeUnsafe(false)
   readonly listeners = new Set<() => void>()
-  /** Each function fails one write that waits for Raft. */
+  /** One callback for each write that waits for Raft. Calling it fails that write. */
   readonly writers = new Set<() => void>()
 
   notify(): void {
@@ -31,7 +34,7 @@ type Phase<T> =
   | { readonly kind: "serving"; readonly tenure: Tenure; readonly term: T }
   /** New requests are refused, but the scheduler can still write. */
   | { readonly kind: "closing"; readonly tenure: Tenure }
-  /** Raft's role has changed. New writes fail, and the waiting writes and the listeners are not notified yet. */
+  /** Raft's role has changed, so new writes fail. The waiting writes and the listeners have not been notified yet. */
   | { readonly kind: "deposed"; readonly tenure: Tenure }
   /** All writes have failed, and the scheduler's scope may still be open. */
   | { readonly kind: "lost" }
@@ -39,7 +42,7 @@ type Phase<T> =
 export class LeaderState<T> {
   /** The term in which Raft says that this member leads, or 0. It can be newer than the term of a tenure that is ending. */
   ledTerm = 0
-  /** A tenure begins only with `lead`. `retire` is final. */
+  /** What this member wants. A tenure begins only while it is `lead`. `retire` is permanent. */
   intent: "lead" | "resign" | "retire" = "lead"
   private phase: Phase<T> = { kind: "idle" }
   private change = Deferred.makeUnsafe<void>()
@@ -57,7 +60,7 @@ export class LeaderState<T> {
     return "tenure" in this.phase ? this.phase.tenure : undefined
   }
 
-  /** Checks the condition at once, and again at each `wake`. */
+  /** Waits until `condition` is true. It is checked at once, and again at each `wake`. */
   until(condition: () => boolean): Effect.Effect<void> {
     return Effect.suspend(() =>
       condition() ? Effect.void : Effect.andThen(Deferred.await(this.change), this.until(condition))
@@ -69,7 +72,10 @@ export class LeaderState<T> {
     Deferred.doneUnsafe(past, Effect.void)
   }
 
-  /** Runs inside the store's loop, which must not be entered again. So this resumes no fiber, and `afterRole` must follow. */
+  /**
+   * Records a change of Raft's role. This runs inside the store's loop, which is not reentrant, so it resumes no fiber.
+   * The caller must call `afterRole` later to do that.
+   */
   onRole(ledTerm: number): void {
     this.ledTerm = ledTerm
     if ("tenure" in this.phase) this.phase = { kind: "deposed", tenure: this.phase.tenure }
@@ -94,10 +100,14 @@ export class LeaderState<T> {
     if (tenure !== undefined && this.mayWrite(tenure)) this.phase = { kind: "closing", tenure }
     tenure?.ended.openUnsafe()
   }
-  /** A write of an earlier tenure can fail late, which leaves the present tenure as it is. */
+  /**
+   * Ends `tenure`, and fails its waiting writes. If it is an earlier tenure whose write has failed late, the current
+   * tenure is not affected.
+   */
   becomeLost(tenure: Tenure): void {
     if (this.current() === tenure) this.phase = { kind: "lost" }
-    // Streams must end before a failed write is undone in memory, so that no client sees that state.
+    // Notify the listeners first, so that streams end before a failed write is rolled back in memory, and no client
+    // sees that state.
     tenure.notify()
     for (const fail of [...tenure.writers]) fail()
     tenure.ended.openUnsafe()

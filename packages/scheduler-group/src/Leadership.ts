@@ -1,10 +1,11 @@
 /**
- * Runs the scheduler while this member leads. A failover is a restart: each term loads the records into a new scope, and its
- * memory is discarded when the term ends (docs/decisions/0028-scheduler-group.md). LeaderState.ts has the phases.
+ * Runs the scheduler while this member leads. A failover works like a restart: each term loads the records into a new
+ * scope, and its in-memory state is discarded when the term ends (docs/decisions/0028-scheduler-group.md).
+ * LeaderState.ts has the phases.
  *
- * A request is served only through `now` or `confirmed`, called after it has arrived. Otherwise:
+ * Each request must confirm the leadership after it has arrived, by calling `now` or `confirmed`. Without that:
  *
- * 1. Leader A is paused with an unused part of its window of timestamps.
+ * 1. Leader A is paused while its window of timestamps is not used up.
  * 2. B is elected, and gives a client a timestamp above that window.
  * 3. A resumes, and has received no message from B yet. The client's next request gets a lower timestamp from A.
  */
@@ -21,9 +22,12 @@ import { errorText, headerIn } from "./replica.ts"
 
 /** How long a request waits for a leader to open its term or to confirm it. */
 const confirmTimeoutMs = 3_000
-/** The pause after a failed write. Without it, a lasting failure would reload the records in a tight loop. */
+/** The pause after a failed write. Without it, a persistent failure would reload the records in a tight loop. */
 const reopenPauseMs = 100
-/** Raft gives a transfer up after an election timeout. */
+/**
+ * How long to wait for a leader transfer. It is slightly more than the election timeout after which Raft aborts the
+ * transfer.
+ */
 const transferTimeoutMs = 1_200
 
 /** An atomic write that returns when a majority has it on disk. A failure ends the term, and the write may still be committed. */
@@ -33,7 +37,7 @@ interface RaftTerm {
   readonly raftTerm: number
   /** @deprecated Use `raftTerm`. */
   readonly number: number
-  /** Calls `listener` when the term ends, at once if it has. Returns the function that removes it. */
+  /** Calls `listener` when the term ends, or at once if it has ended. Returns a function that removes the listener. */
   onEnd(listener: () => void): () => void
 }
 
@@ -41,26 +45,38 @@ export interface Term<A> extends RaftTerm {
   readonly served: A
 }
 
-/** `A` is what `open` makes for each term. */
+/** Access to the current term of this member's leadership. `A` is the value that `open` creates for each term. */
 export interface Leadership<A> {
   /** The open term, if the lease proves that no other member leads. */
   now(): (A & RaftTerm) | undefined
-  /** As `now`, but waits for a term that is opening, and for a read index without a lease. Undefined at once on a follower. */
+  /**
+   * Like `now`, but waits for a term that is still loading, and confirms the leadership with a read index if there is
+   * no lease. On a follower it returns undefined at once.
+   */
   readonly confirmed: Effect.Effect<(A & RaftTerm) | undefined>
-  /** Ends the term, and transfers the leadership to the member. False if this member still leads. */
+  /**
+   * Ends the term, and transfers the leadership to the member that `toId` returns. Returns false if this member still
+   * leads.
+   */
   resign(toId: () => number | undefined): Effect.Effect<boolean>
-  /** As `resign`, and opens no further term. */
+  /** Like `resign`, but this member never opens another term. */
   retire(toId: () => number | undefined): Effect.Effect<void>
   /** Fails if the scheduler cannot start with the records. */
   readonly failed: Effect.Effect<never, SchedulerError>
 }
 
-/** Never says "not leader": clients take that as proof that a request had no effect. */
+/**
+ * The error of a write whose term has ended. Its message must not contain "not leader", which clients take as proof
+ * that a request had no effect.
+ */
 const leaderChanged = (why: string) => schedulerError("unavailable", `the scheduler's leader has changed: ${why}`)
 
 const barrier: WriteCommand = { type: "delete", cf: "default", key: Buffer.from("group/barrier") }
 
-/** The next voter by id that has all entries. The order is a ring, so two members with full disks cannot just alternate. */
+/**
+ * Returns the voter with the next higher id that has all committed entries, wrapping around. The round-robin order
+ * keeps two members with full disks from passing the leadership back and forth.
+ */
 const nextVoter = (router: RouterService): number | undefined => {
   const status = router.region(regionId)
   if (status === undefined) return undefined
@@ -75,7 +91,7 @@ const nextVoter = (router: RouterService): number | undefined => {
 
 const reloadPauseMs = 1_000
 
-/** The failed read that `error` is, or that it wraps. */
+/** Returns the failed read in the chain of `error` and its causes, if there is one. */
 const failedReadIn = (error: unknown): EngineError | undefined => {
   if (!(error instanceof Error)) return undefined
   const { cause } = error
@@ -87,7 +103,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
   open: (write: Write) => Effect.Effect<A, SchedulerError, Scope.Scope>
 ): Effect.fn.Return<Leadership<A>, never, Scope.Scope> {
   const state = new LeaderState<A & RaftTerm>()
-  /** Counts the writes that Raft has not answered, also those of earlier tenures. */
+  /** The number of writes that Raft has not answered, including writes of earlier tenures. */
   let unanswered = 0
   const allAnswered = Latch.makeUnsafe(true)
   const failure = Deferred.makeUnsafe<never, SchedulerError>()
@@ -132,7 +148,8 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
 
   const serve = Effect.fnUntraced(function* (own: Tenure, raftTerm: number) {
     const write = writeIn(own, raftTerm)
-    // Raft may still propose a write of the last tenure. Once it is answered, it is before the barrier or never in the log.
+    // Wait for the writes of the previous tenure, which Raft may still propose. After that, each of them either
+    // precedes the barrier write in the log, or will never be in it.
     yield* allAnswered.await
     yield* write([barrier])
     const opened = yield* open(write)
@@ -144,7 +161,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     if (!state.becomeServing({ ...opened, raftTerm, number: raftTerm, onEnd })) return
     yield* Effect.logInfo(`this scheduler leads the group in term ${raftTerm}`)
     yield* own.ended.await
-    // After `resign`, requests whose writes are under way get their answers.
+    // After `resign`, let the writes in flight finish, so that their requests are answered.
     const drain = Effect.andThen(allAnswered.await, Effect.sleep(1))
     if (state.mayWrite(own)) yield* Effect.timeoutOption(drain, transferTimeoutMs)
     own.notify()
@@ -157,7 +174,8 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     state.becomeLoading(own)
     if (raftTerm === 0) state.becomeLost(own)
     const scope = yield* Scope.make()
-    // A member that stops without `resign` cannot save anything.
+    // If the member stops without `resign`, fail the writes before closing the scope, because nothing can be saved any
+    // more.
     const lose = Effect.sync(() => state.becomeLost(own))
     const abort = () => Effect.andThen(lose, Scope.close(scope, Exit.void))
     const exit = yield* Effect.exit(Effect.onInterrupt(Scope.provide(serve(own, raftTerm), scope), abort))
@@ -169,7 +187,8 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     if (Exit.isFailure(exit) && !wasLost) {
       const failedRead = failedReadIn(Cause.squash(exit.cause))
       if (failedRead === undefined) return yield* exit
-      // The term has served nothing yet. The replica checks its records, and hands the leadership over if that fails too.
+      // Loading the records hit a failed read, before any request was served. Report it, so that the replica rechecks
+      // its records and transfers the leadership if that fails too.
       router.onDamage(failedRead, regionId)
       yield* Effect.logWarning(`the scheduler's records were not loaded, and are read again: ${failedRead.message}`)
       yield* Effect.sleep(reloadPauseMs)

@@ -1,4 +1,6 @@
-/** The member that this process runs: its saved identity, and the state that its other files share. */
+/**
+ * The group member that this process runs: its saved identity, and the state that the modules of this package share.
+ */
 import type { StoreConfig } from "@reefkv/core"
 import { Engine, type EngineError, type Peek, RaftLog } from "@reefkv/engine"
 import { defaultSchedulerConfig, peekRecords, type SchedulerOptions, schedulerError } from "@reefkv/scheduler"
@@ -22,12 +24,15 @@ interface NodeOptions extends Seating {
   /** The cluster and the id of the node's first store, if that store has run before. */
   readonly storeClusterId?: ClusterId | undefined
   readonly storeId?: StoreId | undefined
-  /** If no peer has the records of the store's cluster, they are lost, and this node may found the group again. */
+  /**
+   * True if this node may found the group again when no peer has the scheduler records of its store's cluster, because
+   * they are lost.
+   */
   readonly isRecovering?: boolean
 }
 
 export interface LocalOptions {
-  /** It must be one of `initialMembers`, unless the member is part of a node. */
+  /** This member's name and address. It must be one of `initialMembers`, unless the member is part of a node. */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
   /** Set if the member is part of a node. */
@@ -39,7 +44,10 @@ export interface LocalOptions {
   readonly transport: MakeTransport
 }
 
-/** Undefined if the directory may start with this seat. A name that only repeats the address changes with it. */
+/**
+ * Returns an error if the directory of member `own` must not start under the name of `seat`. A member cannot be
+ * renamed, except that a name which equals the address changes with the address.
+ */
 export const whyNotSeat = (own: Seat, seat: Seat): GroupError | undefined =>
   own.name === seat.name || (own.name === own.address && seat.name === seat.address)
     ? undefined
@@ -52,8 +60,9 @@ const movedTo = (own: Member, { address, name }: Seat): Member =>
   own.address === address ? own : { id: own.id, name, address, moves: own.moves + 1 }
 
 /**
- * A standby that brings a store to a new address may be a clone, whose store would replace its original. So it uses its saved
- * members only if its peers name one of them. Otherwise it must find its cluster through the peers.
+ * Returns the saved standby state to start with. A standby whose store starts at a new address may be a clone, whose
+ * store would displace the original. So it keeps its saved members only if its configured peers include one of them.
+ * Otherwise it must find its cluster through the configured peers.
  */
 const standbyAtStart = ({ self, standby }: Identity, { initialMembers, node, seat }: LocalOptions) => {
   if (standby === undefined || self.address === seat.address || node?.storeId === undefined) return standby
@@ -71,7 +80,8 @@ export const openLocalMember = function* (options: LocalOptions) {
   const found = yield* readIdentity({ get })
   const refusal = found?.group && whyNotSeat(found.self, seat)
   if (refusal !== undefined) return yield* refusal
-  // Outside a group, an id that was saved for another name or address has never voted, so it can be discarded.
+  // Discard an id that was saved for another name or address, if it never entered a group. That is safe because it has
+  // never voted.
   let identity = found && (found.group !== undefined || seatText(found.self) === seatText(seat)) ? found : undefined
   const records = yield* peekRecords({ get, getConstant: get, isEmpty: () => true })
   const id = identity?.self.id ?? 1 + Math.floor((yield* Random.next) * 2 ** idBits)
@@ -103,16 +113,18 @@ export const openLocalMember = function* (options: LocalOptions) {
     callers: new Callers(nowMs),
     /** These links also pass the clock and the health report of each answer to `groupClock` and `health`. */
     links: health.reading(groupClock.reading(options.links)),
-    /** The cluster of the scheduler that ran alone in this directory. */
+    /** The cluster id, if this directory has the records of a standalone scheduler. */
     ownClusterId: records.clusterId,
     /** True once the member is stopping. It must not be given the leadership then. */
     isRetired: false,
     /** True while `keepAlone` waits for the replica to start. */
     isKeptAlone: false,
     clusterId: (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0),
-    /** Undefined until the member's id is saved. */
+    /** Returns the saved identity, or undefined until the member's id is saved. */
     identity: () => identity,
-    /** The member with its old address, until its move is saved. */
+    /**
+     * Returns the member's record with its old address while an address change is not saved yet, otherwise undefined.
+     */
     moving: () => (identity?.self.address === self.address ? undefined : identity?.self),
     save,
     saveMayLackWrites: (mayLackWrites: boolean) =>

@@ -1,6 +1,7 @@
 /**
- * Changes of the members, on the leader and one at a time. Each keeps the roster in step with the region's peers. A member joins as a
- * learner; votes.ts decides which members vote.
+ * Changes the group's membership, on the leader and one change at a time. Each change keeps the roster (the stored list
+ * of names and addresses) consistent with the region's peers. A member joins as a learner; votes.ts decides which
+ * members vote.
  */
 import type { AdminRequest, RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
@@ -17,7 +18,10 @@ import { makeVotes } from "./votes.ts"
 
 export const tendIntervalMs = 200
 const membersMax = 7
-/** How many removed members are remembered. One that is forgotten is not notified, and waits without a leader. */
+/**
+ * How many removed members the roster remembers. A forgotten member is not told of its removal, and keeps waiting for a
+ * leader.
+ */
 const removedMax = 64
 
 const { AddLearnerNode, AddNode, RemoveNode } = eraftpb.ConfChangeType
@@ -25,17 +29,21 @@ const { Learner, Voter } = metapb.PeerRole
 
 export interface Membership {
   /**
-   * Replaces a member with the same name and address, whose directory was wiped. With `seats` above 0, it returns false if all
-   * seats are taken and no voter has a worse location, or if the new member's node is being removed.
+   * Adds a member. An existing member with the same name and address, whose directory must have been wiped, is
+   * replaced. For a node, `seats` is the wanted size of the group; otherwise it is 0. Returns false if the group is
+   * full and no voter has a worse location than the node, or if the node is being removed.
    */
   add(member: Member, seats: number): Effect.Effect<boolean, SchedulerError>
   remove(id: number): Effect.Effect<void, SchedulerError>
   /** Promotes a learner if the leader is the only voter. Raft can transfer the leadership only to another voter. */
   readonly prepareHeir: Effect.Effect<void, SchedulerError>
-  /** Adds the scheduler or the standby that waits at the address. */
+  /** Adds the scheduler or standby that is waiting at the address as a member. */
   invite(address: string): Effect.Effect<void, SchedulerError>
   setLeaderPriority(id: number, priority: number): Effect.Effect<void, SchedulerError>
-  /** One step towards an odd number of voters, none of them gone or badly placed, and a roster that agrees with the region. */
+  /**
+   * Performs one step of maintenance. The goals are an odd number of voters, no voter that is gone or badly placed, and
+   * a roster that matches the region's peers.
+   */
   readonly tend: Effect.Effect<void, SchedulerError>
 }
 
@@ -57,7 +65,7 @@ export const makeMembership = (local: LocalMember, parts: TermInputs): Membershi
   const peers = () => router.region(regionId)?.region.peers ?? []
   const isPeer = ({ id }: Member) => peers().some((peer) => peer.id === id)
   const refuse = (message: string) => schedulerError("refused", message)
-  /** Each change reads the nodes once, at its start. */
+  /** The cluster's nodes, read once at the start of each change. */
   let nodes: Nodes
 
   const admin = (command: AdminRequest["command"]) =>
@@ -77,7 +85,10 @@ export const makeMembership = (local: LocalMember, parts: TermInputs): Membershi
       view.onRoster(next)
     })
 
-  /** Finishes a change, also one that an earlier leader began. */
+  /**
+   * Completes an unfinished change, even one that an earlier leader began: leaves the joint configuration, and updates
+   * the roster.
+   */
   const settle = Effect.gen(function* () {
     if (peers().some(({ role }) => role !== Voter && role !== Learner)) yield* admin({ type: "leaveJoint" })
     const current = rosterAfterMoves(roster, view)
@@ -88,7 +99,7 @@ export const makeMembership = (local: LocalMember, parts: TermInputs): Membershi
     yield* save({
       ...roster,
       members: [...roster.members.filter(isPeer), ...joined],
-      // Its conf change may still be committed.
+      // Keep the joining members that are not peers yet, because their conf change may still be committed.
       joining: roster.joining.filter((member) => !isPeer(member)),
       removed: [...roster.removed, ...gone].slice(-removedMax)
     })
@@ -104,7 +115,7 @@ export const makeMembership = (local: LocalMember, parts: TermInputs): Membershi
 
   const add = Effect.fnUntraced(function* (member: Member, seats: number) {
     if (isPeer(member)) return true
-    // The member learns of its removal from the answer to its next greeting.
+    // The member learns of its removal from the response to its next Hello request.
     if (roster.removed.some(({ id }) => id === member.id)) {
       return yield* schedulerError("unavailable", "it was removed from the group")
     }

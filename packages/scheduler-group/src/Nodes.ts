@@ -1,6 +1,7 @@
 /**
- * The nodes of a cluster at one moment. The scheduler has no record of a node: each store names the address of its node, so the
- * state and the labels of the stores say whether that node stays, and where it is. That also holds for nodes of earlier releases.
+ * A snapshot of the cluster's nodes. The scheduler keeps no records of nodes, but each store reports the address of its
+ * node. So whether a node is being removed, and where it is located, are derived from the state and labels of its
+ * stores. That also works for nodes of earlier releases.
  */
 import type { SchedulerConfig, StoreStatus } from "@reefkv/scheduler"
 import { crowding, failureDomainsOf, isAway, isExtra } from "@reefkv/scheduler/internal"
@@ -14,12 +15,15 @@ export const isTombstone = ({ store }: StoreStatus): boolean => store.state === 
 export const isWorking = ({ liveness, takesNoWrites }: StoreStatus): boolean =>
   liveness === "alive" && takesNoWrites !== true
 
-/** Empty for a store that is a process of its own. A node's further stores add `#2`, `#3`, … to its address. */
+/**
+ * Returns the address of the store's node, or the empty string for a standalone store process. The suffixes `#2`, `#3`,
+ * … that a node's further stores add are removed.
+ */
 export const nodeOf = ({ store }: StoreStatus): string => store.nodeAddress.replace(/#\d+$/, "")
 export const hostOf = (address: string): string => address.replace(/:\d+$/, "")
 
 export class Nodes {
-  /** Includes the tombstones. */
+  /** All stores, including removed stores (tombstones). */
   readonly stores: ReadonlyArray<StoreStatus>
   readonly config: SchedulerConfig
   private readonly byNode: ReadonlyMap<string, ReadonlyArray<StoreStatus>>
@@ -33,7 +37,7 @@ export class Nodes {
     )
   }
 
-  /** Includes the addresses of removed nodes. */
+  /** Returns the addresses of all nodes, including removed nodes. */
   addresses(): ReadonlyArray<string> {
     return [...this.byNode.keys()].sort()
   }
@@ -41,20 +45,26 @@ export class Nodes {
     return this.byNode.get(address) ?? []
   }
 
-  /** True if all stores of the node are removed, or are being removed. Such a node gets no seat and no vote. */
+  /** True if all stores of the node are removed or are being removed. Such a node is not made a member or a voter. */
   isLeaving(address: string): boolean {
     return this.byNode.get(address)?.some(isUp) === false
   }
-  /** True if the node is leaving and has no replicas. It keeps its seat until then, because moving them can take hours. */
+  /**
+   * True if the node is being removed and has no replicas left. It stays a member until then, because moving the
+   * replicas can take hours.
+   */
   isEmptied(address: string): boolean {
     return this.isLeaving(address) && this.storesAt(address).every((one) => isTombstone(one) || one.regionCount === 0)
   }
-  /** True if the node stays, and its stores run without a fault. */
+  /** True if the node is not being removed, and its stores are alive and have no fault. */
   isSound(address: string): boolean {
     const own = this.storesAt(address).filter(isUp)
     return own.length > 0 && own.every(({ fault, liveness }) => liveness === "alive" && fault === undefined)
   }
-  /** True if the node has joined without being one of its own peers, so that it may be stopped for good at any time. */
+  /**
+   * True for an extra node: a node that joined without being in its own list of peers. It may be stopped permanently at
+   * any time.
+   */
   isExtra(address: string): boolean {
     return this.storesAt(address).some((one) => isUp(one) && isExtra(one.store))
   }
@@ -68,17 +78,17 @@ export class Nodes {
     const counts = (one: StoreStatus) => isUp(one) && !isExtra(one.store) && one.liveness !== "down"
     return [...this.byNode.values()].filter((own) => own.some(counts)).length
   }
-  /** True if the status names a fault of a store that runs there. */
+  /** True if a store of the node has a reported fault. */
   hasFault(address: string): boolean {
     return this.storesAt(address).some((one) => isUp(one) && one.fault !== undefined)
   }
-  /** Empty while the node has a store that is no tombstone. */
+  /** Returns the ids of the node's stores if all of them are removed, otherwise an empty list. */
   removedStoreIds(address: string): Array<StoreId> {
     const own = this.storesAt(address)
     return own.every(isTombstone) ? own.map(({ store }) => store.id) : []
   }
 
-  /** The address that the node of a tombstone had. Undefined for any other store. */
+  /** Returns the former node address of a removed store, or undefined if the store is not removed. */
   formerNodeOf(storeId: StoreId): string | undefined {
     const found = this.stores.find((one) => one.store.id === storeId && isTombstone(one))
     return found && nodeOf(found)
@@ -90,7 +100,10 @@ export class Nodes {
     return found && { meta: found.store }
   }
 
-  /** The store whose labels say where a scheduler is: one of its node, or else one on its host, if all stores there agree. */
+  /**
+   * Returns a store whose labels give the location of the scheduler at `address`. That is a store of the same node, or
+   * else a store on the same host, provided that all stores on that host are in one failure domain.
+   */
   locate(address: string): StoreId | undefined {
     const own = this.storesAt(address).find((one) => !isTombstone(one))
     if (own !== undefined) return own.store.id
@@ -100,7 +113,10 @@ export class Nodes {
       : undefined
   }
 
-  /** How close a voter at the address is to the `others`, by the rule for replicas: lower is better. 0 for an unknown failure domain. */
+  /**
+   * Scores how much a voter at `address` would share failure domains with `others`, by the placement rule for replicas.
+   * Lower is better. Returns 0 if the location is unknown.
+   */
   crowding(address: string, others: ReadonlyArray<{ readonly address: string }>): number {
     const storeId = this.locate(address)
     const roles = new Map(others.flatMap((one) => this.locate(one.address) ?? []).map((id) => [id, "voter" as const]))

@@ -1,4 +1,7 @@
-/** A round of greetings: the starting process that asks, and the answers that it receives. */
+/**
+ * The types for one round of Hello requests by a starting process: the process itself, and the answers that it
+ * receives.
+ */
 import type { ClusterId, grouppb } from "@reefkv/wire"
 import type { NoAnswer, Seat } from "./GroupLinks.ts"
 
@@ -16,8 +19,8 @@ export interface Round {
 export interface Applicant {
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
-  /** The cluster of the scheduler that ran alone in this directory. */
+  /** The cluster id, if this directory has the records of a standalone scheduler. */
   readonly ownClusterId: ClusterId | undefined
-  /** The cluster that the directory has belonged to in another way: as a member, a standby or a store. */
+  /** The cluster to which the directory has belonged as a group member, a standby or a store. */
   readonly knownClusterId: ClusterId | undefined
 }

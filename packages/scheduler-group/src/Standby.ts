@@ -1,6 +1,7 @@
 /**
- * What a node without a seat knows of the group. It holds no records. It passes the member list to clients and to its own store, and
- * saves the list, because the peers of its command line may be gone at its next start.
+ * The state of a standby: a node that is not a member of the scheduler group, and holds none of its records. A standby
+ * passes the member list on to clients and to its own store. It also saves the list, because the peers on its command
+ * line may be gone at its next start.
  */
 import type { EngineError } from "@reefkv/engine"
 import type { ClusterId, StoreId } from "@reefkv/wire"
@@ -13,14 +14,14 @@ import { emptyRoster, type Identity } from "./records.ts"
 type Saved = NonNullable<Identity["standby"]>
 
 export interface Standby {
-  /** Undefined until a leader has answered that the group is complete. */
+  /** The cluster id, or undefined until a leader has answered that the group needs no further member. */
   clusterId(): ClusterId | undefined
-  /** The members in the leader's last list, and in the last answers to greetings. */
+  /** The members in the leader's last list and in the last Hello responses. */
   members(): ReadonlyArray<Member>
-  /** The answers must come from members or standbys of this cluster. */
+  /** Learns members from Hello responses, which must come from members or standbys of this cluster. */
   onAnswers(answers: ReadonlyArray<Answer>): void
   onNoLeader(): void
-  /** The stores of this node's address, if the leader has answered that all are removed. */
+  /** The ids of this node's stores if the leader has reported that all of them are removed, otherwise empty. */
   removedStoreIds(): ReadonlyArray<StoreId>
   follow(group: {
     readonly clusterId: ClusterId
@@ -44,7 +45,8 @@ export const makeStandby = (
     clusterId: () => saved && BigInt(saved.clusterId),
     members: () => [...(saved?.members ?? []), ...named].map((one) => view.member(one.id) ?? one),
     onAnswers: (answers) => {
-      // A member that waits to move may be a clone, which names the members of its original's cluster.
+      // Ignore the list of a member whose address change is unconfirmed: it may be a clone, which lists the members of
+      // the original's cluster.
       named = answers.flatMap(({ members, moving }) => (moving === undefined ? members : []))
       view.learn(named)
       for (const { receiver } of answers) if (receiver !== undefined) view.onHeard(receiver)

@@ -18,7 +18,10 @@ export const admitMember = Effect.fnUntraced(function* (peek: Peek, seat: Seat, 
   if (refusal !== undefined) return yield* refusal
 })
 
-/** Refuses a copy of a member's directory, while that member runs or after it has moved. */
+/**
+ * Refuses to start a copy of a member's directory while the original member runs, or after the original has changed its
+ * address.
+ */
 export const admitRestart = Effect.fnUntraced(function* (
   peek: Peek,
   member: { readonly seat: Seat; readonly initialMembers: ReadonlyArray<Seat>; readonly links: GroupLinks }
@@ -30,7 +33,10 @@ export const admitRestart = Effect.fnUntraced(function* (
   yield* refuseCopy({ ...member, clusterId: BigInt(clusterId), own: identity.self, peers: () => peers })
 })
 
-/** Checks the answers of a node's peers. Peers that start later are checked by discover.ts and greet.ts. */
+/**
+ * Fails if a node's directory conflicts with itself or with the answers of its peers. Peers that start later are
+ * checked by discover.ts and greet.ts.
+ */
 export const admitNode = Effect.fnUntraced(function* (
   peek: Peek,
   node: {

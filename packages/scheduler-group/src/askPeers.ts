@@ -1,4 +1,7 @@
-/** One round of greetings by a directory that has not entered a group, and the answers that forbid its start. */
+/**
+ * Sends one round of Hello requests for a process that has not entered a group, and checks whether the answers forbid
+ * its start.
+ */
 import type { grouppb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { GroupError, type GroupLinks, helloTimeoutMs, type Seat } from "./GroupLinks.ts"
@@ -20,7 +23,10 @@ export const silenceText = ({ silent }: Round): string =>
     .sort()
     .join(", ")
 
-/** Returns when each address has answered or failed, or with the first answer that `isEnough`. */
+/**
+ * Sends a Hello request to each address. Returns when all have answered or failed, or at the first answer for which
+ * `isEnough` is true.
+ */
 export const askPeers = Effect.fnUntraced(function* (
   links: GroupLinks,
   addresses: Iterable<string>,
@@ -40,7 +46,10 @@ export const askPeers = Effect.fnUntraced(function* (
   return { answers, silent }
 })
 
-/** A wrong list of peers may omit the nodes with the right list. So this also asks `callers` and the nodes in the peers' lists. */
+/**
+ * Extends the round to `callers` and to the nodes that the answering peers list. This is needed because a wrong list of
+ * peers may omit exactly the nodes that have the right list.
+ */
 export const askAround = Effect.fnUntraced(function* (
   links: GroupLinks,
   seat: Seat,
@@ -57,7 +66,8 @@ export const askAround = Effect.fnUntraced(function* (
 /** Fails if the answers forbid the applicant's start. `round` must not contain the applicant's own address. */
 export const checkRound = (applicant: Applicant, round: Round): Effect.Effect<void, GroupError> => {
   const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
-  // A directory that has been in a cluster founds no group, so its list need not agree with others.
+  // A directory that has belonged to a cluster does not found a group, so its list of peers need not match the lists of
+  // other nodes. A standalone scheduler's directory is the exception.
   const mayFound = applicant.knownClusterId === undefined || applicant.ownClusterId !== undefined
   const refusal =
     whyDenied(applicant, round) ??
@@ -69,7 +79,10 @@ export const checkRound = (applicant: Applicant, round: Round): Effect.Effect<vo
   return Effect.fail(typeof refusal === "string" ? new GroupError({ message: refusal }) : refusal)
 }
 
-/** A peer with a wrong certificate also denies those with the right one. So one answer outweighs all denials. */
+/**
+ * Returns an error message if a peer rejects this process's certificate and no peer answers. One answer outweighs all
+ * rejections, because a peer with a wrong certificate also rejects correct certificates.
+ */
 const whyDenied = ({ knownClusterId, ownClusterId }: Applicant, { answers, silent }: Round): string | undefined => {
   const denial = silent.find(({ error }) => error.isDenial === true)
   if (denial === undefined || answers.length > 0 || (knownClusterId ?? ownClusterId) !== undefined) return undefined
@@ -93,7 +106,8 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): Grou
       })
     )
   }
-  // One peer with a wrong directory must not keep the others from starting, so only a majority counts.
+  // Refuse only if a majority of the listed peers is in another cluster, so that one peer with a wrong directory cannot
+  // keep correct nodes from starting.
   const others = initialMembers.filter((one) => one.address !== seat.address)
   const listed = answers.filter((answer) => others.some((one) => one.address === answer.address))
   if (listed.length * 2 <= others.length || listed.some((answer) => answer.clusterId === knownClusterId)) {

@@ -1,15 +1,21 @@
-/** What a leader does with the clocks of the members: it reads them before its term, and reports those that are wrong. */
+/** A leader reads the members' clocks before it opens its term, and reports the clocks that are wrong. */
 import type { Problem } from "@reefkv/scheduler"
 import { gapText } from "@reefkv/scheduler/internal"
 import { Effect } from "effect"
 import { helloTimeoutMs, type Member } from "./GroupLinks.ts"
 import type { LocalMember } from "./LocalMember.ts"
 
-/** A majority has just elected this member, so that majority answers unless many messages are lost. */
+/**
+ * The timeout for reading the clocks. It rarely expires, because a majority has just elected this member, and so is
+ * reachable.
+ */
 const readClocksMsMax = 5_000
 const retryMs = 20
 
-/** Returns at once, unless this member was elected before its greetings were answered. */
+/**
+ * Waits until enough members have reported their clocks. It only has to wait if this member was elected before its
+ * Hello requests were answered.
+ */
 export const readClocks = ({ clusterId, groupClock: clock, links, self, view }: LocalMember): Effect.Effect<void> => {
   const askUntilInformed = Effect.fnUntraced(function* ({ address }: Member) {
     for (;;) {

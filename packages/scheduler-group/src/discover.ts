@@ -1,15 +1,19 @@
 /**
- * How a directory that belongs to no group enters one. It asks all initial members, in rounds:
+ * How a process whose directory belongs to no group enters one. It sends Hello requests to all initial members, in
+ * rounds, and acts on the answers:
  *
- *   one of them knows a group ─┬─ this directory is among its founders ─▶ it starts as one of them
- *                              └─ otherwise it asks the leader to join ─▶ a node that gets no seat is a standby, and keeps asking
- *   all answer, none knows one ─┬─ one has the records of a scheduler ──▶ that one founds a group of one
- *                               ├─ some recover a lost cluster ─────────▶ the first of them by name founds a group of one
- *                               └─ all are empty ─▶ each saves its id ──▶ the first by name founds the group
+ * If a peer knows a group:
+ * - If this directory is among the group's founders, it starts as a founder.
+ * - Otherwise it asks the leader to join. A node that is not needed as a member becomes a standby, and keeps asking.
  *
- * The founders must have the same list; peerLists.ts decides which of them ends if they do not.
+ * If all peers answer, and none knows a group:
+ * - If one of them has the records of a standalone scheduler, that peer founds a group of one.
+ * - If some are recovering a lost cluster, the first of these by address founds a group of one.
+ * - If all are empty, each saves its id, and the first by name founds the group.
  *
- * A wiped directory has a new id, so it never votes as the member that it was. It cannot found a second cluster either: a
+ * The founders must have the same list of peers. If the lists differ, peerLists.ts decides which process exits.
+ *
+ * A wiped directory gets a new id, so it never votes as its former member. It cannot found a second cluster either: a
  * group serves only when a majority has its founding on disk, and these members then answer that they know a group.
  */
 import type { EngineError } from "@reefkv/engine"
@@ -26,7 +30,10 @@ import type { Entrance } from "./records.ts"
 
 const roundPauseMs = 100
 const joinTimeoutMs = 3_000
-/** An empty directory that is listed alone waits this long: a group that has its address greets it meanwhile. */
+/**
+ * An empty directory that lists only itself waits this long before it founds a group. If an existing group has a member
+ * at this address, its Hello requests arrive within that time.
+ */
 const aloneWaitMs = 4 * helloIntervalMs
 
 type Failure = GroupError | EngineError | SchedulerError
@@ -37,7 +44,10 @@ const becomeReady = ({ identity, save, self }: LocalMember) =>
 
 const refuse = (message: string) => new GroupError({ message })
 
-/** A string is the reason to wait. Undefined: the group needs no further member. */
+/**
+ * The result of a round: an `Entrance` into a group, a string with the reason to wait, or undefined if the group needs
+ * no further member.
+ */
 type Outcome = Entrance | string | undefined
 
 export const discover = Effect.fnUntraced(function* (member: LocalMember): Effect.fn.Return<Entrance, Failure> {
@@ -49,7 +59,8 @@ export const discover = Effect.fnUntraced(function* (member: LocalMember): Effec
     const seats = [...initialMembers, ...standby.members(), self]
     const addresses = new Set([...seats.map(({ address }) => address), callers.greeter ?? self.address])
     const all = yield* askPeers(links, addresses, { clusterId: standby.clusterId() ?? 0n, sender: self })
-    // A machine may be unable to reach its own advertised address.
+    // Only a wrong answer from the own address is an error. Silence is not, because a machine may be unable to reach
+    // its own advertised address.
     if (all.answers.some(({ address, receiver }) => address === self.address && receiver?.id !== self.id)) {
       return yield* refuse(`another scheduler answers at ${self.address}: each member needs an address of its own`)
     }
@@ -57,7 +68,8 @@ export const discover = Effect.fnUntraced(function* (member: LocalMember): Effec
     const others: Round = { answers: all.answers.filter(isOther), silent: all.silent.filter(isOther) }
     const knownClusterId = standby.clusterId() ?? node?.storeClusterId
     const applicant = { seat: self, initialMembers, ownClusterId, knownClusterId }
-    // A standby serves its cluster, whatever has become of the addresses in its list.
+    // A standby skips the checks of its peers: it keeps serving its cluster, whatever now runs at the addresses in its
+    // list.
     const isStandby = standby.clusterId() !== undefined
     const round = isStandby
       ? others
@@ -73,7 +85,8 @@ export const discover = Effect.fnUntraced(function* (member: LocalMember): Effec
       )
     }
     const mayFound = inGroup.length === 0 && isListed(applicant) && !isStandby
-    // A node whose store has a cluster founds a group only to recover that cluster.
+    // The lists of peers may differ if this node will not found a group. A node whose store already has a cluster
+    // founds a group only to recover that cluster.
     const mayDiffer = knownClusterId !== undefined && ownClusterId === undefined && node?.isRecovering !== true
     const difference = mayDiffer ? undefined : whyListsDiffer(applicant, round)
     const outcome: Outcome =
@@ -102,7 +115,7 @@ const enter = Effect.fnUntraced(function* (
   { silent }: Round
 ): Effect.fn.Return<Outcome, Failure> {
   const { links, self, standby } = member
-  // With 0 seats the member is no node, and always joins.
+  // `seats` is 0 for a scheduler that is not part of a node. Such a scheduler never becomes a standby.
   const { seats = 0, storeId = 0 } = member.options.node ?? {}
   const { clusterId } = answers[0]!
   if (answers.some(({ removed }) => removed.some(({ id }) => id === self.id))) return yield* removedError(self)

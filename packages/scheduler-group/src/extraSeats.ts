@@ -1,10 +1,14 @@
-/** Extra nodes may be stopped for good at any time, so they hold a minority of the seats (docs/decisions/0044-extra-nodes.md). */
+/**
+ * Limits extra nodes to a minority of the scheduler group's voters. An extra node is not in its own list of peers, and
+ * may be stopped permanently at any time (docs/decisions/0044-extra-nodes.md).
+ */
 import type { MemberStatus } from "./GroupView.ts"
 import type { Nodes } from "./Nodes.ts"
 
 /**
- * True if the node at `address` may vote beside the members that stay. Extra nodes get a majority only if the permanent nodes
- * that are neither down nor removed could not be one.
+ * True if the node at `address` may become a voter in addition to the members `staying`. Extra nodes may form a
+ * majority of the `seats` only if there are too few permanent nodes for a majority, not counting nodes that are down or
+ * removed.
  */
 export const isWithinShare = (
   nodes: Nodes,
@@ -14,12 +18,15 @@ export const isWithinShare = (
 ): boolean => {
   if (nodes.isAway(address)) return false
   const extras = staying.filter((one) => one.address !== address && nodes.isExtra(one.address)).length
-  // A new node asks for a seat before its store has registered, so it may be an extra one.
+  // Treat a node without stores as possibly extra, because a new node asks to join before its store has registered.
   const mayBeExtra = nodes.isExtra(address) || nodes.storesAt(address).length === 0
   return !mayBeExtra || (extras + 1) * 2 < seats || nodes.permanentCount() * 2 < seats
 }
 
-/** The extra voter whose seat goes to the permanent node at `address`. An extra node in a better place keeps a seat of its share. */
+/**
+ * Returns the extra voter that the permanent node at `address` should replace, if any. An extra voter with a better
+ * location stays, as long as extra nodes are no majority.
+ */
 export const standIn = (
   nodes: Nodes,
   members: ReadonlyArray<MemberStatus>,
@@ -28,7 +35,7 @@ export const standIn = (
 ): MemberStatus | undefined => {
   if (nodes.isExtra(address) || !nodes.isSound(address)) return undefined
   const voters = members.filter(({ isVoter }) => isVoter)
-  // A swap of seats must not be what takes the group's last spare vote.
+  // Swap only while all voters are healthy, so that the swap does not use up the group's last spare vote.
   if (!voters.every(({ isHealthy }) => isHealthy)) return undefined
   const extras = voters.filter((one) => nodes.isExtra(one.address))
   const yields = (old: MemberStatus): boolean => {

@@ -1,6 +1,6 @@
 /**
- * Each member greets the others at intervals. The answers give it the addresses of members that joined while it was down, and
- * tell it which members are healthy, and whether it must end.
+ * Each member periodically sends Hello requests ("greetings") to the other members. From the responses it learns the
+ * addresses of members that joined while it was down, which members are healthy, and whether it must exit.
  */
 import { type ClusterId, grouppb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
@@ -48,7 +48,7 @@ export const greetOthers = Effect.fnUntraced(function* (member: LocalMember): Ef
   let ownAnswers = 0
   const greet = Effect.fnUntraced(function* (address: string) {
     const result = yield* Effect.result(links.hello(address, { clusterId, sender: self }, helloTimeoutMs))
-    // Silence shows in the member's health.
+    // A missing answer needs no handling here, because it shows in that member's health.
     if (Result.isFailure(result) || result.success.clusterId === 0n) return
     const answer = result.success
     if (answer.clusterId !== clusterId) return void foreign.push({ address, clusterId: answer.clusterId })
@@ -63,7 +63,8 @@ export const greetOthers = Effect.fnUntraced(function* (member: LocalMember): Ef
   const endRound = view.beginRound()
   yield* Effect.forEach(addresses, greet, { concurrency: "unbounded", discard: true })
   endRound()
-  // One member with a wrong directory must not end the others, so only a majority counts.
+  // Exit only if a majority is in another cluster, so that one member with a wrong directory cannot stop the correct
+  // members.
   const [first] = foreign
   const agreeing = foreign.filter((one) => one.clusterId === first?.clusterId).length
   if (first !== undefined && ownAnswers === 0 && agreeing * 2 > addresses.size + 1) {

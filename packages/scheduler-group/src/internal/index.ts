@@ -1,4 +1,4 @@
-/** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
+/** Exports for ReefKV's own packages only. The public exports are re-exported, so that a file needs only one import. */
 export { admitRestart } from "../admit.ts"
 export { askAround } from "../askPeers.ts"
 export * from "../index.ts"
