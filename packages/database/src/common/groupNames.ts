@@ -1,11 +1,20 @@
-/** The keys of a queue have only the hash of a group. For errors, this file keeps the names of recently written groups. */
+/**
+ * Remembers the names of recently written queue groups, for error messages. The stored keys contain only the hash of a
+ * group's name.
+ */
 import { shown } from "@reefkv/format"
 import { lanesEnd, priorityStep, queueKeys, unpackKey } from "@reefkv/format/internal"
 
-/** Above it, the group that was written longest ago is forgotten, and an error speaks only of "a group". */
+/**
+ * The most names that are remembered. Beyond that, the least recently written group is forgotten, and an error calls it
+ * "a group".
+ */
 export const groupNamesMax = 1_024
 
-/** By the hash, which depends only on the name. So all databases and queues can share the map. */
+/**
+ * Maps the hash of a group to its name. All databases and queues can share this map, because the hash depends only on
+ * the name.
+ */
 const names = new Map<number, string>()
 
 export const rememberGroup = (lane: number, group: string): void => {
@@ -15,7 +24,10 @@ export const rememberGroup = (lane: number, group: string): void => {
   if (names.size > groupNamesMax) names.delete(names.keys().next().value ?? hash)
 }
 
-/** Undefined unless the key is one of the rows that keep a group in order. `describeStored` must know the key. */
+/**
+ * Describes the key of one of the helper rows that keep a group in order. Returns undefined for other keys. `stored`
+ * must be a key that `describeStored` can decode.
+ */
 export const describeGroupRow = (stored: Uint8Array): string | undefined => {
   const [queue, , kind, lane, ...rest] = unpackKey(stored, ["string", "bigint"])
   if (typeof lane !== "number" || lane <= 0 || lane >= lanesEnd) return undefined

@@ -1,8 +1,9 @@
 /**
- * The rows of one queue in one transaction. It keeps the rows that lead from an id to a message in step with the message.
+ * Reads and writes the rows of one queue in one transaction. It keeps a message's helper rows, by which the message is
+ * found from its id, consistent with the message.
  *
- * A message that is sent for now and done at its first attempt has no such rows: its generated id tells its first key. Every other
- * message gets a `Locator` when it is written.
+ * A message that is sent without a delay and succeeds at its first attempt needs no helper rows, because its key
+ * follows from its generated id. Every other message gets a `Locator` row, which records its current key.
  */
 import {
   attemptsOf,
@@ -37,25 +38,32 @@ export type Stored = readonly [key: QueueKey, message: Message]
 
 type Rows<Value> = Table<QueueKey, Value, Value, never>
 
-/** How far ahead a message is searched that an older package has moved by a lease or a retry. */
+/** How far into the future to search for a message that an older release has moved for a lease or a retry. */
 export const movedMsMax = 86_400_000
 
-/** So many unfinished jobs that have passed their id on are remembered. `cancel` misses older ones. */
+/**
+ * The most unfinished jobs that are remembered after they have passed their id on to a successor. `cancel` does not
+ * find older jobs.
+ */
 const earlierMax = 100
 
 const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
 
-/** Older packages count from 0. So an id tells whether its sender would have stored the locator of a delayed message. */
+/**
+ * The first message number of this release. Older releases count from 0, so a generated id shows whether its sender
+ * would have stored a locator for a delayed message.
+ */
 export const firstNumber = 1_000_000_000
 
 /**
- * An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. Fake timers begin there too,
- * so in that year only the first numbers of this package count as generated.
+ * The earliest send time that a generated id can have, with one exception. A program's own id, such as "2027-1", can
+ * look like a generated id with a timestamp in 1970. Fake timers also begin in 1970, so in that year an id counts as
+ * generated only if its number is among the first `numbersIn1970` from `firstNumber`.
  */
 const earliestSentMs = Date.UTC(1971, 0)
 const numbersIn1970 = 100_000_000
 
-/** Undefined if the id was not generated. */
+/** Parses a generated id into its serial. Returns undefined if the id was not generated. */
 export const serialIn = (id: string): Serial | undefined => {
   const [, sent, number] = /^([1-9]\d{0,19})-(0|[1-9]\d{0,14})$/.exec(id) ?? []
   if (sent === undefined) return undefined
@@ -64,20 +72,29 @@ export const serialIn = (id: string): Serial | undefined => {
   return isOwnNumber || msOf(serial[0]) >= earliestSentMs ? serial : undefined
 }
 
-/** A copy that keeps all other fields, also those of a newer package. */
+/**
+ * Returns a copy of the message without the given fields. All other fields are kept, including those of a newer
+ * release.
+ */
 export const without = (message: Message, ...fields: Array<Exclude<keyof Message, "attempts" | "value">>): Message => {
   const copy = { ...message }
   for (const field of fields) delete copy[field]
   return copy
 }
 
-/** Whether the message has a promotion, and may have a slot. */
+/**
+ * Returns whether the message has a promotion row, and may have a slot row. That is so if it has a priority or a group,
+ * but is not in its lane.
+ */
 const isLinked = ([key, message]: Stored): boolean => hasLane(message) && key[0] === "waiting" && !isInLane(key)
 
-/** Names one call of a handler. The serial is not enough: a retry can run beside a handler that has timed out. */
+/**
+ * Returns an id for one call of a handler. The message's serial alone is not unique, because a retry can run while a
+ * handler that has timed out is still running.
+ */
 export const holderOf = ({ serial, taken }: Pick<Slot, "serial" | "taken">): string => `${generatedId(serial)} ${taken}`
 
-/** The row of the slot that the lease of a message names, if any. */
+/** Returns the row of the concurrency slot that the message's lease holds, or an empty array if it holds none. */
 export const slotOf = ([key, { group, id, lease }]: Stored): Array<[QueueKey, Slot]> => {
   if (group === undefined || lease?.slot === undefined) return []
   const { process, slot, taken } = lease
@@ -85,7 +102,11 @@ export const slotOf = ([key, { group, id, lease }]: Stored): Array<[QueueKey, Sl
   return [[queueKeys.slot(group, slot), { ...holder, endMs: key[1] }]]
 }
 
-/** A message with a priority or a group as it is stored. A lease that has ended moves into the lane too, so that its taker learns of it. */
+/**
+ * Returns the key and value under which a message with a priority or a group is stored: in its lane if it is due, and
+ * otherwise under its due time. An ended lease is kept in the lane, so that the next consumer sees that the previous
+ * attempt has crashed.
+ */
 const routed = ([key, message]: Stored, nowMs: number): Stored => {
   const [, dueMs, sent] = key
   const rest: Message = { ...without(message, "dueMs", "lease"), hasPlace: true }
@@ -100,13 +121,18 @@ const routed = ([key, message]: Stored, nowMs: number): Stored => {
 
 const isHolding = ([, { holdsGroup, lease }]: Stored): boolean => holdsGroup === true && lease === undefined
 
-/** Whether a due message was delayed or postponed. Any other keeps its position in its lane. */
+/**
+ * Returns whether a due message was delayed or postponed, and therefore joins the end of its lane. Any other message
+ * keeps its original position in the lane.
+ */
 const joinsLate = ([key, message]: Stored): boolean =>
   key[1] > queueMsOf(key[2]) &&
   (message.lease ?? message.holdsGroup) === undefined &&
   (message.isPostponed ?? attemptsOf(message) === 0)
 
-/** Whether a due message must get a position at the end of its group, which writes the tail. */
+/**
+ * Returns whether a due message must be appended to its group's lane, which requires a write of the lane's tail row.
+ */
 export const joinsGroup = (stored: Stored): boolean => stored[1].group !== undefined && joinsLate(stored)
 
 const inGroups = (all: ReadonlyArray<Stored>): Array<QueueKey> =>
@@ -125,14 +151,18 @@ export class QueueRows {
   readonly dates: Rows<GivenDate>
   readonly slots: Rows<Slot>
   readonly timestamp: () => Promise<bigint>
-  /** Only in the transactions of a consumer, which needs no row to learn of a message. */
+  /**
+   * Set only in a consumer's own transactions. It notifies that consumer directly, instead of through a stored row,
+   * that it must read again from a key.
+   */
   private readonly onRewind: ((key: QueueKey) => void) | undefined
   private joined = 0
 
   constructor(tx: QueueTransaction, messages: Messages, onRewind?: (key: QueueKey) => void) {
     this.onRewind = onRewind
     this.messages = tx.in(messages)
-    // All are one table. The first part of a key decides the type of its value, which the type of a table cannot say.
+    // All these tables are the same table. The first part of a key determines the type of its value, which a table's
+    // type cannot express.
     const table: unknown = this.messages
     this.locators = table as Rows<Locator>
     this.claims = table as Rows<IdClaim>
@@ -143,7 +173,8 @@ export class QueueRows {
     this.groups = new GroupRows(table as KeyLists, messages.isUnordered !== true)
     this.dates = table as Rows<GivenDate>
     this.slots = table as Rows<Slot>
-    // V8 would put a function literal here into the old generation, where it would retain the whole transaction.
+    // Use `bind`, because V8 would allocate a function literal here in the old generation, where it would retain the
+    // whole transaction.
     this.timestamp = tx.timestamp.bind(tx)
   }
 
@@ -156,8 +187,9 @@ export class QueueRows {
   }
 
   /**
-   * Writes waiting messages, and the locators of those with `hasPlace`. Their earlier keys must be deleted, and `unlink` called. A message
-   * with a priority or a group goes into its lane if it is due. Otherwise it gets a promotion, and the slot that its lease names.
+   * Writes waiting messages, and the locators of the messages with `hasPlace`. The caller must already have deleted
+   * their previous keys and called `unlink`. A message with a priority or a group goes into its lane if it is due. If
+   * it is not due, it gets a promotion row, and a row for the slot that its lease holds.
    */
   async put(given: ReadonlyArray<Stored>): Promise<void> {
     let all = given
@@ -186,13 +218,16 @@ export class QueueRows {
     if (locators.length > 0) await this.locators.putMany(locators)
   }
 
-  /** Tells the consumers to read from a key that they may have passed. */
+  /** Makes the consumers read again from a key that they may already have passed. */
   async rewind(key: QueueKey): Promise<void> {
     if (this.onRewind !== undefined) this.onRewind(key)
     else await this.promotions.put(queueKeys.promote(await this.nowMs(), serialOf(key)), key[1])
   }
 
-  /** Gives due messages the serials of messages that were sent when these became due. They keep their ids. */
+  /**
+   * Gives due messages new serials, as if they had been sent when they became due, so that they sort at that position
+   * in their lanes. The messages keep their ids.
+   */
   private async renumber(all: ReadonlyArray<Stored>): Promise<Array<Stored>> {
     if (all.length === 0) return []
     const stored = await this.claims.getMany(all.map((one) => queueKeys.id(messageId(...one))))
@@ -213,7 +248,11 @@ export class QueueRows {
     return moved
   }
 
-  /** No sender counts up to these numbers. A consumer goes back to `dueMs`, and its own timestamp keeps the serial unique and in order. */
+  /**
+   * Returns a new serial for a message that joins a lane. Its number is higher than any number that a sender uses. In a
+   * consumer's transaction, the serial's timestamp is `dueMs`, and the transaction's own timestamp goes into the number
+   * to keep serials unique and ordered.
+   */
   private async serialAt(dueMs: number): Promise<Serial> {
     const [timestamp, due] = [await this.timestamp(), later(0n, dueMs)]
     if (this.onRewind === undefined) return [timestamp, 2 ** 51 + this.joined++]
@@ -242,23 +281,30 @@ export class QueueRows {
     }
     const slots = linked.flatMap(slotOf)
     const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
-    // After the end of a lease, another job can have the slot, or its handler can have renewed it without the message.
+    // Free only the slots that still match the message. After a lease has ended, another job can have taken the slot,
+    // or the handler can have renewed the slot without the message.
     const own = slots.filter(([, { endMs, serial }], i) => found[i]?.endMs === endMs && isSame(found[i].serial, serial))
     const promotions = linked.map(([key]) => queueKeys.promote(key[1], serialOf(key)))
     await this.messages.deleteMany([...promotions, ...own.map(([key]) => key)])
   }
 
-  /** Frees a slot that a handler has held apart from its message, unless another handler has it by now. */
+  /**
+   * Frees a slot that a handler has kept after giving up its message, unless another handler has taken the slot by now.
+   */
   async freeSlot(key: QueueKey, slot: Slot): Promise<void> {
     const found = await this.slots.get(...key)
     if (found !== undefined && holderOf(found) === holderOf(slot)) await this.slots.delete(...key)
   }
 
-  /** Writes a new message with its locator and its id, which must not be in use. `earlier`: see `passOn`. */
+  /**
+   * Writes a new message with its locator and the claim on its id. The id must not be in use. `earlier` lists the
+   * unfinished messages that share the id; see `passOn`.
+   */
   async add(key: QueueKey, message: Message, earlier: ReadonlyArray<Serial> = []): Promise<void> {
     const { id, keepMs } = message
     if (id !== undefined) {
-      // Two transactions that send the same id both write this row, so one of them runs again and sees the other's message.
+      // Two transactions that send the same id both write this row, so one of them is retried and then sees the other's
+      // message.
       await this.claims.put(queueKeys.id(id), {
         serial: serialOf(key),
         ...(keepMs === undefined ? {} : { keepMs }),
@@ -271,8 +317,9 @@ export class QueueRows {
   }
 
   /**
-   * The job of the latest message with an id may send that id again. Returns the messages that then share the id with the new one, and
-   * the `keepId` that the new one inherits. Returns undefined if `sender` is another message.
+   * Lets the job of the latest message with an id send that id again. Returns the earlier messages that will share the
+   * id with the new message, and the `keepId` time that the new message inherits. Returns undefined if `sender` is not
+   * the latest message with the id.
    */
   async passOn(id: string, sender: Serial): Promise<Pick<IdClaim, "earlier" | "keepMs"> | undefined> {
     const claim = await this.claims.get(...queueKeys.id(id))
@@ -281,11 +328,13 @@ export class QueueRows {
     return { ...claim, earlier }
   }
 
-  /** Takes an ended message out of a claim that several have. Returns false if no other one is left. */
+  /**
+   * Removes an ended message from an id claim that several messages share. Returns false if no other message is left.
+   */
   private async leave(id: string, { earlier = [], ...claim }: IdClaim, ended: Serial): Promise<boolean> {
     const others: Array<Serial> = []
     for (const serial of [claim.serial, ...earlier]) {
-      // An older package ends a message without changing this list.
+      // Check that each message still exists, because an older release ends a message without updating this list.
       if (!isSame(serial, ended) && (await this.find(serial)) !== undefined) others.push(serial)
     }
     const [serial, ...rest] = others
@@ -294,7 +343,7 @@ export class QueueRows {
     return true
   }
 
-  /** Writes a dead letter, and frees its id. Its earlier key must be deleted. */
+  /** Writes a dead letter, and frees its id. The caller must delete the message's previous key. */
   async putDead([key, message]: Stored, clockOffsetMs: number): Promise<void> {
     const serial = serialOf(key)
     const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
@@ -311,12 +360,15 @@ export class QueueRows {
     if (letter === undefined) return undefined
     await this.messages.delete(...key)
     if (letter.id !== undefined) await this.deadIds.delete(...queueKeys.deadId(letter.id, serial))
-    // An older package leaves the locator and the id of a dead letter behind.
+    // Also delete the locator and the id claim, which an older release leaves behind for a dead letter.
     await this.forget([[key, letter]], "dropped")
     return letter
   }
 
-  /** Deletes the other rows of messages that were deleted. An id with `keepId` stays for its time if the message is done. */
+  /**
+   * Deletes the helper rows of deleted messages. If a message is done and has `keepId`, its id stays claimed for that
+   * time.
+   */
   async forget(all: ReadonlyArray<Stored>, end: "done" | "dropped"): Promise<void> {
     await this.unlink(all)
     const deleted = all.filter(([, { hasPlace }]) => hasPlace).map(([key]) => queueKeys.locator(serialOf(key)))
@@ -325,7 +377,8 @@ export class QueueRows {
     for (const [i, { id, serial }] of named.entries()) {
       const claim = claims[i]
       if (claim?.earlier !== undefined && claim.untilMs === undefined && (await this.leave(id, claim, serial))) continue
-      // An older package can resend a dead letter while a later message has its id.
+      // Leave a claim that belongs to another message. An older release can resend a dead letter while a later message
+      // has the same id.
       if (claim === undefined || !isSame(claim.serial, serial)) continue
       if (end === "dropped" || claim.keepMs === undefined) {
         deleted.push(queueKeys.id(id))
@@ -344,11 +397,11 @@ export class QueueRows {
     const key = queueKeys.waiting(locator?.dueMs ?? queueMsOf(serial[0]), serial)
     const message = await this.messages.get(...key)
     if (message !== undefined) return [key, message]
-    // A locator without its message means that an older package has taken it.
+    // If the locator is stale, a consumer of an older release has moved the message, so search for it.
     return locator && this.search(serial, { fromMs: locator.dueMs, toMs: (await this.nowMs()) + movedMsMax })
   }
 
-  /** Reads the messages that are due in a range of time, until it finds this one. */
+  /** Scans the messages that are due in a range of time for the message with this serial. */
   async search(
     serial: Serial,
     { fromMs, toMs, ...limit }: { readonly fromMs: number; readonly toMs: number; readonly limit?: number }
@@ -359,7 +412,7 @@ export class QueueRows {
     return undefined
   }
 
-  /** The message that has an id, and whether it is under a lease. */
+  /** Returns the serial of the message that has this id, and whether its job is running. */
   async holderOfId(id: string): Promise<{ readonly serial: Serial; readonly isRunning: boolean } | undefined> {
     const claim = await this.claims.get(...queueKeys.id(id))
     if (claim === undefined) return undefined
@@ -370,7 +423,10 @@ export class QueueRows {
     }
   }
 
-  /** Whether a message with this id waits or runs, or is done and has kept the id. */
+  /**
+   * Returns whether the id is in use: a message with this id is waiting or running, or is done and still keeps the id
+   * through `keepId`.
+   */
   async isInUse(id: string): Promise<boolean> {
     const claim = await this.claims.get(...queueKeys.id(id))
     if (claim === undefined) return false
@@ -379,13 +435,16 @@ export class QueueRows {
     return (await this.find(serial)) !== undefined || !(await this.forgetLost(serial, id))
   }
 
-  /** Deletes the locator and the id of a message that an older package has ended. Returns false while `keepId` still needs them. */
+  /**
+   * Deletes the locator and the id claim of a message that an older release has ended. Returns false, and keeps both,
+   * while `keepId` still needs them.
+   */
   async forgetLost(serial: Serial, id: string | undefined): Promise<boolean> {
     const claim = id === undefined ? undefined : await this.claims.get(...queueKeys.id(id))
     if (id !== undefined && claim !== undefined && isSame(claim.serial, serial)) {
       const locator = await this.locators.get(...queueKeys.locator(serial))
       const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
-      // It is unknown when the message was done, so the id is kept from the time when it was due.
+      // Count `keepId` from the due time, because it is unknown when the message was done.
       const dueMs = locator && Math.max(locator.dueMs, queueMsOf(serial[0]))
       const isKept = dueMs !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < dueMs + claim.keepMs
       if (isKept && !isDead) return false

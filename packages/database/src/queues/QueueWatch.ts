@@ -1,6 +1,8 @@
 /**
- * Tells a consumer's `Heads` of the commits of others, and waits for them. The lanes are always watched. The rest is watched only while
- * that is of use: in a backlog, each consumer would receive every write of all the others.
+ * Watches a queue for the commits of other transactions, reports them to a consumer's `Heads`, and wakes the consumer.
+ * The lanes, which hold the due messages with a priority or a group, are always watched. The other ranges are watched
+ * only while the consumer needs them, because during a backlog each consumer would receive every write of all other
+ * consumers.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import {
@@ -24,17 +26,21 @@ import type { Heads } from "./Heads.ts"
 import { isBefore, keyAfter } from "./keyOrder.ts"
 import type { Batch } from "./Taker.ts"
 
-/** After so many takes that have not needed it, a watch ends. */
+/** A watch ends after this many takes in a row have not needed it. */
 const busyTakesMax = 64
 /**
- * A blocked consumer ignores the changes of its queue for a while. A job's slot mostly goes to the next job of the same consumer, so the
- * others would get nothing. The pause is the time of the last take, times the number of blocked takes since the last message.
+ * A consumer whose groups are at their concurrency limit ignores changes for a while. A freed slot usually goes to the
+ * next job of the same consumer, so other consumers would wake up for nothing. The pause is the duration of the last
+ * take, multiplied by the number of blocked takes since the last message. These two constants bound the multiplier and
+ * the pause.
  */
 const blockedTakesMax = 8
 const blockedMsMax = 500
-/** With news of more lanes between two takes, the consumer reads all. */
+/** If more lanes than this change between two takes, the consumer scans all lanes instead. */
 const lanesMax = 16_384
-/** With more puts during one take, the consumer takes again without checking them. */
+/**
+ * If more puts than this are reported during one take, the consumer takes again without checking whether they matter.
+ */
 const uncheckedMax = 64
 
 const ranges = {
@@ -60,18 +66,24 @@ export class QueueWatch {
   private readonly heads: Heads
   private readonly clock: Clock
   private alarm: Alarm
-  /** Changes in the store do not ring it. */
+  /** An alarm that only `ring` triggers, and not changes in the store. */
   private readonly ownAlarm: Alarm
   private readonly watches = new Map<Part, { readonly ending: AbortController; neededAt: number }>()
   private isPaused = false
   private isEnded = false
   private takes = 0
   private blockedTakes = 0
-  /** What `heads` have yet to learn: the first new key of each lane, and the arguments of `unblock`. */
+  /**
+   * The updates for `heads` since the last take: `added` has the first new key of each lane, and `freed` has the
+   * arguments for `unblock`.
+   */
   private readonly added = new Map<number, QueueKey>()
   private readonly freed = new Set<number | undefined>()
   private hasGap = false
-  /** Those of the last take that got messages. The watch reports these leases, and may report their messages late. */
+  /**
+   * The leases written by the last take that got messages. They are remembered to ignore the watch's reports of these
+   * leases, and its late reports of the same messages.
+   */
   private leases: ReadonlyArray<{ readonly key: QueueKey; readonly timestamp: bigint }> = []
   /** The puts that were reported during the current take. Undefined during a wait. */
   private unchecked: Array<Put> | undefined
@@ -91,7 +103,10 @@ export class QueueWatch {
     this.ownAlarm.ring()
   }
 
-  /** Call it after each take. It ends after `nextMs`, after a change of the messages or the end of the pause, or without a reason. */
+  /**
+   * Waits for the next reason to take. Must be called after each take. Resolves after `nextMs`, after a change of the
+   * messages, or when a paused queue resumes. Spurious wake-ups are possible.
+   */
   async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
     this.takes += 1
     const { unchecked = [] } = this
@@ -113,10 +128,13 @@ export class QueueWatch {
     if (nextMs > blockedMs) await this.alarm.wait(Math.min(nextMs, lookAgainMs) - blockedMs)
   }
 
-  /** Call it before each take. A take that has begun might not see a commit, and would move the head past it. */
+  /**
+   * Passes the reported changes to `heads`. Must be called before each take and not during one, because a running take
+   * might not see a reported commit, and would move the head past it.
+   */
   async updateHeads(): Promise<void> {
     const { added, freed, heads } = this
-    // This take sees whatever has happened so far, so none of it is a reason for a further take.
+    // Forget earlier wake-ups, because the coming take sees everything that has happened so far.
     this.alarm = new Alarm(this.clock)
     this.unchecked = []
     if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
@@ -128,7 +146,7 @@ export class QueueWatch {
     this.hasGap = false
   }
 
-  /** Without a group, a slot of any group may be free. */
+  /** Records that a slot of the group may be free. Without `group`, a slot of any group may be free. */
   noteFreeSlot(group?: string): void {
     this.freed.add(group === undefined || this.freed.size >= lanesMax ? undefined : laneOf({ group }))
   }
@@ -151,7 +169,7 @@ export class QueueWatch {
     void watch(this.store, range, { clock: this.clock, signal: ending.signal }, notify, since)
   }
 
-  /** Returns whether the consumer should look. */
+  /** Records a notice from a watch. Returns whether the consumer should wake up. */
   private note(part: Part, notice: Notice): boolean {
     if (notice === "gap" || part === "pause") {
       if (part === "slots") this.noteFreeSlot()
@@ -168,11 +186,15 @@ export class QueueWatch {
     return part === "slots" || this.needsTake({ key, revision: notice.revision })
   }
 
-  /** During a take it returns false, and `next` asks again. */
+  /**
+   * Returns whether a reported put requires another take. During a take, it defers the put and returns false, and
+   * `next` checks it afterwards.
+   */
   private needsTake(put: Put): boolean {
     const { timestamp = 0n } = this.heads
     const [, timeMs, sent, number] = put.key
-    // The last take has seen an earlier commit, unless that is behind a head.
+    // Ignore a future message that the last take could already see. A due message is not ignored, because a head may
+    // have been past it.
     if (timeMs > queueMsOf(timestamp) + 1 && isSeenAt(timestamp, put)) return false
     if (this.unchecked !== undefined) {
       if (this.unchecked.length === uncheckedMax) return true

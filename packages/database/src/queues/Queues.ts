@@ -1,4 +1,7 @@
-/** The queues of one database: what their senders and consumers share, and their end when the database closes. */
+/**
+ * Manages the queues of one database: it holds the state that their senders and consumers share, and stops them when
+ * the database closes.
+ */
 import type { WriteQueue } from "@reefkv/client/internal"
 import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { Alarm } from "../common/Alarm.ts"
@@ -20,7 +23,7 @@ import { type InOrder, makeWriter, type QueueWriter } from "./send.ts"
 import { sweep } from "./sweep.ts"
 import { sendOccurrences } from "./timers.ts"
 
-/** How long running jobs may go on after `close`. */
+/** How long running jobs may continue after `close` before they are interrupted. */
 const closeGraceMs = 1_000
 
 const messageIds = Symbol("message ids")
@@ -28,7 +31,10 @@ const messageIds = Symbol("message ids")
 interface Timers {
   readonly ending: AbortController
   readonly alarm: Alarm
-  /** The timers run until all of these are aborted. Each has a copy to listen on, because Node warns of many listeners on one signal. */
+  /**
+   * The signals of the timers' users. The timers run until all of these signals are aborted. Each signal maps to a
+   * derived signal that gets the listener, because Node warns about many listeners on one signal.
+   */
   readonly users: Map<AbortSignal, AbortSignal>
 }
 
@@ -37,7 +43,7 @@ export class Queues {
   private readonly closing = new AbortController()
   private readonly interrupting = new AbortController()
   private readonly consumers = new Set<Promise<void>>()
-  /** By the name of the queue. */
+  /** The background timers of each queue, by the queue's name. */
   private readonly timers = new Map<string, Timers>()
   private readonly sequences = new WeakMap<QueueTransaction, Sequence>()
   private readonly writes: WriteQueue
@@ -57,7 +63,7 @@ export class Queues {
     }
   }
 
-  /** For `db.in(queue)`. */
+  /** Returns the object for `db.in(queue)`. */
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
     const { nextNumber, processed, shapes, snapshot, store, write } = host
@@ -90,7 +96,7 @@ export class Queues {
     }
   }
 
-  /** For `tx.in(queue)`. */
+  /** Returns the object for `tx.in(queue)`. */
   writer<Input, Output>(
     queue: Queue<Input, Output>,
     tx: QueueTransaction,
@@ -115,7 +121,10 @@ export class Queues {
     })
   }
 
-  /** Stops all consumers. The database must work until this has ended, because jobs finish and messages are handed back. */
+  /**
+   * Stops all consumers. The database must stay usable until the returned promise resolves, because jobs still finish
+   * and messages are returned to their queues.
+   */
   close(): Promise<void> | undefined {
     this.closing.abort()
     return this.consumers.size === 0 ? undefined : this.awaitConsumers()
@@ -134,7 +143,7 @@ export class Queues {
     const { name } = messages
     const { clock } = this.host.background
     const known = this.timers.get(name)
-    // `repeat` may have stored a schedule that is due before the next look.
+    // Wake the timers, because `repeat` may have stored a schedule that is due before their next check.
     known?.alarm.ring()
     if (signal.aborted || known?.users.has(signal)) return
     const timers: Timers = known ?? { ending: new AbortController(), users: new Map(), alarm: new Alarm(clock) }

@@ -1,4 +1,7 @@
-/** Holds consumers, schedules and sweeps back until their queue is known to be whole; isRestoring.ts has the protocol. */
+/**
+ * Keeps consumers, schedules and cleanups from starting until it is certain that no restore is in progress.
+ * isRestoring.ts describes the protocol.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import { shapeKey } from "@reefkv/format"
 import type { OnEvent } from "../common/events.ts"
@@ -7,7 +10,10 @@ import { isRestoring } from "../common/isRestoring.ts"
 export class RestoreGate {
   private readonly store: ByteStore
   private readonly onEvent: OnEvent
-  /** A shape is never deleted, so the database stays whole. */
+  /**
+   * True once no restore can be in progress. It stays true, because a restore needs an empty database, and the queue's
+   * shape is never deleted.
+   */
   private isWhole = false
   private isReported = false
 
@@ -16,7 +22,10 @@ export class RestoreGate {
     this.onEvent = onEvent
   }
 
-  /** False while the database is being restored, or may be empty. In that case the queue has no work. */
+  /**
+   * Returns whether work on the queue may start. Returns false during a restore, and also while the queue has no stored
+   * shape. The database may then be empty and open to a restore, and the queue has no work anyway.
+   */
   async isOpen(queue: string): Promise<boolean> {
     if (this.isWhole) return true
     if ((await this.store.snapshot().get(shapeKey(queue))) === undefined) return false

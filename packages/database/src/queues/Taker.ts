@@ -1,9 +1,10 @@
 /**
- * The transaction of one consumer that deletes the messages of finished jobs and takes the next ones. It also decides what becomes of a
- * message whose lease has ended.
+ * Runs a take: the transaction in which one consumer deletes the messages of finished jobs and leases the next
+ * messages. It also decides what happens to a message whose lease has ended. A lane holds the due messages of one
+ * priority and group, and its head is the key from which the consumer reads it.
  *
- * A take shares state with `Heads`, `Promoter` and `Promotions`, so the order of its steps matters. A consumer runs
- * one take at a time, and consume.ts calls the first and the last step.
+ * A take shares state with `Heads`, `Promoter` and `Promotions`, so the order of its steps matters. A consumer runs one
+ * take at a time, and consume.ts calls the first and the last step.
  *
  * Before the transaction, so that its snapshot has every commit that the heads know of:
  *  1. `QueueWatch.updateHeads` adds the commits that the watch has reported, and forgets earlier wake-ups.
@@ -11,16 +12,16 @@
  *  3. `Promoter.settle` raises the limits of the lanes whose moves have committed.
  *  4. The groups of finished jobs are unblocked. In a backlog, `EndedLeases` moves lost jobs to the front.
  *
- * In the transaction. It can fail or run again, so no head may pass a message yet:
- *  5. `begin` reads the pause, the finished messages and the new locators. Then the heads look back.
+ * In the transaction, which can fail or be retried, so that no head may move past a message yet:
+ *  5. `begin` reads the pause row, the finished messages and the new locators. Then `Heads.lookBack` runs.
  *  6. The full scan continues, and the finished messages are deleted, which frees their slots for step 8.
  *  7. `Promotions.handle` moves each due message into its lane, or reports it to `Promoter`, which limits that lane.
- *     If any is left unread, the take chooses nothing, because it could overtake that message.
+ *     If a due promotion is left unread, the take chooses nothing, because it could overtake that message.
  *  8. `Dequeue.choose` chooses messages, and `lease` writes their leases.
  *
  * After the commit:
  *  9. The `afterCommit` functions advance the heads.
- * 10. `Promoter.startMoves` starts the moves of the reported lanes. They run beside the next takes.
+ * 10. `Promoter.startMoves` starts the moves of the reported lanes. They run concurrently with the next takes.
  * 11. The jobs start, and `QueueWatch.next` waits until there is a reason for another take.
  */
 
@@ -61,23 +62,34 @@ import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 
 /**
- * The maximum number of messages that one transaction takes, and also that it deletes. With names of usual length, the
- * transaction is small enough to commit in one round.
+ * The most messages that one take leases, and also the most that it deletes. With names of usual length, the
+ * transaction is then small enough for a one-phase commit.
  */
 export const messagesAtOnce = 32
-/** The most messages that a consumer jumps over after a conflict. */
+/** The most messages that a consumer skips after a conflict, to get out of the way of other consumers. */
 const jumpMax = 768
 const pageRowsMax = 320
-/** Conflicts that are further apart count as the first one. */
+/** The count of conflicts starts again if two conflicts are further apart than this. */
 const crowdedMs = 5_000
-/** How soon a consumer looks again at a message that a job of this database still has after its lease. */
+/**
+ * How soon a consumer checks a message again whose lease has ended while a job of this database is still processing it.
+ */
 const overdueMs = 1_000
-/** In a plain backlog, promotions are looked for only this often. It is the shortest lease, so the end of a lease is never seen late. */
+/**
+ * In a backlog without priorities and groups, promotions are read only at this interval. It equals the shortest allowed
+ * lease, so the end of a lease is never noticed late.
+ */
 const promotionsMs = 100
-/** How long lower priorities wait for the move of a due message, and how long they wait for no other one after that was in vain. */
+/**
+ * `moveWaitMs` is how long lower priorities wait for a due message to be moved into its lane. After such a wait has
+ * timed out, they do not wait for any move during `afterSlowMoveMs`.
+ */
 const moveWaitMs = 500
 const afterSlowMoveMs = 10_000
-/** Finished jobs leave tombstones in the future, so a consumer looks only so many times as far ahead as it has been idle. */
+/**
+ * A consumer scans for the next due message only this many times as far into the future as it has been idle. The limit
+ * exists because the leases of finished jobs leave tombstones at future times.
+ */
 const horizonFactor = 8
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
@@ -90,31 +102,34 @@ export interface TakerOptions extends PromoterOptions {
   readonly keepOrder: boolean
   /** The number of migrations that this program has. */
   readonly version: number
-  /** The messages (`generatedId`) and slots (`holderOf`) that jobs of this database have. None is taken again, even after its lease. */
+  /**
+   * The messages (by `generatedId`) and slots (by `holderOf`) that running jobs of this database hold. They are not
+   * taken again, even after their leases have ended.
+   */
   readonly processed: ReadonlySet<string>
 }
 
 interface Leased {
   readonly taken: Array<Taken>
-  /** What the transaction has found out about lost leases. */
+  /** The events about lost leases that the transaction has found. */
   readonly events: Array<DatabaseEvent>
 }
 
 export interface Batch extends Leased {
-  /** For each finished message, whether it was under its key and is deleted. */
+  /** For each finished message, whether it was found under its key and deleted. */
   readonly deleted: ReadonlyArray<boolean>
   /** The time until another message is due. */
   readonly nextMs: number
   readonly isPaused: boolean
-  /** The consumer has capacity left, because groups are at their limit. */
+  /** True if the consumer has free capacity that it cannot use, because groups are at their concurrency limit. */
   readonly isBlocked?: boolean
   /** The version of a message that was left to a newer program. */
   readonly newerVersion: number | undefined
 }
 
-/** One run of the transaction. */
+/** One attempt of the take's transaction. */
 interface Run extends TakeRows {
-  /** The rows of the pause, of the finished messages, and of those that are expected next. */
+  /** The result of the first read: the pause row, the finished messages, and the messages that are expected next. */
   readonly found: ReadonlyArray<Found | undefined>
   readonly timestamp: bigint
   /** When a new lease ends, by the clock of this process. */
@@ -122,7 +137,7 @@ interface Run extends TakeRows {
 }
 
 export class Taker {
-  /** Change them only between two takes. */
+  /** The consumer's read positions. Other code may change them only between two takes. */
   readonly heads = new Heads()
   private readonly options: TakerOptions
   private readonly size = new PageSize(pageRowsMax)
@@ -174,7 +189,10 @@ export class Taker {
     )
   }
 
-  /** The wait is short and rare, so that the senders of a busy group cannot hold up the lower priorities. */
+  /**
+   * Waits for the moves that the previous take has started, if it has asked for that. The wait is short and rare, so
+   * that the senders of a busy group cannot block the lower priorities.
+   */
   private async awaitMoves(): Promise<void> {
     const { clock, stopped } = this.options
     this.hasWaited = this.isWaitWanted
@@ -197,7 +215,7 @@ export class Taker {
     const { found, sent } = await due.first(keys, heads.timestamp, leaseMs)
     const timestamp = await txn.timestamp()
     const nowMs = queueMsOf(timestamp)
-    // The watch tells of these too, but perhaps only after this take.
+    // Add the newly sent lane messages now, because the watch may report them only after this take.
     for (const key of sent) if (key[1] < lanesEnd) heads.add(key)
     heads.timestamp = timestamp
     if (!this.last.isCut) heads.lookBack(nowMs)
@@ -231,7 +249,8 @@ export class Taker {
     if (free > 0) await heads.continueFullScan(due)
     const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
-    // An idle consumer seldom finds enough for all its capacity. If it learns now how long to wait, it saves a take.
+    // After an idle take, read the time until the next message right away. An idle consumer seldom finds enough
+    // messages for its capacity, so this saves one more take.
     const expectsWait = this.last.isIdle && free > 1
     const [next, knownWaitMs] = await Promise.all([
       looksForPromotions ? promotions.next(due, nowMs + aheadMs) : undefined,
@@ -245,7 +264,8 @@ export class Taker {
     const idle = { deleted, isPaused, taken: [], events: [], newerVersion: undefined }
     if (isPaused || free === 0) return { ...idle, nextMs: Number.POSITIVE_INFINITY }
 
-    // No message is taken from a lane before the consumer knows all due messages that come before it.
+    // Handle the due promotions first, because no message may be taken from a lane before all due messages ahead of it
+    // are known.
     if (looksForPromotions) {
       this.promotionsAtMs = next?.[1] ?? nowMs + Math.floor(aheadMs)
       const first = next !== undefined && next[1] < nowMs + momentMs ? next : undefined
@@ -268,12 +288,12 @@ export class Taker {
     })
     const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
     if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
-    // Nothing is left unread before a wait.
+    // Take again at once if anything may be left unread.
     if (!looksForPromotions || strays.length > 0 || batch.taken.length < chosen.length) return { ...batch, nextMs: 0 }
-    // `knownWaitMs` was read before the new leases were written.
+    // Cap the wait, because `knownWaitMs` was read before the new leases were written.
     if (chosen.length > 0) return { ...batch, nextMs: Math.min(knownWaitMs ?? 0, promotionsMs) }
     const nextMs = knownWaitMs ?? (await this.waitMs(run))
-    // The late renewal of an overdue message ends the wait.
+    // Check an overdue message again soon. A late renewal of its lease also ends the wait.
     return { ...batch, nextMs: hasOverdue ? Math.min(nextMs, overdueMs) : nextMs }
   }
 
@@ -285,8 +305,9 @@ export class Taker {
   }
 
   /**
-   * Consumers that try to take the same messages move apart, further with each conflict. The winner stays, so no message is left behind.
-   * One conflict changes nothing: it can come from a `cancel`, and a single consumer keeps the order.
+   * Returns how many messages to skip after a conflict, so that competing consumers spread out, further with each
+   * conflict. The consumer that has won does not skip, so no message is left behind. The first conflict causes no skip,
+   * because it can come from a `cancel`, and a single consumer must keep the order.
    */
   private jumpAfterConflict(free: number, nowMs: number): number {
     this.conflicts = nowMs - this.conflictMs > crowdedMs ? 1 : this.conflicts + 1
@@ -295,7 +316,10 @@ export class Taker {
     return Math.ceil((Math.min(jumpMax, free * 4 ** this.conflicts) * (1 + 3 * Math.random())) / 4)
   }
 
-  /** Two consumers that want the last slot of a group choose the same row, so one of them runs again. */
+  /**
+   * Returns the numbers of a group's free slots, lowest first. Two consumers that want a group's last slot therefore
+   * write the same row, and one of them is retried.
+   */
   private async freeSlots(
     { afterCommit, due, nowMs, rows }: Run,
     group: string,
@@ -303,7 +327,8 @@ export class Taker {
   ): Promise<Array<number>> {
     const used = new Set<number>()
     for (const [number, slot] of await due.slots(group)) {
-      // A lease can commit after its end. Then its message has yet to return to the start of the group.
+      // A lease can commit after it has already ended. Its slot then counts as used until the message has returned to
+      // the start of its group.
       const isLate = slot.endMs <= nowMs && (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial)))
       if (isLate) afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
       if (slot.endMs > nowMs || isLate || this.options.processed.has(holderOf(slot))) used.add(number)
@@ -344,7 +369,10 @@ export class Taker {
   }
 }
 
-/** Returns a due message with its last attempt accounted for, if that has ended without a result. */
+/**
+ * Returns a due message with updated attempt counts, if its last attempt has ended without a result because its lease
+ * was lost.
+ */
 const withLostAttempt = ([key, message]: Stored, attemptsMax: number): Message => {
   const { attempts, error, interrupted = 0, isSuspect, lease } = message
   const lost = (counted: number, uncounted: number): Message => ({
@@ -356,11 +384,12 @@ const withLostAttempt = ([key, message]: Stored, attemptsMax: number): Message =
   })
   if (lease?.endMs === key[1]) {
     if (lease.isAlone) return { ...lost(attempts + 1, interrupted), isSuspect: true, error: lostLease }
-    // A suspect without `isAlone` was still waiting to run alone.
+    // Do not count the interruption for a suspect without `isAlone`, which was still waiting to run alone.
     if (attempts < attemptsMax) return lost(attempts, isSuspect ? interrupted : interrupted + 1)
   }
   if (!isTaken(key, message) && attempts < attemptsMax) return message
-  // An older package has counted attempts that ended without a result, and it runs no job alone.
+  // A consumer of an older release has taken the message. Such a consumer counts attempts that end without a result,
+  // and never runs a job alone, so those attempts are converted to interruptions.
   const counted = error === undefined ? 0 : attemptsMax - 1
   return lost(counted, interrupted + attempts - counted)
 }

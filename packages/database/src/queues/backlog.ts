@@ -54,17 +54,18 @@ export interface PurgeOptions {
   readonly sentBefore?: Date
 }
 
-/** Shows and changes the messages that have not ended. Each list is that of one moment. */
+/** Lists and changes the messages that are waiting, delayed or running. Each list is read from one snapshot. */
 export interface Backlog<Value> {
-  /** Lists the messages that are due. Their order can differ from that in which they will run. */
+  /** Lists the messages that are due. They may be listed in a different order than they will run. */
   waiting(): AsyncIterable<QueuedMessage<Value>>
-  /** Lists the messages that are due later, from the next one on. */
+  /** Lists the messages that are due later, earliest first. */
   delayed(): AsyncIterable<QueuedMessage<Value>>
   /** Lists the running jobs, with their processes and start times. It reads the delayed messages too. */
   running(): AsyncIterable<QueuedMessage<Value>>
   /**
-   * Deletes the waiting messages, frees their ids, and returns their number. Running jobs, dead letters, schedules and
-   * messages that are sent meanwhile stay. It works in several transactions, so after an error a part may be done.
+   * Deletes the waiting messages, frees their ids, and returns their number. It keeps running jobs, dead letters,
+   * schedules, and messages that are sent during the call. It uses several transactions, so after an error some of the
+   * messages may be deleted.
    */
   purge(options?: PurgeOptions): Promise<number>
   /**
@@ -72,14 +73,17 @@ export interface Backlog<Value> {
    * and delayed messages, including retries and a message that holds the group back.
    */
   purgeGroup(group: string, options?: PurgeOptions): Promise<number>
-  /** Makes a delayed message due now, also one that waits for its retry. Returns false if no delayed message has this id. */
+  /**
+   * Makes a delayed message due now. This also works for a message that waits for its retry. Returns false if no
+   * delayed message has this id.
+   */
   runNow(id: string): Promise<boolean>
 }
 
 /** The most messages that one transaction deletes. */
 const messagesAtOnce = 256
 
-/** Running and delayed messages share their range. */
+/** Returns the key range of the messages in a state. Running and delayed messages are in the same range. */
 const rangeOf = (state: MessageState, nowMs: number): { from: QueueKey; to: QueueKey } => {
   const keyAt = (ms: number): QueueKey => queueKeys.waiting(ms, [0n, 0])
   return state === "waiting"
@@ -150,7 +154,10 @@ const checkPurge = (name: string, options: PurgeOptions): void => {
   }
 }
 
-/** It searches outside of its transactions, so that senders and the renewals of leases do not conflict with them. */
+/**
+ * Deletes the selected messages page by page. The search runs outside the deleting transactions, so that senders and
+ * lease renewals do not conflict with them.
+ */
 const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions, group?: string): Promise<number> => {
   const { store, write } = host
   const { limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
@@ -159,7 +166,8 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
   const states = state ? [state] : group === undefined ? ["waiting"] : ["waiting", "delayed"]
   const isMeant = (key: QueueKey, found: MessageState): boolean =>
     key[2] <= began && msOf(key[2]) < beforeMs && states.includes(found)
-  // A consumer deletes the key of the message that it takes, so only its transaction or this one commits.
+  // Deletes one page. A consumer that takes a message also deletes its key, so a concurrent take and this transaction
+  // cannot both commit.
   const remove = (keys: ReadonlyArray<QueueKey>): Promise<number> =>
     write(async (tx) => {
       const rows = new QueueRows(tx, messages)
@@ -188,7 +196,7 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
   }
 }
 
-/** Each page comes from a new snapshot, and fits into one transaction. */
+/** Pages of message keys with their states. Each page comes from a new snapshot, and fits into one transaction. */
 type Pages = AsyncGenerator<ReadonlyArray<readonly [QueueKey, MessageState]>>
 
 async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state: MessageState, nowMs: number): Pages {

@@ -25,12 +25,13 @@ export interface ConsumeOptions extends RetryOptions {
   readonly concurrency?: number
   /**
    * How many jobs of one `group` run at the same time, in all processes together. Give each consumer of the queue the
-   * same number. Messages without a group have no such limit. By default no group has one.
+   * same number. Messages without a group have no such limit. By default groups have no limit.
    */
   readonly groupConcurrency?: number
   /**
-   * A message that waits for its retry or is postponed holds its `group` back, until it is done, cancelled or a dead
-   * letter. With this option, `groupConcurrency` is 1 by default. Give it to each consumer of the queue.
+   * Keeps the order of each `group` across retries. While a message waits for its retry or is postponed, the other
+   * messages of its group wait too, until it is done, cancelled or a dead letter. With this option, `groupConcurrency`
+   * is 1 by default. Set the option on each consumer of the queue.
    */
   readonly keepOrder?: boolean
   /**
@@ -44,8 +45,8 @@ export interface ConsumeOptions extends RetryOptions {
    */
   readonly timeout?: Duration
   /**
-   * If this process dies or its event loop is blocked for this long, another consumer gets the message. Default
-   * `"30s"`.
+   * How long a message stays reserved for this consumer without a renewal. If this process dies or its event loop is
+   * blocked for this long, another consumer gets the message. Default `"30s"`.
    */
   readonly lease?: Duration
   /**
@@ -66,18 +67,19 @@ export interface Consumer extends AsyncDisposable {
 
 /** What the consumers of one database share. */
 export interface ConsumerHost extends QueueHost {
-  /** See `TakerOptions`. */
+  /** The messages and slots that running jobs of this database hold; see `TakerOptions`. */
   readonly processed: Set<string>
-  /** By the name of the queue. */
+  /** For each queue name, the lock by which a message that may crash the process runs alone. */
   readonly suspects: Map<string, PoisonMessages>
   /**
-   * Here the suspects of all queues run one at a time if they have lost an attempt, or have only one. Otherwise a healthy one would
-   * start with the poison message of another queue after each crash, until both are dead letters.
+   * A lock across all queues, under which a suspect message runs if it has already lost an attempt, or has only one
+   * attempt. Without it, a healthy suspect could start together with another queue's poison message after each crash,
+   * until both are dead letters.
    */
   readonly blamed: PoisonMessages
   /** Aborted when the database begins to close. */
   readonly closing: AbortSignal
-  /** Aborted when the closing database waits no longer for running jobs. */
+  /** Aborted when the closing database stops waiting for running jobs. */
   readonly interrupting: AbortSignal
 }
 
@@ -88,12 +90,18 @@ interface Finished {
 
 export const defaultLease: Duration = "30s"
 const concurrencyMax = 1_000
-/** After an error of the store. */
+/** The pause before a take is retried after an error of the store. */
 const pauseMs = 1_000
-/** How long a stop waits for the store to take the messages of interrupted jobs back. After that their leases end by themselves. */
+/**
+ * How long `stop` waits for the messages of interrupted jobs to be returned to the queue. After that, their leases are
+ * left to expire.
+ */
 export const handBackMsMax = 3_000
 
-/** `stopped` is aborted when the consumer takes no more messages, and `ended` resolves when its jobs have ended too. */
+/**
+ * Starts a consumer. In the result, `stopped` is aborted when the consumer takes no more messages, and `ended` resolves
+ * when its jobs have ended too.
+ */
 export const consume = <Input, Output>(
   host: ConsumerHost,
   queue: Queue<Input, Output>,
@@ -126,7 +134,7 @@ export const consume = <Input, Output>(
   const changes = new QueueWatch(store, name, clock, taker.heads)
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
-  /** The next take deletes these messages. They are at most `concurrency`. */
+  /** The finished messages that the next take will delete. There are at most `concurrency` of them. */
   const waiting: Array<Finished> = []
   const acknowledge: Acknowledge = (stored) =>
     new Promise((resolve) => {
@@ -140,7 +148,10 @@ export const consume = <Input, Output>(
   const damaged = new DamagedMessages(host, messages)
   const running = new Set<Attempt<Output>>()
 
-  /** Ends the wait of the loop. `Promise.race` would keep memory for each call while one function runs. */
+  /**
+   * Wakes the loop. A plain callback is used, because repeated `Promise.race` calls would accumulate memory while a
+   * long handler runs.
+   */
   let endWait = (): void => {}
   const wake = (): void => {
     endWait()
@@ -163,7 +174,7 @@ export const consume = <Input, Output>(
 
   let reportedVersion = 0
   const finishAndTake = async (free: number, finished: ReadonlyArray<Finished>): Promise<TakeResult> => {
-    // What this transaction takes starts at once, so no job may begin to run alone meanwhile.
+    // Keep suspects from starting to run alone during the take, because the jobs that it takes start at once.
     suspects.enter()
     let batch: Batch | undefined
     try {
@@ -189,7 +200,10 @@ export const consume = <Input, Output>(
     }
   }
 
-  /** After a stop it goes on for the running jobs, and takes nothing. */
+  /**
+   * The consumer's main loop. After a stop it takes no new messages, but continues to delete the messages of the
+   * running jobs.
+   */
   const takeUntilEnded = async (): Promise<void> => {
     while (!stopped.aborted || running.size > 0) {
       const finished = waiting.splice(0, messagesAtOnce)
@@ -213,7 +227,8 @@ export const consume = <Input, Output>(
         if (free > 0 && !stopped.aborted) await changes.next(next, clock.nowMs() - startMs)
       } catch (error) {
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
-        // A damaged message may have held its group back, and does not tell which.
+        // Scan all lanes after removing a damaged message, because it may have blocked its group, and its group cannot
+        // be read.
         if (await damaged.removeAfter(error, stopped)) taker.heads.beginFullScan()
         else await clock.pause(pauseMs, stopped)
       }
@@ -222,7 +237,10 @@ export const consume = <Input, Output>(
 
   const givenUp = Promise.withResolvers<void>()
   const allEnded = new AbortController()
-  /** It runs beside the loop, which can be waiting for the store. */
+  /**
+   * Interrupts the running jobs after `stopTimeout`. It runs independently of the loop, because the loop can be waiting
+   * for the store.
+   */
   const interruptLater = async (): Promise<void> => {
     changes.end()
     wake()

@@ -1,6 +1,7 @@
 /**
- * Counts the messages of a queue by their keys. Only its value tells a running message from a delayed one, so those that are due within
- * the longest lease are read. A stored count would be one key that all senders write.
+ * Counts the messages of a queue, mostly by their keys. A running message can be distinguished from a delayed message
+ * only by its value, so the messages that are due within the longest lease are read. No count is stored, because all
+ * senders would conflict on its key.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import {
@@ -33,12 +34,12 @@ export interface QueueCounts {
 }
 
 /**
- * Older packages do not store their longest lease. This many messages are always read, which finds their jobs in most
- * queues.
+ * At least this many delayed messages are always read. Older releases do not store their longest lease, and this finds
+ * their running jobs in most queues.
  */
 const firstRows = 256
 
-/** `stored` is the value of `longestLeaseKey`. */
+/** Decodes the queue's longest lease from the value of `longestLeaseKey`. The default is 30 seconds. */
 export const longestLeaseMs = (stored?: Uint8Array): number => (stored ? Number(decodeValue(stored)) : 30_000)
 
 export const countMessages = async (
@@ -48,7 +49,8 @@ export const countMessages = async (
 ): Promise<QueueCounts> => {
   const table = snapshot.in(messages)
   const nowMs = queueMsOf(await snapshot.timestamp())
-  // The longest lease only grows, so a later snapshot will do. Taking one throws after a close, so no read has started yet.
+  // Read the longest lease from a later snapshot, which is safe because it only grows. Take that snapshot before any
+  // read starts, because `snapshot` throws after a close.
   const later = store.snapshot()
   const [waiting, dead, longest] = await Promise.all([
     table.count({ from: ["waiting"], to: ["waiting", nowMs] }),
@@ -67,7 +69,10 @@ export const countMessages = async (
 
 const laneRowsMax = 32
 
-/** When the oldest waiting message became due, or `nowMs`. It reads the first message of each lane, and the first one without a lane. */
+/**
+ * Returns when the oldest waiting message became due, or `nowMs` if none is waiting. It reads the first message of each
+ * lane, and the first message without a lane.
+ */
 export const oldestDueMs = async (table: TableReader<QueueKey, Message, never>, nowMs: number): Promise<number> => {
   const size = new PageSize(laneRowsMax)
   let oldestMs = nowMs

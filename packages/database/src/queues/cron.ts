@@ -6,25 +6,33 @@ import { errorIn } from "../common/errors.ts"
 export type NextAfter = (ms: number) => number
 
 const expressionLengthMax = 500
-/** If the first occurrence that was not sent is older than this, no process was running. */
+/**
+ * If the first unsent occurrence is older than this, no process is assumed to have been running, and only the latest
+ * missed occurrence is sent.
+ */
 const lateMsMax = 60_000
 /** Occurrences are whole seconds. */
 const resolutionMs = 1_000
 
 let library: Promise<typeof import("croner")> | undefined
 
-/** `simulate` calls it before its first run, because even a repeated import can need an event-loop tick. */
+/**
+ * Imports the library once. `simulate` calls this function before its first run, because even a repeated import can
+ * need an event-loop tick.
+ */
 export const loadCronLibrary = () => {
   library ??= import("croner")
   return library
 }
 
-/** Rejects with the cause if the expression or the zone is wrong. `where` begins the message. */
+/**
+ * Parses a schedule. Rejects if the expression or the time zone is invalid, with a message that begins with `where`.
+ */
 export const parseCron = async (
   where: string,
   { cron, timeZone }: Pick<Schedule, "cron" | "timeZone">
 ): Promise<NextAfter> => {
-  // The library would take a text with a colon for a single date.
+  // Refuse a colon, because the library would interpret such a string as a single date.
   if (typeof cron !== "string" || cron.length > expressionLengthMax || cron.includes(":")) {
     throw errorIn(where, `cron must be an expression like "30 6 * * 1-5", got ${shown(cron)}`)
   }
@@ -34,8 +42,8 @@ export const parseCron = async (
   const { Cron } = await loadCronLibrary()
   let parsed: InstanceType<typeof Cron>
   try {
-    // Without a function it starts no timer. `sloppyRanges` allows "0/5", as BullMQ and pg-boss do. With "no-wildcard", "30 2,14 * * *"
-    // is treated like "30 2 * * *" when summer time begins or ends.
+    // `Cron` starts no timer, because it gets no callback. `sloppyRanges` allows "0/5", as BullMQ and pg-boss do. With
+    // "no-wildcard", "30 2,14 * * *" is treated like "30 2 * * *" when summer time begins or ends.
     parsed = new Cron(cron, {
       timezone: timeZone,
       mode: "5-or-6-parts",
@@ -67,12 +75,15 @@ const isTimeZone = (timeZone: unknown): boolean => {
     new Intl.DateTimeFormat("en", { timeZone })
     return true
   } catch {
-    // The constructor is the only check that runtimes have.
+    // The constructor throws for an unknown time zone. Runtimes offer no other way to check a name.
     return false
   }
 }
 
-/** The occurrences to send at `nowMs`, if `firstMs` is the first that was not sent, and the one after them. */
+/**
+ * Returns the occurrences to send at `nowMs`, and the next occurrence after them. `firstMs` is the first occurrence
+ * that has not been sent.
+ */
 export const dueOccurrences = (nextAfter: NextAfter, firstMs: number, nowMs: number) => {
   const due: Array<number> = []
   let nextMs = nowMs - firstMs > lateMsMax ? latestUntil(nextAfter, firstMs, nowMs) : firstMs
@@ -80,14 +91,20 @@ export const dueOccurrences = (nextAfter: NextAfter, firstMs: number, nowMs: num
   return { due, nextMs }
 }
 
-/** True if the clock was set back since `firstMs` became the next occurrence. A small step is waited out, so nothing runs twice. */
+/**
+ * Returns true if the clock was set back since `firstMs` became the next occurrence. A small step back is ignored, so
+ * that no occurrence runs twice.
+ */
 export const isSetBack = (nextAfter: NextAfter, firstMs: number, nowMs: number): boolean =>
   firstMs > nowMs + lateMsMax && nextAfter(nowMs + lateMsMax) < firstMs
 
-/** A binary search, because a year without a process can have millions of occurrences. */
+/**
+ * Returns the latest occurrence up to `nowMs`. It uses a binary search, because a year of downtime can have millions of
+ * occurrences.
+ */
 const latestUntil = (nextAfter: NextAfter, firstMs: number, nowMs: number): number => {
   let latestMs = firstMs
-  // No occurrence is after this time and until now.
+  // Invariant: there is no occurrence after `boundMs` and up to `nowMs`.
   let boundMs = nowMs
   while (boundMs - latestMs >= resolutionMs) {
     const middleMs = Math.floor((latestMs + boundMs) / 2)
