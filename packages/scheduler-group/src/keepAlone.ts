@@ -6,14 +6,19 @@ import { Effect } from "effect"
 import type { LocalMember } from "./LocalMember.ts"
 import { regionId } from "./records.ts"
 
-/** Added to the epoch and the term, to exceed any that the lost members can have reached without this one. */
+/**
+ * Added to the epoch and the term, so that they exceed any value that the lost members can have reached on their own.
+ */
 const headStart = 1_000_000
 const attemptsMax = 50
 const attemptPauseMs = 100
 const replicaWaitMsMax = 4_000
 const replicaPollMs = 200
 
-/** A member that waits for a majority to confirm its move has no replica yet, so this ends that wait first. */
+/**
+ * Makes this member the only member of its group. A member that is waiting for a majority to confirm its address change
+ * has no replica yet, so that wait is ended first.
+ */
 export const keepAlone = Effect.fnUntraced(function* (member: LocalMember): Effect.fn.Return<void, SchedulerError> {
   const { identity, self, view } = member
   member.isKeptAlone = true

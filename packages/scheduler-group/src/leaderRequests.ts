@@ -11,19 +11,24 @@ import type { TermParts } from "./termScheduler.ts"
 
 export interface LeaderRequests extends Pick<Membership, "invite" | "setLeaderPriority"> {
   join(request: grouppb.JoinRequest): Effect.Effect<grouppb.JoinResponse>
-  /** The leader cannot remove itself. */
+  /** Removes a member. The leader cannot remove itself. */
   remove(id: number): Effect.Effect<void, SchedulerError>
-  /** Transfers the leadership before the leader is removed, also if the leader is the only voter. */
+  /**
+   * Transfers the leadership so that the leader can be removed. If the leader is the only voter, a learner is promoted
+   * first.
+   */
   readonly stepAside: Effect.Effect<void, SchedulerError>
-  /** Returns what the removal of a node would cost, or how far the removal is. */
+  /** Returns the consequences of removing a node, or the progress of its removal. */
   nodeRemoval(address: string): Effect.Effect<NodeRemoval, SchedulerError>
-  /** Begins to remove a node, with its stores and its seat. The call can be repeated. */
+  /** Begins to remove a node: its stores, and its membership in the scheduler group. The call is idempotent. */
   removeNode(address: string): Effect.Effect<NodeRemoval, SchedulerError>
-  /** Without an id, the voter with the longest log gets the leadership. */
+  /**
+   * Transfers the leadership to member `id`. Without an id, `successorOf` chooses a healthy voter with the longest log.
+   */
   transferLeader(id?: number): Effect.Effect<void, SchedulerError>
 }
 
-/** `leadership` returns undefined until the replica runs. */
+/** Creates the handlers for these requests. `leadership` returns undefined until the replica runs. */
 export const leaderRequests = (
   { clusterId, health, self, view }: LocalMember,
   leadership: () => Leadership<TermParts> | undefined

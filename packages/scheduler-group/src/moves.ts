@@ -1,13 +1,16 @@
 /**
- * A member is its id, and its directory may start at another address. The member counts its moves, and announces the count with its
- * address in each greeting. The address with the higher count wins everywhere, so a move needs no leader, and all members can move at once.
+ * Lets a member's directory start at a new address, which is called a move. A member is identified by its id. It counts
+ * its moves, and announces that count with its address in each Hello request. Every member accepts the address with the
+ * higher count, so a move needs no leader, and all members can move at once.
  *
- *   it asks its old address, and all others that it knows ─┬─ the member runs elsewhere, or has gone on without this directory ─▶ refused
- *                                                          ├─ a member answers to which its peers do not lead ─▶ it waits
- *                                                          └─ a majority answers ─▶ it saves the move ─▶ it starts its replica and greets
+ * A moving member first contacts its old address and all members that it knows:
+ * - If the same member runs elsewhere, or has continued without this directory, the start is refused.
+ * - If a member answers that cannot be reached through the configured peers, the moving member waits.
+ * - If a majority answers, the member saves the move, starts its replica and announces its address.
  *
- * The member neither votes nor announces its address before a majority has answered. Otherwise a copy that starts while it is cut off
- * would take the seat of the running member, without that member's newer votes and entries.
+ * The member neither votes nor announces its address before a majority has answered. Otherwise a copy of the directory
+ * that starts while it is cut off would displace the running member, although it lacks that member's newer votes and
+ * entries.
  */
 import { RaftLog } from "@reefkv/engine"
 import type { ClusterId, grouppb } from "@reefkv/wire"
@@ -30,7 +33,7 @@ import type { Answer, Round } from "./Round.ts"
 import { countVoters, type Roster, regionId } from "./records.ts"
 
 const roundPauseMs = 100
-/** If the others still receive a member's greetings after this time, that member was running when the check began. */
+/** If other members still report hearing from a member after this long, it was running when the check began. */
 const stillHeardMs = silenceMs + helloTimeoutMs
 
 const olderCopyText =
@@ -74,7 +77,7 @@ export const refuseCopy = Effect.fnUntraced(function* (restart: Restart): Effect
     const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
     const addresses = new Set([own, ...peers()].map(({ address }) => address))
     addresses.delete(seat.address)
-    // The request has no sender, so that the others do not mistake this process for the member.
+    // The request has no sender, so that the other members do not mistake this process for the member.
     const request = { clusterId: 0n, sender: undefined }
     const round = yield* askPeers(links, addresses, request, (answer) => !hasMoved && isOwn(answer))
     const answers = round.answers.filter(isOwn)
@@ -82,7 +85,8 @@ export const refuseCopy = Effect.fnUntraced(function* (restart: Restart): Effect
     if (running !== undefined) return yield* copyError(running.receiver?.address ?? running.address)
     const [outdated] = answers.flatMap((answer) => whyOutdated(own, answer) ?? [])
     if (outdated !== undefined) return yield* outdated
-    // This machine may be unable to reach the old address, while the others can.
+    // After a move, also check that no other member still hears from the old address, which this machine may be unable
+    // to reach.
     if (!hasMoved || !answers.some(({ heardIds }) => heardIds.includes(own.id))) return { ...round, answers }
     if (waitedMs > stillHeardMs) return yield* copyError(own.address)
     yield* Effect.sleep(roundPauseMs)
@@ -92,9 +96,10 @@ export const refuseCopy = Effect.fnUntraced(function* (restart: Restart): Effect
 const peersAdvice = "If they have new addresses, give these in the list of peers"
 
 /**
- * A running member to which the list of peers does not lead. A directory that is cloned into another environment still has the
- * addresses of its original's cluster, so only the settings tell a move from a clone. Members that wait to move vouch for no
- * other member, because they may be clones too.
+ * Finds a running member that cannot be reached through the configured `peers`, which suggests that this directory is a
+ * clone. A directory that is cloned into another environment still has the addresses of the original's cluster, so only
+ * the settings distinguish a move from a clone. The answers of members that are themselves waiting to move are ignored,
+ * because they may be clones too.
  */
 const findUnlisted = (peers: ReadonlyArray<Seat>, answers: ReadonlyArray<Answer>): Answer | undefined => {
   const isListed = ({ address }: Pick<Seat, "address">) => peers.some((peer) => peer.address === address)
@@ -104,7 +109,10 @@ const findUnlisted = (peers: ReadonlyArray<Seat>, answers: ReadonlyArray<Answer>
   return settled.find(({ address }) => !vouched.has(address))
 }
 
-/** Raft would find the missing entries only after the move, which locks the newest directory out. */
+/**
+ * Refuses a directory whose log lacks entries that the member has acknowledged. Raft would notice that only after the
+ * move, by which time the move has locked out the member's newest directory.
+ */
 const refuseOlderLog = Effect.fnUntraced(function* (member: LocalMember, own: Member, { answers }: Round) {
   const lastIndex = yield* Effect.try({
     try: () => Context.get(member.engines, RaftLog).group(regionId)?.lastIndex ?? 0,
@@ -120,7 +128,7 @@ const refuseOlderLog = Effect.fnUntraced(function* (member: LocalMember, own: Me
   })
 })
 
-/** Returns when the move may be saved. `own` has the old address. */
+/** Waits until a majority has confirmed the move, so that it may be saved. `own` is the member with its old address. */
 const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Member) {
   const { engine, onWait, options, view } = member
   const { initialMembers, links, seat } = options
@@ -163,7 +171,7 @@ export const move = Effect.fnUntraced(function* (member: LocalMember, own: Membe
   yield* Effect.logInfo(`scheduler ${self.name} has moved from ${own.address} to ${self.address}`)
 })
 
-/** Undefined while the member has a leader, or a majority answers. */
+/** Returns a message if there is no leader and no majority of the voters answers, otherwise undefined. */
 export const whyNoMajority = (view: GroupView): string | undefined => {
   const voters = view.voters()
   const silent = voters.filter(({ isHealthy }) => !isHealthy)
@@ -171,7 +179,10 @@ export const whyNoMajority = (view: GroupView): string | undefined => {
   return `a majority of the ${voters.length} schedulers must run; no answer from ${addressesText(silent)}. Start them. ${peersAdvice}`
 }
 
-/** The roster with the newest names and addresses, which is the same object if it has them. Leader priorities follow their members. */
+/**
+ * Returns the roster with the members' newest names and addresses, or the same object if nothing has changed. The
+ * leader priority of a renamed member is kept under its new name.
+ */
 export const rosterAfterMoves = (roster: Roster, view: GroupView): Roster => {
   const all = view.members()
   const members = roster.members.map((old) => plainMember(all.find(({ id }) => id === old.id) ?? old))
@@ -183,14 +194,17 @@ export const rosterAfterMoves = (roster: Roster, view: GroupView): Roster => {
   return { ...roster, members, ...(leaderPriorities && { leaderPriorities }) }
 }
 
-/** The roster gets a move only when the group has a leader, so each member also saves the moves that it has learnt. */
+/**
+ * Saves the moves that this member has learnt in its own directory. The replicated roster is not enough, because it is
+ * only updated while the group has a leader.
+ */
 export const saveMoves = ({ identity, save, view }: LocalMember): Effect.Effect<void> =>
   Effect.suspend(() => {
     const group = identity()?.group
     const newest = (member: Member) => view.member(member.id) ?? member
     const moved = view.members().flatMap((member) => (member.moves > 0 ? [newest(member)] : []))
     if (group === undefined || JSON.stringify(moved) === JSON.stringify(group.moved ?? [])) return Effect.void
-    // Earlier releases read only `members`, and prefer them to the roster.
+    // Update `members` too, because earlier releases read only that list, and prefer it to the roster.
     return save({ group: { ...group, members: group.members.map(newest), moved } })
   }).pipe(
     Effect.delay(helloIntervalMs),

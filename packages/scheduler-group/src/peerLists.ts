@@ -1,6 +1,7 @@
 /**
- * Compares the list of peers of a directory that belongs to no group with the lists of the others. Two lists that differ do not show
- * which is wrong, so both nodes wait. A node ends when more nodes agree on another list, and are a majority of that list.
+ * Compares the configured list of peers of a process that is not in a group yet (the applicant) with the lists of the
+ * other nodes. If two lists differ, it is unknown which is wrong, so both nodes wait. A node exits if more nodes agree
+ * on another list than on its own, and these nodes are a majority of that list.
  */
 
 import { type Seat, seatText } from "./GroupLinks.ts"
@@ -35,7 +36,7 @@ interface Founder {
   readonly listed: ReadonlyArray<string>
 }
 
-/** Returns each founder once, also if it has answered at two addresses. */
+/** Lists the other nodes that wait to found a group. A node that has answered at two addresses is listed once. */
 const foundersIn = ({ seat }: Applicant, { answers, around = [] }: Round): ReadonlyArray<Founder> => {
   const founders = new Map<string, Founder>()
   for (const { clusterId, initialMembers, receiver } of [...answers, ...around]) {
@@ -62,7 +63,8 @@ export const whyListIsWrong = (applicant: Applicant, round: Round): string | und
     const listed = holders[0]?.listed ?? []
     if (holders.length <= agreeing || holders.length * 2 <= listed.length) continue
     const needsApplicant = listed.includes(seat.address) && !listed.some((address) => ofGroup.includes(address))
-    // If the applicant lists all of them, it joins them after their founding.
+    // The other founders form a different cluster, unless the applicant lists all of their peers. In that case it joins
+    // their group once it is founded.
     const isOtherCluster =
       ofGroup.length === 0 &&
       isListed(applicant) &&
@@ -89,7 +91,8 @@ export const whyListsDiffer = (applicant: Applicant, round: Round): string | und
     }
   }
   if (applicant.initialMembers.length > 1) return undefined
-  // A list of two has no third node that could decide. That founder joins the applicant's group.
+  // An applicant that lists only itself waits for a founder that lists it among three or more peers. A founder with a
+  // list of two is ignored, because no third node could decide between them; it joins the applicant's group.
   const caller = foundersIn(applicant, round).find(
     ({ listed }) => listed.length > 2 && listed.includes(applicant.seat.address)
   )
@@ -97,8 +100,9 @@ export const whyListsDiffer = (applicant: Applicant, round: Round): string | und
 }
 
 /**
- * The reason for an empty directory not to join the group that has answered. The list of a later node names nodes of its cluster.
- * If most of a list is unknown to the group, it is rather that of a new cluster, with one address of another cluster in it.
+ * Returns why an empty directory must not join the group that has answered, or undefined if it may. A node that joins
+ * later lists nodes of that cluster as its peers. If the group does not know most of the list, the list is probably
+ * meant for a new cluster, and contains one address of this cluster by mistake.
  */
 export const whyNotJoin = (applicant: Applicant, round: Round): string | undefined => {
   const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
@@ -121,7 +125,10 @@ export const whyNotJoin = (applicant: Applicant, round: Round): string | undefin
     : undefined
 }
 
-/** Drops answers that another process's wrong settings cause. They must not stop the applicant, or make it join their cluster. */
+/**
+ * Removes the answers that result from another process's wrong settings. Such answers must neither stop the applicant
+ * nor make it join the wrong cluster.
+ */
 export const withoutStrangers = (applicant: Applicant, round: Round): Round => {
   const own = ownAddresses(applicant)
   const hasSeat = ({ members }: Answer) => addressesOf(members).includes(applicant.seat.address)
@@ -130,12 +137,14 @@ export const withoutStrangers = (applicant: Applicant, round: Round): Round => {
   const isStranger = (answer: Answer): boolean => {
     const { address, clusterId, initialMembers, members, removed } = answer
     if (clusterId === applicant.knownClusterId) return false
-    // A process with a wrong list or directory runs at the address of a member.
+    // Ignore a listed address that answers for another cluster although it belongs to a member of the applicant's
+    // cluster. The process there has a wrong list or directory.
     if (own.includes(address)) {
       const isForeign = isOnlyHome && clusterId !== 0n && clusterId !== home.clusterId
       return isForeign && applicant.knownClusterId === undefined && addressesOf(home.members).includes(address)
     }
-    // It has greeted the applicant, perhaps only because its own list is wrong.
+    // This process is not in the applicant's list. It has contacted the applicant, perhaps only because its own list is
+    // wrong.
     const named = [...addressesIn(initialMembers), ...addressesOf([...members, ...removed])]
     return clusterId === 0n || !(hasSeat(answer) || initialMembers.length === 0 || hasMostOf(named, own))
   }

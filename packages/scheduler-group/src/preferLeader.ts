@@ -5,7 +5,10 @@ import type { Leadership } from "./Leadership.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import { healthySuccessor } from "./successor.ts"
 
-/** Each transfer ends a term, so one that fails is not repeated at once. */
+/**
+ * The interval between attempts to transfer the leadership. It is long because each attempt ends a term, even if it
+ * fails.
+ */
 export const preferIntervalMs = 5_000
 
 /** Returns the id of a voter with a higher leader priority. Source: pd `pkg/member` CheckPriority. */
@@ -17,7 +20,7 @@ const preferredLeader = Effect.fnUntraced(function* ({ clusterId, health, links,
       isVoter && isHealthy && leaderPriority > own && !health.avoids(id) && health.faultOf(id) === undefined
   )
   for (const { address, id } of better.sort((a, b) => b.leaderPriority - a.leaderPriority)) {
-    // That voter may have handed the leadership over because it is stopping.
+    // Ask the voter whether it is stopping: it may have just transferred the leadership away for that reason.
     const answer = yield* Effect.result(links.hello(address, { clusterId: clusterId(), sender: self }, helloTimeoutMs))
     if (Result.isSuccess(answer) && answer.success.receiver?.id === id && !answer.success.isRetired) return id
   }

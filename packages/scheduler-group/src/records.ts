@@ -1,7 +1,8 @@
 /**
- * The group's records, as JSON. The scheduler's records are in the same engine, but its ids are in `group/self`.
+ * The group's records, stored as JSON in the same engine as the scheduler's records. In a group, the scheduler takes
+ * its cluster id and member id from `group/self`.
  *
- *   raft    · group/self       Identity: of this directory only
+ *   raft    · group/self       Identity: local to this directory
  *   default · group/members    Roster: replicated
  */
 import { putPreparedStore } from "@reefkv/core"
@@ -12,7 +13,7 @@ import { type ClusterId, metapb } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { GroupError, type Member } from "./GroupLinks.ts"
 
-/** The one region. It has all keys, and never splits. */
+/** The id of the group's only region, which covers all keys and never splits. */
 export const regionId = 1
 
 const identityKey = Buffer.from("group/self")
@@ -30,32 +31,41 @@ const ClusterIdText = Schema.String.check(Schema.isPattern(/^[1-9]\d*$/))
 
 const Identity = Schema.Struct({
   self: MemberRecord,
-  /** Absent while the member only waits for the founding. */
+  /** The group that this member has entered. Absent while it still waits for the group to be founded. */
   group: Schema.optionalKey(
     Schema.Struct({
       clusterId: ClusterIdText,
       /** The members at the time when this member entered. Their addresses are needed before the roster has arrived. */
       members: Members,
       isFounder: Schema.Boolean,
-      /** The members that have changed their address, as this one last knew them. */
+      /** The latest known records of the members that have changed their address. */
       moved: Schema.optionalKey(Members)
     })
   ),
-  /** The last member list that a node without a seat has received. */
+  /** The last member list that this node has received as a standby. */
   standby: Schema.optionalKey(Schema.Struct({ clusterId: ClusterIdText, members: Members })),
-  /** Set by keepAlone.ts. The last saved limits of ids and timestamps may have been lost with the other members. */
+  /**
+   * Set by keepAlone.ts. True if the latest saved upper limits of ids and timestamps may have been lost with the other
+   * members.
+   */
   mayLackWrites: Schema.optionalKey(Schema.Boolean)
 })
 export type Identity = typeof Identity.Type
 
-/** The members' names and addresses. Only the region's peers decide which of them are members. */
+/** The members' names and addresses. The roster does not define the membership: the region's peers do. */
 const Roster = Schema.Struct({
   members: Members,
-  /** A member is written here before the conf change that adds it. That change may never be committed. */
+  /** The members that are being added. A member is listed here before its conf change, which may never be committed. */
   joining: Members,
-  /** A member is written here after its removal is committed. So it can stop when it finds its id: its vote is not needed. */
+  /**
+   * The removed members. A member is listed here only after its removal is committed. So a member that finds its own id
+   * here can stop, because its vote is no longer needed.
+   */
   removed: Members,
-  /** The key is the member's name, so a wiped member keeps its priority. The default is 0. */
+  /**
+   * Pairs of a member's name and its leader priority, which defaults to 0. Names are used instead of ids, so that a
+   * member keeps its priority after its directory is wiped.
+   */
   leaderPriorities: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Int])))
 })
 export type Roster = typeof Roster.Type
@@ -74,7 +84,9 @@ export const readIdentity = (view: Pick<Peek, "get">): Effect.Effect<Identity | 
     catch: (cause) => new GroupError({ message: `the record group/self cannot be read: ${String(cause)}`, cause })
   })
 
-/** Explains why a scheduler that starts alone is refused: on the records of a member it would be a second leader. */
+/**
+ * Fails if a standalone scheduler is started on the directory of a group member, where it would act as a second leader.
+ */
 export const refuseMemberDirectory = (peek: Peek): Effect.Effect<void, SchedulerError> =>
   Effect.flatMap(
     Effect.try({
@@ -89,13 +101,16 @@ export const refuseMemberDirectory = (peek: Peek): Effect.Effect<void, Scheduler
           )
   )
 
-/** Undefined before the first snapshot, and while a snapshot replaces the data. Throws if it cannot be read. */
+/**
+ * Reads the roster. Returns undefined before the first snapshot, and while a snapshot replaces the data. Throws if it
+ * cannot be read.
+ */
 export const readRoster = (engine: { readonly latest: Pick<Peek, "get"> }): Roster | undefined => {
   const bytes = engine.latest.get("default", rosterKey)
   return bytes === undefined ? undefined : decodeRoster(parse(bytes))
 }
 
-/** 0 before the first snapshot. Throws if it cannot be read. */
+/** Returns the number of voters in the stored region, or 0 before the first snapshot. Throws if it cannot be read. */
 export const countVoters = (engine: EngineService): number =>
   readRegionState(engine.latest, regionId)?.region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length ??
   0
@@ -112,7 +127,10 @@ export interface Entrance {
   readonly isFounder: boolean
 }
 
-/** Makes the directory that of a member, in one write. All founders write the same region and the same roster. */
+/**
+ * Records in one atomic write that this directory belongs to a member of the scheduler group. All founders write the
+ * same region and the same roster.
+ */
 export const enterGroup = (engine: EngineService, self: Member, { clusterId, isFounder, members }: Entrance) => {
   const identity: Identity = { self, group: { clusterId: String(clusterId), members, isFounder } }
   const batch = new WriteBatch().put("raft", identityKey, encodeRecord(identity))

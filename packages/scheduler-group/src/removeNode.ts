@@ -1,9 +1,10 @@
 /**
- * Takes a node out. The request only sets the node's stores to Offline. Each later step follows from saved state, so the removal goes
- * on without the caller, and after a failover:
+ * Removes a node from the cluster. The request only sets the node's stores to Offline. Each later step follows from
+ * saved state, so the removal continues without the caller, even after a failover:
  *
- *   the replicas move (the scheduler's replica checker) ─▶ the node loses its seat (votes.ts), and its stores become tombstones
- *     ─▶ the node reads that in the answer to its next request for a seat, and ends
+ * 1. The scheduler's replica checker moves the node's replicas away.
+ * 2. The node is removed from the scheduler group (votes.ts), and its stores become tombstones.
+ * 3. The node learns this from the answer to its next Join request, and exits.
  */
 import {
   type SchedulerError,
@@ -27,16 +28,16 @@ export interface NodeRemoval {
   /** The number of replicas on these stores. */
   readonly replicas: number
   readonly hasSeat: boolean
-  /** What the cluster cannot do without the node, and what it needs then, as sentences. */
+  /** Sentences that describe how the removal reduces the cluster's fault tolerance, and what to do about it. */
   readonly costs: ReadonlyArray<string>
-  /** Why the removal is refused, or why it stands still. */
+  /** Why the removal is refused, or why it makes no progress. */
   readonly obstacle: string | undefined
 }
 
 export const readNodes = (scheduler: SchedulerServiceShape): Effect.Effect<Nodes> =>
   Effect.zipWith(scheduler.stores, scheduler.config, (stores, config) => new Nodes(stores, config))
 
-/** Undefined if the member can give up its seat. */
+/** Returns why the member `old` cannot be removed from the group, or undefined if it can. */
 export const whyNotLeave = (members: ReadonlyArray<MemberStatus>, old: MemberStatus): string | undefined => {
   if (!old.isVoter) return undefined
   const others = members.filter(({ id }) => id !== old.id)
@@ -53,12 +54,12 @@ export const whyNotLeave = (members: ReadonlyArray<MemberStatus>, old: MemberSta
     : `without ${old.name}, ${healthy} of the ${voters.length} schedulers that vote would be healthy, which is not a quorum: start or remove ${silent.map(({ name }) => name).join(" and ")} first`
 }
 
-/** `given` may be a host alone, as `--host` takes it. */
+/** Resolves `given` to the address of a node. It may be a full address, or only a host, as `--host` takes it. */
 const findNode = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, given: string) => {
   const known = nodes.addresses()
   const present = known.filter((address) => nodes.removedStoreIds(address).length === 0)
   const onHost = (all: ReadonlyArray<string>) => all.filter((one) => [given, `[${given}]`].includes(hostOf(one)))
-  // A repeated command must not turn to the next node of the host, so removed nodes count too.
+  // Removed nodes count as matches too, so that repeating the command does not remove the next node on that host.
   const found = known.includes(given) ? [given] : onHost(known)
   if (found.length === 1) return Effect.succeed(found[0]!)
   const member = members.find(({ address, name }) => address === given || name === given)
@@ -80,14 +81,15 @@ const stayingStores = (nodes: Nodes, address: string) =>
 const domainCount = (nodes: Nodes, stores: ReadonlyArray<StoreStatus>, level: number): number =>
   new Set(stores.map(({ store }) => failureDomainsOf(nodes, store.id)[level] ?? store.id)).size
 
-/** Why the replicas of the node have no other place. */
+/** Returns why the node's replicas cannot be moved to other stores, or undefined if they can. */
 const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
   const { haltScheduling, isolationLevel, locationLabels, maxReplicas } = nodes.config
   if (haltScheduling) return "scheduling is halted, so no replica moves: run `ctl config halt-scheduling false`"
   const staying = stayingStores(nodes, address)
   const wanted = Math.min(maxReplicas, staying.length)
   const silent = staying.filter((one) => !isWorking(one))
-  // Dead nodes can be removed in any order: their replicas add nothing to a quorum.
+  // Refuse only if this node still works. Dead nodes can be removed in any order, because their replicas add nothing to
+  // a quorum.
   if (
     staying.length - silent.length < wanted &&
     nodes.storesAt(address).some((one) => !isTombstone(one) && isWorking(one))
@@ -189,7 +191,10 @@ export const makeNodeRemovals = (scheduler: SchedulerServiceShape, view: GroupVi
     return yield* describe(address)
   })
 
-  /** A node leaves with its last store, so that is refused if the node cannot give up its seat. */
+  /**
+   * Removes a store. Removing a node's last store also removes the node from the scheduler group, so it is refused if
+   * the group cannot do without that member.
+   */
   const removeStore: SchedulerServiceShape["removeStore"] = Effect.fnUntraced(function* (storeId, options) {
     const nodes = yield* readNodes(scheduler)
     const status = nodes.stores.find(({ store }) => store.id === storeId)

@@ -30,18 +30,19 @@ export const replicaConfig: StoreConfig = {
   regionMaxKeys: never,
   regionSplitKeys: never,
   hibernateAfterTicks: 0,
-  // No scheduler would replace a member that the check halts.
+  // Consistency checks are off, because no scheduler would replace a member that a check halts.
   consistencyCheckIntervalMs: 0,
-  // One write of the scheduler is one entry, such as a batch of etcd's transactions or all changed regions.
+  // Entries may be large, because each write of the scheduler is one entry, such as a batch of etcd transactions or all
+  // changed regions.
   raftEntryMaxBytes: 48 * mib,
-  // Without writes there are no timestamps, so the disk is used to its end.
+  // Keep no disk reserve, because a scheduler that cannot write cannot issue timestamps.
   diskReserveBytes: 1,
   requestTimeoutMs: 3_000
 }
 
 export type MakeTransport = Effect.Effect<TransportService, never, Router | SchedulerClient | Scope.Scope>
 
-/** Knows the addresses of the members, and ignores reports. */
+/** A stub scheduler client for the replica. It resolves the addresses of the members, and ignores all reports. */
 const noScheduler = (clusterId: ClusterId, addressOf: (id: number) => string | undefined): SchedulerClientService => {
   const refused = Effect.fail(schedulerError("refused", "the replica of a scheduler has no scheduler"))
   return {

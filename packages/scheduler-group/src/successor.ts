@@ -1,9 +1,15 @@
-/** Which member gets the leadership when the leader gives it up. A leader that is very slow does not wait for this: see core's handOver.ts. */
+/**
+ * Chooses the member that gets the leadership when the leader resigns. A very slow leader transfers it sooner, without
+ * this code: see core's handOver.ts.
+ */
 import type { GroupHealth } from "./GroupHealth.ts"
 import type { GroupView } from "./GroupView.ts"
 import { regionId } from "./records.ts"
 
-/** Chooses among the voters that answer. It prefers a voter without a fault or probation, and then the longest log. */
+/**
+ * Chooses among the other voters that answer. It prefers a voter without a current or recent fault, and then the
+ * longest log.
+ */
 export const successorOf = (view: GroupView, health: GroupHealth): number | undefined => {
   const fit = view.members().filter((one) => one.isVoter && one.isHealthy && one.id !== view.self.id)
   const rank = (id: number): number => (health.avoids(id) ? 2 : health.faultOf(id) === undefined ? 0 : 1)
@@ -14,8 +20,8 @@ export const successorOf = (view: GroupView, health: GroupHealth): number | unde
 }
 
 /**
- * The member that should lead because this one has a fault. A probation alone is no reason: each member has its own memory of
- * earlier faults, so two of them could pass the leadership back and forth.
+ * Returns a faultless successor if this member currently has a fault, otherwise undefined. A past fault is no reason to
+ * resign: each member remembers different past faults, so two members could pass the leadership back and forth.
  */
 export const healthySuccessor = (view: GroupView, health: GroupHealth): number | undefined => {
   const { id } = view.self

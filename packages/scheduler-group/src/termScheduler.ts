@@ -19,7 +19,10 @@ import { emptyRoster, readRoster, regionId } from "./records.ts"
 import { makeNodeRemovals, type NodeRemovals, readNodes } from "./removeNode.ts"
 import { zoneProblems } from "./zones.ts"
 
-/** A new leader waits until the timestamp window of its predecessor has passed. One of this length passes during the election. */
+/**
+ * The maximum length of the timestamp window. A new leader must wait until its predecessor's window has passed, and a
+ * window of this length passes during the election.
+ */
 const defaultTsoWindowMsMax = 1_000
 
 const commandsOf = (commands: Parameters<CommandLog["write"]>[0]): ReadonlyArray<WriteCommand> =>
@@ -62,7 +65,8 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
   yield* readClocks(member)
   const damage = engine.digests && (yield* findDamage(engine, { families: ["default"] }))
   if (damage !== undefined) {
-    // If the group can do without this replica, it halts, and the write below fails. So no term serves its records.
+    // If the group can do without this replica, reporting the damage halts it. The write below then fails, so this term
+    // never serves the damaged records.
     router.onDamage(damage, regionId)
     yield* skipLostWindows(log, groupClock.nowMs())
   }

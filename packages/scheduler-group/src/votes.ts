@@ -1,13 +1,18 @@
 /**
- * Decides which members vote, and which nodes get or lose a seat. Learners that have caught up become
- * voters so that the number of voters is odd: two voters stop when either dies (docs/decisions/0010-voters-grow-by-two.md).
+ * Decides which members vote, and which nodes get or lose a seat (a membership in the scheduler group). Learners that
+ * have caught up become voters in such a way that the number of voters is odd, because two voters lose their quorum
+ * when either dies (docs/decisions/0010-voters-grow-by-two.md).
  *
- * Among nodes a member is replaced if it is gone, if its stores are removed (removeNode.ts), if a standby has a better place
- * (zones.ts), or if it is an extra node and a permanent one can take over (extraSeats.ts). Each step follows from the region's peers and the stores, so a new leader goes on with it:
+ * In a cluster of nodes, a member is replaced if it has been silent for too long, if its stores are removed
+ * (removeNode.ts), if a standby has a better location (zones.ts), or if it is an extra node and a permanent node can
+ * take over (extraSeats.ts). Each step is derived from the region's peers and the stores, so a new leader can continue
+ * the replacement:
  *
- *   a standby joins as a learner ─▶ it catches up ─▶ it and the old voter swap roles in one joint change ─▶ that one is removed
+ * 1. A standby joins as a learner, and catches up.
+ * 2. The learner and the old voter swap roles in one joint change.
+ * 3. The old voter is removed.
  *
- * If a voter is removed and no learner can take its vote, a second voter becomes a learner in the same change.
+ * If a voter is removed and no learner can replace it, a second voter is demoted in the same change.
  */
 import type { RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
@@ -22,18 +27,21 @@ import { whyNotLeave } from "./removeNode.ts"
 import { worsePlaced } from "./zones.ts"
 
 const votersMax = 5
-/** The fewest voters that outlive one of them. */
+/** The smallest number of voters that tolerates one failure. */
 const votersMin = 3
-/** A learner has caught up if it lacks fewer entries. */
+/** A learner counts as caught up if it is fewer than this many entries behind the commit index. */
 const lagMax = 64
 /**
- * A node without stores keeps its seat for this long. Meanwhile a standby joins, and a wiped node registers the store that follows
- * its tombstone.
+ * A node whose stores are removed keeps its seat for this long. That gives a standby time to join, and a wiped node
+ * time to register the new store that replaces its removed store.
  */
 const leaveAfterMs = 4 * helloIntervalMs
-/** Such a node keeps its seat for up to this long if a learner is catching up to replace it. */
+/** A voter whose stores are removed keeps its seat for up to this long while a learner is catching up to replace it. */
 const heirWaitMsMax = 10_000
-/** A standby must keep asking for a seat for this long before it replaces a running voter. A pause of this length starts over. */
+/**
+ * A standby must keep asking for a seat for this long before it replaces a running voter. The wait restarts if the
+ * standby stops asking for this long.
+ */
 const steadyMs = 4 * helloIntervalMs
 
 type Step = Effect.Effect<void, SchedulerError>
@@ -53,29 +61,40 @@ interface VoteInputs {
 export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMember, parts: VoteInputs) => {
   const { changeRoles, drop, nodes, router } = parts
   const replaceAfterMs = seating?.replaceAfterMs || Number.POSITIVE_INFINITY
-  /** An extra node is not waited for. */
+  /**
+   * True if the member has been silent for long enough to be replaced. An extra node that is stopped or silent is
+   * replaced without that delay.
+   */
   const isGone = ({ address, id, isHealthy }: MemberStatus) =>
     !isHealthy && (view.silentMs(id) >= replaceAfterMs || (Number.isFinite(replaceAfterMs) && nodes().isAway(address)))
   const voters = () => view.voters()
-  /** A separate scheduler may have the address that a removed node had. A node is named after its address. */
+  /**
+   * True if the member's node is being removed. A standalone scheduler may reuse the address of a removed node, so a
+   * member counts as a node only if this leader is one, or if the member is named after its address, as nodes are.
+   */
   const isLeaving = ({ address, name }: Member) =>
     (seating !== undefined || name === address) && nodes().isLeaving(address)
   const mayVote = ({ address }: Member, staying: ReadonlyArray<MemberStatus>) =>
     seating === undefined || isWithinShare(nodes(), staying, address, Math.max(seating.seats, voters().length))
   const votersBut = (old: Member) => voters().filter(({ id }) => id !== old.id)
-  /** The running voter whose seat is better on this node. */
+  /**
+   * Returns the running voter that `next` should replace, because that voter is an extra node or has a worse location.
+   */
   const worseThan = (next: Member): MemberStatus | undefined => {
     const extra = standIn(nodes(), view.members(), view.self.id, next.address)
     if (extra !== undefined) return extra
     const old = worsePlaced(nodes(), view.members(), view.self.id, next.address)
     return old !== undefined && mayVote(next, votersBut(old)) ? old : undefined
   }
-  /** Since when each member's node has had no replicas, by its id. */
+  /** For each member whose node is being removed, the time since which that node has had no replicas. */
   let emptiedSince = new Map<number, number>()
-  /** The standby with a better place that has asked for a seat first, and goes on asking. */
+  /** The first standby with a better location that has asked for a seat, and is still asking. */
   let applicant: { readonly id: number; readonly firstMs: number; lastMs: number } | undefined
 
-  /** One joint change takes the vote of `old`, and changes the role of a second member, so the number of voters stays odd. */
+  /**
+   * Removes the voter `old`. One joint change demotes it and changes the role of a second member, so that the number of
+   * voters stays odd.
+   */
   const unseat = (old: Member, second: { readonly heir: Member } | { readonly demoted: Member }) =>
     Effect.andThen(
       "heir" in second ? changeRoles([second.heir], [old]) : changeRoles([], [second.demoted, old]),
@@ -106,7 +125,10 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     yield* weakest === undefined ? drop(id) : unseat(old, { demoted: weakest })
   })
 
-  /** One standby at a time: two learners would both become voters. */
+  /**
+   * True if the standby should now join to replace a running voter. Only one standby is admitted at a time, because two
+   * learners would both be promoted.
+   */
   const earnsSeat = (member: Member): boolean => {
     const hasHeir = view.members().some((one) => !one.isVoter && one.isHealthy && worseThan(one) !== undefined)
     if (hasHeir || worseThan(member) === undefined) return false
@@ -118,7 +140,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     return now - applicant.firstMs >= steadyMs
   }
 
-  /** A half-broken standby gets a seat only if no other one can take it. */
+  /** True if the standby has a fault, and a faultless standby could take the seat instead. */
   const hasBetterRival = ({ address }: Member): boolean =>
     nodes().hasFault(address) &&
     nodes()
@@ -134,7 +156,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     return isFree ? mayVote(member, staying) : earnsSeat(member)
   }
 
-  /** The learners that could vote. */
+  /** The learners that could be promoted: healthy, caught up, and not being removed. */
   const readyLearners = (): ReadonlyArray<MemberStatus> => {
     const commit = router.region(regionId)?.commitIndex ?? 0
     const hasCaughtUp = (id: number) =>
@@ -152,7 +174,8 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     if (old === undefined) return
     const next = readyLearners().find((one) => mayVote(one, votersBut(old)))
     if (next === undefined) {
-      // After a scale-in no node comes for the seat.
+      // No replacement is ready. After a scale-in none will come, so shrink the group if the missing voter is an extra
+      // node.
       const away = gone.find(({ address }) => nodes().isAway(address))
       const mayShrink = away !== undefined && voters().length > votersMin && !whyNotLeave(view.members(), away)
       return mayShrink ? yield* remove(away.id) : undefined
@@ -173,20 +196,20 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
       .filter((one) => one.id !== view.self.id && one.isHealthy && !isLeaving(one))
       .sort((a, b) => b.leaderPriority - a.leaderPriority)
     if (heir === undefined) return
-    // A higher priority would bring the leadership back.
+    // Lower this leader's priority to the successor's, or the leadership would come back.
     const isPreferred = voters().some((one) => one.id === view.self.id && one.leaderPriority > heir.leaderPriority)
     if (isPreferred) yield* parts.setLeaderPriority(view.self.id, heir.leaderPriority)
     yield* parts.handOver(heir.id)
   })
 
-  /** Takes the seats of nodes whose stores are removed. */
+  /** Removes the members whose nodes are being removed and have no replicas left. */
   const release = Effect.gen(function* () {
     const emptied = view.members().filter((one) => isLeaving(one) && nodes().isEmptied(one.address))
     emptiedSince = new Map(emptied.map(({ id }) => [id, emptiedSince.get(id) ?? nowMs()]))
     if (emptiedSince.has(view.self.id)) yield* stepAside
     const isCatchingUp =
       readyLearners().length === 0 && view.members().some((one) => !one.isVoter && one.isHealthy && !isLeaving(one))
-    // A group of two voters stops with either, so it does not wait.
+    // With two voters, remove at once, because the failure of either voter would stop the group.
     const waitMs = ({ isVoter }: MemberStatus) =>
       isVoter && voters().length === 2 ? 0 : isVoter && isCatchingUp ? heirWaitMsMax : leaveAfterMs
     const old = emptied.find((one) => one.id !== view.self.id && nowMs() - emptiedSince.get(one.id)! >= waitMs(one))
@@ -194,7 +217,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
   })
 
   const relocate = Effect.gen(function* () {
-    // Otherwise the learner is a further member.
+    // Swap only if all seats have voters. Until then a learner is an additional member, not a replacement.
     if (seating === undefined || voters().length < seating.seats) return
     for (const next of readyLearners()) {
       const old = worseThan(next)
@@ -211,7 +234,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     const wanted = before % 2 === 0 ? 1 : 2
     const ready = readyLearners()
     if (ready.length < wanted || before + wanted > votersMax) return
-    // The learners are there to take the votes of nodes that leave.
+    // Do not grow the group while voters are leaving, because the learners are needed to replace them.
     if (voters().some(({ id }) => emptiedSince.has(id))) return
     yield* changeRoles(ready.slice(0, wanted))
     yield* Effect.logInfo(`the group of schedulers has ${before + wanted} voters`)

@@ -1,12 +1,20 @@
-/** A member can run with a wrong list of peers, because its directory has the members. The list is needed if the directory is lost. */
+/**
+ * Warns about a wrong list of peers. A member runs despite a wrong list, because its directory records the members. But
+ * the list is needed if that directory is lost.
+ */
 import { Effect } from "effect"
 import { addressesText, askPeers } from "./askPeers.ts"
 import type { LocalMember } from "./LocalMember.ts"
 
-/** When a whole cluster starts, its standbys answer by then, and its moves are known. */
+/**
+ * The delay before the check. When a whole cluster starts, its standbys answer and its address changes are known by
+ * then.
+ */
 const settleMs = 10_000
 
-/** Logs once which listed addresses are neither those of members, nor answer for the cluster. */
+/**
+ * Logs one warning about the listed peers that are not members, and either do not answer or belong to another cluster.
+ */
 export const warnOfPeers = Effect.fnUntraced(function* ({ clusterId, options, view }: LocalMember) {
   const { initialMembers, links } = options
   yield* Effect.sleep(settleMs)

@@ -1,15 +1,19 @@
-/** The seats of the schedulers follow the location labels, as replicas do. */
+/** Spreads the scheduler group's voters over failure domains by the location labels, as replicas are spread. */
 import { type Problem, problemSeverities } from "@reefkv/scheduler"
 import { failureDomainsOf } from "@reefkv/scheduler/internal"
 import type { MemberStatus } from "./GroupView.ts"
 import { isUp, type Nodes } from "./Nodes.ts"
 
-/** With two failure domains, one of them has the majority of any odd number of voters. */
+/**
+ * The number of failure domains needed to survive the loss of one. With only two, one of them holds the majority of the
+ * voters.
+ */
 export const domainsNeeded = 3
 
 /**
- * The voter whose seat is better placed on the node at `address`. Each such change lowers the sum of what all pairs of voters share,
- * so seats never move back and forth. The leader keeps its seat: a voter that shares its failure domain is as good a choice.
+ * Returns the voter that the node at `address` should replace because the node has a better location. Each such swap
+ * lowers the voters' total overlap in failure domains, so swaps never go back and forth. The leader is never chosen,
+ * because a voter that shares its failure domain is an equally good choice.
  */
 export const worsePlaced = (
   nodes: Nodes,
@@ -27,7 +31,10 @@ export const worsePlaced = (
   return voters.filter((one) => one.id !== leaderId && gainOf(one) > 0).sort((a, b) => gainOf(b) - gainOf(a))[0]
 }
 
-/** The largest declared failure domain without which the other voters are no majority. A single voter is a risk of its machine instead. */
+/**
+ * Reports the largest labelled failure domain whose loss would leave the voters without a majority. Groups of fewer
+ * than three voters are skipped, because their risk is a single machine rather than a domain.
+ */
 export const zoneProblems = (nodes: Nodes, members: ReadonlyArray<MemberStatus>): ReadonlyArray<Problem> => {
   const voters = members.filter(({ isVoter }) => isVoter)
   if (voters.length < domainsNeeded) return []
@@ -37,7 +44,7 @@ export const zoneProblems = (nodes: Nodes, members: ReadonlyArray<MemberStatus>)
       return storeId === undefined ? undefined : failureDomainsOf(nodes, storeId)[level]
     }
     for (const [domain, own] of Map.groupBy(voters, ({ address }) => domainOf(address))) {
-      // Stores without the label are a problem of their own.
+      // Skip stores that lack the label, because those are reported as a separate problem.
       if (domain === undefined || domain.endsWith("=") || own.length * 2 < voters.length) continue
       const staying = nodes.addresses().filter((address) => !nodes.isLeaving(address))
       const kind = "shared-location"

@@ -17,7 +17,7 @@ export class OverwriteSampler {
   /** The share of the last sampled put that replaced older data, from 0 to 1. */
   private share = 0
 
-  /** Never more than the bytes that were put. */
+  /** The estimated bytes that have replaced older values. It never exceeds the bytes that were put. */
   get replacedBytes(): number {
     return Math.floor(this.sampledBytes + this.pendingBytes * this.share)
   }
@@ -35,13 +35,13 @@ export class OverwriteSampler {
     this.pendingBytes = 0
   }
 
-  /** A scan has measured all but the last `laterBytes`. */
+  /** Resets the estimate after a scan has measured the region. `laterBytes` were put after the scan began. */
   onMeasured(laterBytes: number): void {
     this.sampledBytes = 0
     this.pendingBytes = laterBytes
   }
 
-  /** For a merge. */
+  /** Adds the estimate of a region that merges into this region. */
   add(other: OverwriteSampler): void {
     this.sampledBytes += other.replacedBytes
   }
