@@ -1,9 +1,9 @@
 /**
- * Long reads, off the hot path: a walk that did not end in its first slice goes on in later event-loop ticks, one
- * slice per tick, over an engine snapshot, so that it sees one state of the region.
+ * Runs long reads off the hot path. A walk that did not finish in its first slice continues with one slice per
+ * event-loop tick. It reads from an engine snapshot, so that it sees one state of the region.
  *
- * States of a walk: under way → over (finished or refused), late, failed, or interrupted when the storage closes. Each
- * end calls `done` exactly once.
+ * A walk ends when it finishes, is refused, times out, fails, or is interrupted because the storage closes. In each
+ * case `done` is called exactly once.
  */
 import type { RouterService } from "@reefkv/core"
 import type { EngineService, ReadView } from "@reefkv/engine"
@@ -16,17 +16,25 @@ import type { Walk } from "./Walk.ts"
 /** Forks a fiber that is interrupted when the storage closes. */
 export type Fork = (effect: Effect.Effect<void>) => unknown
 
-/** Entries that a read in the background reads at once beside clients: well below a millisecond. SQLite reads as many in one call. */
+/**
+ * The entries per slice of a background read on a busy store, which take well under a millisecond. The SQLite engine
+ * reads this many in one call.
+ */
 const backgroundEntries = 128
-/** The same while hardly any client uses the store. */
+/** The entries per slice of a background read on a nearly idle store. */
 const idleEntries = 512
-/** A read in the background ends early after this time. Beside busy clients it could otherwise time out on every attempt. */
+/**
+ * A background read is asked to end early after this time. On a busy store it could otherwise time out on every
+ * attempt.
+ */
 const backgroundMsMax = 2_000
 
-/** The answer to what was under way when the storage closed. */
+/** The error for a request that was in progress when the storage closed. */
 export const storeStopping = (): errorpb.Error => regionError.otherRegionError("the store is stopping")
 
-/** The answer to a request whose fiber ended without a result: the storage closed, or a bug has thrown. */
+/**
+ * The error for a request whose fiber ended without a result, because the storage closed or a bug caused an exception.
+ */
 export const fiberFailure = (cause: Cause.Cause<never>): errorpb.Error =>
   Cause.hasInterruptsOnly(cause)
     ? storeStopping()
@@ -35,10 +43,10 @@ export const fiberFailure = (cause: Cause.Cause<never>): errorpb.Error =>
 export interface SlicedReadsOptions {
   /** Entries read in one event-loop tick. */
   readonly sliceEntries: number
-  /** Walks under way at once; over it ServerIsBusy. */
+  /** The maximum number of concurrent walks. Further walks get ServerIsBusy. */
   readonly max: number
   readonly monotonicMs: () => number
-  /** Requests of clients since the start, without those in the background. */
+  /** Returns the number of client requests since the store's start, not counting background reads. */
   readonly requests: () => number
 }
 
@@ -69,8 +77,9 @@ export class SlicedReads {
   }
 
   /**
-   * Goes on with `walk` until it is over. Must be called in the event-loop tick in which the router allowed the read: the snapshot is
-   * taken at once, and a later one could hold writes of another leader. `done(undefined)`: look at the walk.
+   * Continues `walk` until it is over. Call this in the event-loop tick in which the router allowed the read, because a
+   * snapshot taken later could contain writes of another leader. If `done` gets no error, the result or refusal is in
+   * the walk.
    */
   finish(
     regionId: RegionId,
@@ -100,7 +109,7 @@ export class SlicedReads {
           ? regionError.deadlineExceeded()
           : readFailure(router, regionId, () => {
               const read = walk.step(snapshot.view, entries)
-              // A backup does not show which regions clients use.
+              // Background reads, such as backups, do not count toward a region's read load.
               if (!isBackground) router.onKeysRead(regionId, read)
             })
       return failure !== undefined || walk.over
@@ -121,7 +130,7 @@ export class SlicedReads {
   }
 }
 
-/** An engine snapshot of the current state, for a caller that is no Effect; undefined when the engine fails. */
+/** Takes an engine snapshot synchronously, for callers outside an Effect. Returns undefined if the engine fails. */
 export const snapshotNow = (
   engine: EngineService
 ): { readonly view: ReadView; readonly close: Effect.Effect<void> } | undefined => {

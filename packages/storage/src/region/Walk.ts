@@ -1,26 +1,33 @@
-/** A long read cut into slices, so that it does not hold up the store. A plain state machine: `step` until `over`. */
+/**
+ * A walk is a long read that is divided into slices, so that it does not block the store. The caller calls `step` until
+ * `over` is true.
+ */
 import type { ReadView } from "@reefkv/engine"
 
-/** The request cannot be served as it is: the text for its reply. */
+/** The refusal of a request, with the error text for its reply. */
 export interface Refused {
   readonly refused: string
 }
 
 export interface Walk {
-  /** Nothing is left to read, or `refusal` is set. */
+  /** True if nothing is left to read, or if `refusal` is set. */
   readonly over: boolean
-  /** Why the walk cannot be answered: it stopped, and its result is void. */
+  /** The reason why the walk was stopped, if it was. Its partial result must then be discarded. */
   readonly refusal: Refused | undefined
   /**
-   * Reads at most `entries` entries (1 or more) and returns how many. Throws EngineError, or WireError for an entry that
-   * is not of this store's API version. A walk that has read enough bytes for one slice returns `entries`.
+   * Reads at most `entries` entries, which is 1 or more, and returns how many it read. If it stops because it has read
+   * enough bytes for one slice, it returns `entries`. Throws EngineError, or WireError for an entry that does not match
+   * this store's API version.
    */
   step(view: ReadView, entries: number): number
-  /** For a walk whose reply can say where to go on: it ends at its next key, unless it has read none. */
+  /**
+   * Asks the walk to end at its next key, after reading at least one key. Only a walk whose reply can say where to
+   * resume has this method.
+   */
   endSoon?(): void
 }
 
-/** Several walks, one after the other; ends with the first refusal. */
+/** Runs several walks one after another, and stops at the first refusal. */
 export class WalkSequence implements Walk {
   private readonly walks: ReadonlyArray<Walk>
   private at = 0

@@ -2,8 +2,8 @@ import type { RegionChange } from "@reefkv/core"
 import type { RegionId } from "@reefkv/wire"
 
 /**
- * The hook for state of a region that is dropped at each of its changes, and built again when a request needs it. That is right
- * for a merge too: its source is `removed` in the same step.
+ * Creates an observer hook that drops a region's cached state on every change of the region. The state must be rebuilt
+ * when a request needs it. This covers merges too, because the source region is reported as `removed` in the same step.
  */
 export const onEveryChange =
   (drop: (regionId: RegionId) => void) =>

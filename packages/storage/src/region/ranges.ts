@@ -1,8 +1,11 @@
-/** Keys and ranges of requests against the bounds of a region, all in stored form. */
+/** Checks the keys and ranges of requests against the bounds of a region. All keys are in stored form. */
 import type { RegionError } from "@reefkv/core"
 import { compareBytes, compareEnds, type KeyRange, keyInRange, type metapb } from "@reefkv/wire"
 
-/** The router lets a read end at the region's end key, which is not a key of the region. Point reads are checked here. */
+/**
+ * Returns KeyNotInRegion for the first key outside the region. The router's own check is not enough for point reads,
+ * because it also accepts the region's end key.
+ */
 export const keyOutside = (keys: ReadonlyArray<Uint8Array>, region: metapb.Region): RegionError | undefined => {
   const { endKey, startKey } = region
   for (let at = 0; at < keys.length; at++) {
@@ -13,8 +16,8 @@ export const keyOutside = (keys: ReadonlyArray<Uint8Array>, region: metapb.Regio
 }
 
 /**
- * The part of `[start, end)` that lies in the region. The bound at which the scan begins must itself be in the region, or
- * the client sent the request to the wrong one. The other bound may lie beyond: clients scan from region to region.
+ * Returns the part of `[start, end)` that lies in the region. The bound at which the scan begins must be in the region,
+ * or the result is KeyNotInRegion. The other bound may lie outside, because clients scan from region to region.
  */
 export const clipToRegion = (region: metapb.Region, range: KeyRange, reverse: boolean): KeyRange | RegionError => {
   const { start, end } = range

@@ -1,4 +1,4 @@
-/** What a client is answered when a read of a region fails below the command. */
+/** Converts engine and decoding failures during a read into region errors for the client. */
 
 import type { RouterService } from "@reefkv/core"
 import { EngineError } from "@reefkv/engine"
@@ -7,8 +7,9 @@ import { type errorpb, type RegionId, regionError, WireError } from "@reefkv/wir
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
 
 /**
- * Damage is reported to the store, which halts the region's peer; RegionNotFound sends the client to another replica. If there is
- * none, only this read fails.
+ * Returns the region error for an engine failure. Corruption is also reported to the store, which halts the region's
+ * peer, and RegionNotFound then sends the client to another replica. If there is no other replica, only this read
+ * fails.
  */
 export const answerToFailure = (router: RouterService, regionId: RegionId, error: EngineError): errorpb.Error => {
   if (error.reason !== "corrupt") return regionError.otherRegionError(`the store cannot read: ${error.message}`)

@@ -1,4 +1,7 @@
-/** API version dual: requests of clients that know a region by its rounded bounds (roundedRegion.ts of the wire package). */
+/**
+ * Handles rounded region bounds, with the API version `dual`. Transactional clients can only decode memcomparable
+ * bounds, so they are given regions whose bounds are rounded to that form (roundedRegion.ts in the wire package).
+ */
 import {
   equalBytes,
   type errorpb,
@@ -25,7 +28,7 @@ export const withExactId = <Request extends CommandRequest>(request: Request): R
 export const roundedRegions = (regions: ReadonlyArray<metapb.Region>): Array<metapb.Region> =>
   regions.flatMap((region) => roundedRegion(region) ?? [])
 
-/** For a transactional request: its client decodes the bounds in the error. */
+/** Rounds the region bounds in an error for a transactional request, because its client decodes them. */
 export const roundedError = (error: errorpb.Error): errorpb.Error => {
   const { epochNotMatch, keyNotInRegion: outside } = error
   return {
@@ -39,7 +42,10 @@ export const roundedError = (error: errorpb.Error): errorpb.Error => {
   }
 }
 
-/** The stored form of the end of a transactional range. The rounded end of the request's region becomes its exact end. */
+/**
+ * Converts the end of a transactional range to stored form. If it equals the rounded end of the request's region, the
+ * exact end is returned instead.
+ */
 export const storedEnd = (
   { config, region }: Environment,
   context: kvrpcpb.Context | undefined,
@@ -50,11 +56,14 @@ export const storedEnd = (
   return exact !== undefined && equalBytes(roundedBound(exact), bound) ? exact : bound
 }
 
-/** A raw client goes through a range from bound to bound, so with rounded bounds it would skip keys. */
+/**
+ * Returns true for scans and range deletions. A raw client steps through such a range from one region bound to the
+ * next, so it would skip keys with rounded bounds.
+ */
 export const needsExactBounds = <Response>(plan: Plan<Response>): boolean =>
   plan.type === "walk" || (plan.type === "write" && plan.writes.some(({ type }) => type === "deleteRange"))
 
-/** Makes a raw client replace the rounded region by the exact one. */
+/** Creates the error that makes a raw client replace its rounded region with the exact region. */
 export const exactBoundsError = ({ region }: Environment, regionId: number): errorpb.Error => {
   const exact = region(regionId)?.region
   return exact === undefined ? regionError.regionNotFound(regionId) : regionError.epochNotMatch([exact])

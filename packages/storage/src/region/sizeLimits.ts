@@ -5,7 +5,10 @@ import type { StorageConfig } from "../StorageConfig.ts"
 export const checkKeySize = ({ keyMaxBytes }: StorageConfig, { length }: Uint8Array): string | undefined =>
   length > keyMaxBytes ? keyTooLarge(length, keyMaxBytes) : undefined
 
-/** The bound after a key is that key and a zero byte, so it can be one byte longer. */
+/**
+ * Checks the size of range bounds. A bound may be one byte longer than a key, because the bound after a key is that key
+ * followed by a zero byte.
+ */
 export const checkBoundSizes = (
   { keyMaxBytes }: StorageConfig,
   start: Uint8Array,
@@ -19,7 +22,7 @@ export const checkValue = ({ valueMaxBytes }: StorageConfig, { length }: Uint8Ar
   length > valueMaxBytes ? valueTooLarge(length, valueMaxBytes) : undefined
 
 /**
- * The bytes of writes after which a sweep ends its batch. A batch is one Raft entry, and one that is too large would be refused at
- * every attempt. An entry has room for a value, so a part of that is safe.
+ * Returns the size of writes at which a sweep ends its batch. A batch is one Raft entry, and an oversized entry would
+ * be refused on every attempt. Any entry can hold a value of the maximum size, so a fraction of that size is safe.
  */
 export const sweepBytesMax = ({ valueMaxBytes }: StorageConfig): number => Math.min(valueMaxBytes / 4, 1024 * 1024)

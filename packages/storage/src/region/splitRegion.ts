@@ -1,6 +1,6 @@
 /**
- * SplitRegion as clients ask for it: plain keys in, the resulting regions out. `isRawKv` decides in which form the keys
- * become region bounds. Source: wire contract 4.4; tikv `future_split_region`.
+ * SplitRegion splits a region at the user keys in a client's request, and returns the resulting regions. `isRawKv`
+ * decides how the keys are encoded as region bounds. Source: wire contract 4.4; tikv `future_split_region`.
  */
 
 import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
@@ -28,7 +28,7 @@ export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegio
     }
     let abort: string | undefined
     for (const key of plain) abort ??= checkBoundSizes(config, key, key)
-    // Not a region error, after which clients would send the request again.
+    // Report a key error rather than a region error, which clients would retry.
     if (abort !== undefined) {
       return {
         type: "answer",

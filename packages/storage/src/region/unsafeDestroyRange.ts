@@ -1,15 +1,16 @@
 /**
- * UnsafeDestroyRange: deletes a range from all data families, in every region that it touches. Clients send it to every
- * store at once and promise not to use the range any more.
+ * UnsafeDestroyRange deletes a range from all data column families, in every region that the range touches. Clients
+ * send it to all stores at once, and promise not to use the range any more.
  *
- * TiKV deletes the range from each store's engine, past Raft. Here the leaders delete it through their logs, because
- * replicas are compared by hash: one that deletes before the others would count as damaged.
+ * TiKV deletes the range directly from each store's engine, bypassing Raft. Here the leaders delete it through their
+ * Raft logs, because replicas are compared by hash, and a replica that deleted earlier than the others would count as
+ * damaged.
  *
  *   for each region on this store: read through its leader ─▶ no key in the range: done
  *                                                          └▶ keys: propose their deletion, wait, read again
  *
- * A follower's proposal is refused; the follower then waits until the leader's store has deleted the range. It may not
- * leave the region to that store and answer success, since the leader can change between the calls:
+ * A follower's proposal is refused, so the follower waits until the leader's store has deleted the range. It must not
+ * simply report success, because the leader can change between the calls:
  *
  *   1. Store B follows region R, answers success, and is made the leader of R.
  *   2. Store A, the leader until then, receives its call, follows R as well, and answers success.
@@ -34,11 +35,11 @@ import type { Command, StoreAccess } from "../command/Command.ts"
 import { readFailure } from "./readFailure.ts"
 import { checkBoundSizes } from "./sizeLimits.ts"
 
-/** How long regions may take to be emptied: several elections. Clients repeat a call that failed. */
+/** The timeout for emptying all regions, which allows for several elections. Clients retry a call that failed. */
 export const destroyRangeMsMax = 30_000
-/** Between two looks at a region that still holds keys. */
+/** The interval at which a region that still holds keys is checked again. */
 const lookAgainMs = 100
-/** Regions of one call that are worked on at once. */
+/** The number of regions that one call works on concurrently. */
 const regionsAtOnceMax = 16
 
 const families = ["default", "lock", "write"] as const
@@ -48,13 +49,13 @@ const replyWith = (error: string) => kvrpcpb.UnsafeDestroyRangeResponse.create({
 export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrpcpb.UnsafeDestroyRangeResponse> = {
   method: services.Tikv.methods.UnsafeDestroyRange,
   needs: () => ({ right: "admin" }),
-  // The Go client looks at `error` alone: a region error would count as success.
+  // Report a region error in `error`, because the Go client reads only that field and would otherwise assume success.
   regionError: ({ message }) => replyWith(message),
   refused: replyWith,
   isEndedByStop: true,
   undone: ({ error }) => error,
   plan: ({ endKey, startKey }, { config }) => {
-    // TiKV ends its process for an open bound: the range would be everything before or after a key.
+    // Refuse an open bound, which would delete everything before or after a key. TiKV crashes on such a request.
     if (startKey.length === 0 || endKey.length === 0) {
       const reply = replyWith("UnsafeDestroyRange needs a start key and an end key; one is empty")
       return { type: "answer", reply }
@@ -65,7 +66,7 @@ export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrp
       const found = `the start key ${printable(startKey)} is after the end key ${printable(endKey)}`
       return { type: "answer", reply: replyWith(`invalid range: ${found}`) }
     }
-    // As in TiKV, the keys are those of transactions in every API version: memcomparable in the region's form.
+    // As in TiKV, the bounds are encoded as transactional keys in every API version.
     const range = {
       start: toRegionKey(config.apiVersion, "txn", startKey),
       end: toRegionKey(config.apiVersion, "txn", endKey)
@@ -74,14 +75,20 @@ export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrp
   }
 }
 
-/** Answers "" when no region of this store holds anything in the range, else what is left and why. */
+/**
+ * Deletes the range in all regions of this store. Returns "" after a success, and otherwise a text that says what is
+ * left and why.
+ */
 const destroyRange = Effect.fnUntraced(function* (store: StoreAccess, range: KeyRange): Effect.fn.Return<string> {
   const limitMs = store.monotonicMs() + destroyRangeMsMax
   const deadlineMs = store.deadlineMs === 0 ? limitMs : Math.min(limitMs, store.deadlineMs)
-  /** By region id, the version that was emptied. A later one may have got keys of the range by a merge. */
+  /**
+   * The epoch version at which each region was emptied, indexed by region id. A later version may have gained keys of
+   * the range through a merge.
+   */
   const done = new Map<RegionId, number>()
   for (;;) {
-    // Read anew each time: regions split, merge, and come to this store or leave it.
+    // List the regions again each time, because they can split, merge, and move to or from this store.
     const regions = store.router
       .regions()
       .filter(
@@ -101,12 +108,16 @@ const destroyRange = Effect.fnUntraced(function* (store: StoreAccess, range: Key
     )
     if (left === undefined) return ""
     yield* Effect.sleep(Math.max(1, Math.min(lookAgainMs, deadlineMs - store.monotonicMs())))
-    // Not earlier: the server tells by the time whether the caller's deadline has ended the call.
+    // Give up only once the deadline has passed, because the server uses the time to recognize that the call has timed
+    // out.
     if (store.monotonicMs() >= deadlineMs) return left
   }
 })
 
-/** Undefined once the region was seen to hold nothing in the range; else why it still may. */
+/**
+ * Deletes the range in one region. Returns undefined if the region now holds nothing in the range, and otherwise the
+ * reason why it still may.
+ */
 const emptyRegion = Effect.fnUntraced(function* (
   { router }: StoreAccess,
   region: metapb.Region,
@@ -116,7 +127,7 @@ const emptyRegion = Effect.fnUntraced(function* (
   const start = compareBytes(range.start, region.startKey) < 0 ? region.startKey : range.start
   const end = compareEnds(range.end, region.endKey) > 0 ? region.endKey : range.end
   const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs }
-  // A replica read holds every write that was acknowledged before, also on a follower that is behind.
+  // Use a replica read, which sees every write that was acknowledged before, even on a lagging follower.
   const found = yield* router.readEffect({ header, keys: [], replicaRead: true }, ({ view }) => {
     const filled = new Set<(typeof families)[number]>()
     const failure = readFailure(router, region.id, () => {

@@ -1,7 +1,8 @@
 /**
- * A Router without Raft, for tests of what stands above it: one replica, always leader unless told otherwise, that runs a
- * store's own checks of requests and applies writes to an engine at once. Tests hold answers back, refuse requests and
- * split and merge regions by hand. It keeps the contract: each accepted request is answered exactly once.
+ * A Router without Raft, for testing the layers above it. It has one replica of each region, which is the leader unless
+ * a test says otherwise. It runs a real store's request checks, and applies writes to an engine immediately. Tests can
+ * delay responses, refuse requests, and split and merge regions. As the Router contract requires, each accepted request
+ * is answered exactly once.
  */
 import {
   type AdminDone,
@@ -40,7 +41,7 @@ import { Effect, Stream } from "effect"
 
 export interface MemoryRouterOptions {
   readonly storeId: number
-  /** Proposals over this many bytes of keys and values are RaftEntryTooLarge. */
+  /** Proposals with more bytes of keys and values than this are refused with RaftEntryTooLarge. */
   readonly raftEntryMaxBytes?: number
   readonly monotonicMs?: () => number
 }
@@ -59,7 +60,7 @@ export class MemoryRouter implements RouterService {
   private index = 0
   private lastDeleteRangeIndex = 0
   term = 1
-  /** Requests seen, for tests that count passes. */
+  /** The number of requests of each kind that were received. */
   readonly seen: Record<Kind, number> = { read: 0, write: 0, admin: 0 }
   readonly raftFrames: Array<ReadonlyArray<raft_serverpb.RaftMessage>> = []
   readonly snapshots: Array<{ readonly head: raft_serverpb.RaftMessage; readonly bytes: number }> = []
@@ -71,11 +72,11 @@ export class MemoryRouter implements RouterService {
     this.regionMap.replace([], regions)
   }
 
-  /** From now on writes are applied, but answered only by `release`. */
+  /** Starts to delay the responses to writes until `release` is called. The writes are still applied. */
   hold(): void {
     this.held ??= []
   }
-  /** Answers what is held, oldest first (or in the order `pick` gives), and stops holding. */
+  /** Sends the delayed responses, oldest first or in the order that `pick` returns, and stops delaying. */
   release(pick: (held: Array<() => void>) => Array<() => void> = (held) => held): void {
     const held = pick(this.held ?? [])
     this.held = undefined
@@ -84,7 +85,7 @@ export class MemoryRouter implements RouterService {
   get heldCount(): number {
     return this.held?.length ?? 0
   }
-  /** The next request of this kind is refused with this. */
+  /** Makes the next request of this kind fail with `error`. */
   refuseNext(kind: Kind, error: RegionError): void {
     this.refusals.push({ kind, error })
   }
@@ -94,7 +95,10 @@ export class MemoryRouter implements RouterService {
     return region
   }
 
-  /** Called at each split; a MemoryRouter leads all of its regions and never loses them by itself. */
+  /**
+   * Registers an observer, and tells it that this store leads all regions. It is notified again when a test splits or
+   * merges regions, or changes the leadership.
+   */
   observe(observer: RegionObserver): void {
     this.observers.push(observer)
     for (const { id } of this.regionMap.all()) observer.onRole?.(id, { isLeader: true, term: this.term })
@@ -112,7 +116,7 @@ export class MemoryRouter implements RouterService {
   progress(): ReadonlyArray<PeerProgress> {
     return []
   }
-  /** Keys that clients have read, for tests. */
+  /** The number of keys that clients have read, for tests. */
   keysRead = 0
   onKeysRead(_regionId: RegionId, keys: number): void {
     this.keysRead += keys
@@ -121,7 +125,7 @@ export class MemoryRouter implements RouterService {
     run()
     return true
   }
-  /** As when another store begins to lead the region, and then this one again in a new term. */
+  /** Simulates that another store leads the region for one term, and that this store then leads it again. */
   loseLeadership(regionId: RegionId): void {
     this.term++
     for (const observer of this.observers) observer.onRole?.(regionId, { isLeader: false, term: this.term })
@@ -208,7 +212,9 @@ export class MemoryRouter implements RouterService {
     else queueMicrotask(() => answer({ _tag: "AdminDone", regions: this.split(region.id, command.splitKeys) }))
   }
 
-  /** Cuts a region at ascending keys strictly inside it; the right-most part keeps the id. */
+  /**
+   * Splits a region at `splitKeys`, which must be ascending and strictly inside it. The right-most part keeps the id.
+   */
   split(id: RegionId, splitKeys: ReadonlyArray<Uint8Array>): ReadonlyArray<metapb.Region> {
     const parent = this.regionOf(id)
     const version = (parent.regionEpoch?.version ?? 0) + splitKeys.length
@@ -280,7 +286,7 @@ export class MemoryRouter implements RouterService {
       Effect.mapError((cause): SnapshotRefused => ({ _tag: "SnapshotRefused", reason: String(cause) }))
     )
   }
-  /** What was reported, for tests to look at. */
+  /** The errors that were passed to `onDamage`, for tests to inspect. */
   readonly damages: Array<EngineError> = []
   onDamage(error: EngineError): void {
     this.damages.push(error)
@@ -311,7 +317,7 @@ export class MemoryRouter implements RouterService {
   private refuse<Done>(answer: Answer<Done>, refusal: RegionError | undefined, { regionId }: RequestHeader): void {
     queueMicrotask(() => answer(refusal ?? { _tag: "RegionNotFound", regionId }))
   }
-  /** What a test asked for with `refuseNext`. */
+  /** Takes the next error that a test has queued with `refuseNext`. */
   private planned(kind: Kind): RegionError | undefined {
     const at = this.refusals.findIndex((refusal) => refusal.kind === kind)
     return at < 0 ? undefined : this.refusals.splice(at, 1)[0]?.error
@@ -329,7 +335,7 @@ export class MemoryRouter implements RouterService {
   private findRegion(id: RegionId): metapb.Region | undefined {
     return this.regionMap.all().find((region) => region.id === id)
   }
-  /** The region's replica here, as the checks see one. */
+  /** Returns this store's replica of the region, in the form that the request checks expect. */
   private peerOf({ regionId }: RequestHeader): CheckedPeer | undefined {
     const region = this.findRegion(regionId)
     if (region === undefined) return undefined

@@ -1,4 +1,4 @@
-/** Repeats a scan that has used blocks without any, in the same state. */
+/** Verifies a scan that used summary blocks, by repeating it on the same view without blocks. */
 import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
 import { KeyCount } from "../mvcc/KeyCount.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
@@ -9,7 +9,8 @@ import { ReplyBudget } from "../region/ReplyBudget.ts"
 const sliceEntries = 2_048
 
 const textOf = (pairs: ReadonlyArray<kvrpcpb.KvPair>, count: KeyCount | undefined): string => {
-  // Before a lock, a count may name any key up to which it is complete, and any number of further locks.
+  // If a lock stopped a count, compare only the count and the first lock. The resume key and the number of further
+  // locks may legitimately differ.
   const isStopped = count !== undefined && pairs.length > 0
   const answer = isStopped ? [count.reply.count, pairs[0]] : [count?.reply, pairs]
   return JSON.stringify(answer, function (this: Record<string, unknown>, name, value: unknown) {
@@ -18,7 +19,10 @@ const textOf = (pairs: ReadonlyArray<kvrpcpb.KvPair>, count: KeyCount | undefine
   })
 }
 
-/** Undefined if both answers are equal. The range must have fewer rows than `countRowsMax`, at which only a plain count stops. */
+/**
+ * Describes how the two results differ, or returns undefined if they are equal. The range must have fewer rows than
+ * `countRowsMax`, because only the count without blocks would stop there.
+ */
 export const differenceFromPlainScan = ({ options, pairs, range, read, view }: SummarizedScan): string | undefined => {
   const count = options.count && new KeyCount(options.count.limit)
   const reply = new ReplyPairs(new ReplyBudget(Number.MAX_SAFE_INTEGER))

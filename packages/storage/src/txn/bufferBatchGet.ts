@@ -1,5 +1,6 @@
 /**
- * KvBufferBatchGet: what a pipelined transaction has flushed itself. A pair for each such key; a deleted key has an empty value.
+ * KvBufferBatchGet reads back the writes that a pipelined transaction has flushed. It returns a pair for each flushed
+ * key, with an empty value for a deleted key.
  */
 import { kvrpcpb, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"

@@ -1,4 +1,4 @@
-/** What a store refuses before it looks at a transactional request's region. */
+/** The checks that a transactional request must pass before the store accesses its region. */
 import { type KeyRange, keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
 import { aborted } from "../mvcc/KeyFailure.ts"
@@ -41,8 +41,8 @@ export const refusalOf = (
 }
 
 /**
- * For what a request stores in locks besides their keys. A lock whose primary key is too large could never be resolved, because
- * every request for that key is refused.
+ * Checks the sizes of the primary key, the secondary keys and the values that a request stores in locks. A lock whose
+ * primary key is too large could never be resolved, because every request for that key is refused.
  */
 export const refusalOfLocks = (
   config: StorageConfig,
@@ -56,7 +56,10 @@ export const refusalOfLocks = (
   return abort === undefined ? undefined : kvrpcpb.KeyError.create({ abort })
 }
 
-/** As `refusalOf`, for a read at a timestamp. `range`: what a scan reads; `keys` are then its bounds. */
+/**
+ * Like `refusalOf`, but also refuses a read below the GC safe point. For a scan, `range` is the scanned range and
+ * `keys` are its bounds.
+ */
 export const refusalOfRead = (
   { config, txnMemory }: Environment,
   context: kvrpcpb.Context | undefined,
@@ -77,8 +80,9 @@ export const refusalOfRead = (
 }
 
 /**
- * Throws KeyFailure if a transaction from below the safe point has added writes. The records that show its conflicts, or its own
- * rollback, may be deleted. A repeated request without new writes keeps its answer.
+ * Throws KeyFailure if a transaction that began below the GC safe point is about to write. The records that would show
+ * its conflicts, or its own rollback, may have been deleted. A duplicate request that writes nothing still gets its
+ * normal reply.
  */
 export const checkStart = (
   { startTs, writes }: MvccTxn,
@@ -94,8 +98,9 @@ export const checkStart = (
 }
 
 /**
- * How a read of several keys fails as a whole. The error is in the first pair too: TiKV's Rust client looks for errors in
- * the pairs only, and would take the reply for one without keys. Source: tikv `future_scan` and `future_batch_get`.
+ * Builds the error fields for a multi-key read that fails as a whole. The error is also put in the first pair, because
+ * TiKV's Rust client looks for errors only in the pairs, and would otherwise see an empty result. Source: tikv
+ * `future_scan` and `future_batch_get`.
  */
 export const failedPairs = (
   error: kvrpcpb.KeyError

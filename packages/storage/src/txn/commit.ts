@@ -1,4 +1,4 @@
-/** KvCommit: all keys of the request, or none. The commit of the primary key decides the transaction. */
+/** KvCommit commits all keys of the request atomically. The transaction is committed once its primary key is. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { commitKey } from "../mvcc/commit.ts"
 import { aborted, KeyFailure } from "../mvcc/KeyFailure.ts"

@@ -1,4 +1,7 @@
-/** KvDeleteRange: deletes keys with all their versions and locks. Transactions that use the range notice nothing; watches fail. */
+/**
+ * KvDeleteRange deletes a range of keys with all their versions and locks. Transactions that use the range get no
+ * error, but watches of the range fail.
+ */
 
 import { compareBytes, kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"

@@ -1,6 +1,7 @@
 /**
- * A lock, a rollback record or a version at a far timestamp blocks its key until that time. These functions hold back
- * such writes until the scheduler has shown that the timestamp is not far. See docs/decisions/0012.
+ * Guards against writes at timestamps far in the future. A lock, a rollback record or a version at such a timestamp
+ * would block its key until that time. These functions hold back a suspicious write until the scheduler has confirmed
+ * its timestamp. See docs/decisions/0012.
  */
 import { composeTimestamp, equalBytes, kvrpcpb, physicalMsOf } from "@reefkv/wire"
 import type { Environment, UnconfirmedCommit } from "../command/Command.ts"
@@ -11,8 +12,9 @@ import type { MvccTxn } from "../mvcc/MvccTxn.ts"
 type Failed<Response> = (error: kvrpcpb.KeyError) => Response
 
 /**
- * Locks and commits are held back only beyond this distance. Without asking, a store cannot tell a nearer timestamp from
- * one of a scheduler whose time has jumped, and ordinary transactions must not wait for the scheduler.
+ * Locks and commits are held back only if they are more than this far ahead. A nearer timestamp may come from a
+ * scheduler whose time has jumped, which a store cannot know without asking, and ordinary transactions must not wait
+ * for the scheduler.
  */
 const century: bigint = composeTimestamp(100 * 365 * 86_400_000, 0)
 
@@ -33,7 +35,10 @@ const held = <Response>(
   }
 })
 
-/** A request that removes a lock is not held back, because that lock blocks its key already. */
+/**
+ * Holds back a rollback record whose timestamp may be far in the future. A request that removes a lock is exempt,
+ * because that lock already blocks its key.
+ */
 export const farRollback = <Response>(
   { hasUnlocked, startTs }: MvccTxn,
   env: Environment,
@@ -41,7 +46,10 @@ export const farRollback = <Response>(
 ): UnconfirmedCommit<Response> | undefined =>
   !hasUnlocked && env.mayBeFar(startTs) ? held("start", startTs, failed) : undefined
 
-/** A lock expires some time after its start timestamp. */
+/**
+ * Holds back a lock whose start timestamp is a century ahead. Its TTL counts from that timestamp, so it would
+ * practically never expire.
+ */
 export const farLock = <Response>(
   { startTs }: MvccTxn,
   env: Environment,
@@ -50,8 +58,9 @@ export const farLock = <Response>(
   isCenturyAhead(startTs, env) ? held("start", startTs, failed) : undefined
 
 /**
- * Only the commit that decides a transaction can be refused. Refusing a later one would leave the transaction partly
- * committed. The lock must also be able to expire, or the refusal would leave it for ever.
+ * Holds back a commit whose timestamp is a century ahead. Only the commit that decides a transaction can be refused,
+ * because refusing a later one would leave the transaction partly committed. The lock must also be able to expire, or
+ * the refusal would leave it there forever.
  */
 export const farCommit = <Response>(
   txn: MvccTxn,
@@ -64,7 +73,10 @@ export const farCommit = <Response>(
     ? held("commit", commitTs, failed)
     : undefined
 
-/** True for the prewritten primary key of an undecided transaction. An async commit is decided by its locks instead. */
+/**
+ * Returns true if `key` is the prewritten primary key of an undecided two-phase transaction. An async commit is decided
+ * by all its locks instead.
+ */
 const isDecidedAt = ({ reader, startTs }: MvccTxn, key: MvccKey): boolean => {
   const lock = reader.lock(key)
   return (

@@ -1,4 +1,4 @@
-/** The locks in a range of a region, for commands that find their keys by the transaction. */
+/** Finds the locks in a range of a region, for commands that select their keys by transaction. */
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
 import type { CommandRequest, FoundKeys } from "../command/Command.ts"
@@ -9,12 +9,15 @@ import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
 import { sweepBytesMax } from "../region/sizeLimits.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
-/** Locks that are handled in one proposal. Source: tikv `RESOLVE_LOCK_BATCH_SIZE`. */
+/** The maximum number of locks in one proposal. Source: tikv `RESOLVE_LOCK_BATCH_SIZE`. */
 const locksAtOnce = 256
-/** Locks that are looked at in one event-loop tick. */
+/** The maximum number of locks that are scanned in one event-loop tick. */
 const searchedAtOnce = 4_096
 
-/** For a request that ends locks on its `keys`, or without keys on all of the region that its client may write. */
+/**
+ * Returns the access rights for a request that removes locks. A request with `keys` needs write access to them. A
+ * request without keys covers the whole region, and is limited to the keys that its client may write.
+ */
 export const needsOfUnlock = (request: CommandRequest & { readonly keys: ReadonlyArray<Uint8Array> }): Needs =>
   request.keys.length > 0
     ? { right: "write", keys: request.keys }
@@ -33,7 +36,8 @@ export const keysLockedBy =
       const lock = locksIn(decodeStoredLock(bytes)).find(isMeant)
       if (lock !== undefined && (filter === undefined || filter(decodeMemcomparable(key), lock))) {
         keys.push(key)
-        // Its end writes the key to each of the three families at most, and the value that is in the lock.
+        // Estimate the size of the writes. Resolving a lock writes its key to at most three column families, plus the
+        // value that is in the lock.
         bytesLeft -= 3 * key.length + bytes.length
       }
       return keys.length < locksAtOnce && bytesLeft > 0

@@ -1,6 +1,6 @@
 /**
- * MvccGetByStartTs: the first key in the region with a write record of a transaction, and all that the store has of the key.
- * It reads every record of the region until it finds one, so it is for people only.
+ * MvccGetByStartTs finds the first key in the region that has a write record of a given transaction, and returns
+ * everything that the store holds for that key. It may scan the whole region, so it is only meant for debugging.
  */
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, EMPTY, type KeyRange, keyOfVersioned, kvrpcpb, nextKey, services } from "@reefkv/wire"

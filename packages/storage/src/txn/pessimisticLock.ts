@@ -1,10 +1,10 @@
 /**
- * KvPessimisticLock: locks all keys of the request, or none. If another transaction holds one of them, the request waits for
- * it, unless `waitTimeout` is negative. After the wait:
+ * KvPessimisticLock locks all keys of the request, or none. If another transaction holds one of them, the request waits
+ * for that lock, unless `waitTimeout` is negative. What happens after the wait depends on the wake-up mode:
  *
- *   ForceLock    the request locks the key, also if it has a newer version
- *   otherwise    a write conflict. The client reads the key at a newer timestamp and asks again. Clients rely on that: a
- *                request that has waited never succeeds, even if the other transaction has changed nothing
+ * - With ForceLock, the request locks the key, even if the key has a newer version.
+ * - Otherwise the request fails with a write conflict, and the client asks again with a newer timestamp. It fails even
+ *   if the other transaction changed nothing, because clients rely on a request never succeeding after a wait.
  */
 import { EMPTY, kvrpcpb, regionError, services } from "@reefkv/wire"
 import type { Command, LockWait, Outcome } from "../command/Command.ts"
@@ -42,11 +42,13 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
       refusalOfLocks(config, request.primaryLock) ??
       refuseForceLock(request)
     if (refusal !== undefined) return { type: "answer", reply: failed(request, refusal) }
-    // The runner calls `run` again after a wait.
+    // The lock that the request has waited for. It is kept outside `run`, because the runner calls `run` again after
+    // the wait.
     let awaited: Awaited | undefined
     return {
       type: "atomic",
-      // The transaction may only delete. Otherwise its prewrite is refused.
+      // Allow locks on a full disk, because the transaction might only delete data. If it adds data, its prewrite is
+      // refused.
       isAllowedOnFullDisk: true,
       keys: keys.map((key) => mvccKey(key).stored),
       run: (view) => {
@@ -57,7 +59,7 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
         const txn = new MvccTxn(reader, request.startVersion)
         const outcome = run(txn, request, txnMemory, new ReplyBudget(config.replyMaxBytes, reservation), (wait) => {
           awaited = wait
-          // No memory is held while the request waits for a lock.
+          // Release the reply's memory while the request waits for a lock.
           reservation?.release()
         })
         const unconfirmed = farLock(txn, env, (error) => failed(request, error))
@@ -74,7 +76,10 @@ const refuseForceLock = (request: kvrpcpb.PessimisticLockRequest): kvrpcpb.KeyEr
 
 type Awaited = Pick<LockWait<unknown>, "userKey" | "holders">
 
-/** Undefined if the lock is still there: a wait also ends when the region changes. */
+/**
+ * Returns the conflict that tells the client to retry after the awaited lock was released. Returns undefined if the
+ * lock still exists, because a change of the region also ends a wait.
+ */
 const releasedLock = (
   reader: MvccReader,
   { primaryLock, startVersion }: kvrpcpb.PessimisticLockRequest,
@@ -114,7 +119,8 @@ const run = (
     const key = mvccKey(lock.key)
     const stored = txn.storedLock(key)
     if (stored?.type === "shared" && !stored.isClosed) {
-      // The client asks again, and then waits.
+      // Close the key to further sharers, and reply with the lock error. The client then retries, and that request
+      // waits.
       txn.writes.length = 0
       txn.closeShared(key, stored)
       return { reply, writes: txn.writes }

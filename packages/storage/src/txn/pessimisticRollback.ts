@@ -1,6 +1,6 @@
 /**
- * KVPessimisticRollback: removes pessimistic locks of a transaction and leaves no record. Without keys, all of them in the
- * region, on the keys that the client may write.
+ * KVPessimisticRollback removes pessimistic locks of a transaction without leaving a rollback record. If the request
+ * has no keys, it removes all such locks in the region, on the keys that the client may write.
  */
 import { decodeMemcomparable, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
@@ -32,7 +32,7 @@ export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, 
     if (refusal !== undefined) {
       return { type: "answer", reply: PessimisticRollbackResponse.create({ errors: [refusal] }) }
     }
-    // A newer statement of the transaction may have locked the key again, with a higher timestamp.
+    // Keep a lock with a higher `forUpdateTs`, which a later statement of the transaction has taken.
     const isMeant = (lock: LockRecord): boolean =>
       lock.type === "pessimistic" && lock.startTs === startVersion && lock.forUpdateTs <= forUpdateTs
     const unlock = (txn: MvccTxn, users: ReadonlyArray<Uint8Array>) => {

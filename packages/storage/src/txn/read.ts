@@ -1,10 +1,12 @@
 /**
- * KvRead, which is ReefKV's own: keys, a range, and the rows that index entries name, in one synchronous step of the store. What it
- * returns is what KvGet and KvScan return at the same timestamp. It never waits: it leaves out what is locked, is being committed, is
- * too large, or is not under a lease of this store, and the client reads that with the other commands.
+ * KvRead is a ReefKV extension that reads keys, a range, and the rows that index entries point to, all in one
+ * synchronous step. It returns the same data as KvGet and KvScan at the same timestamp. It never waits. Instead it
+ * omits anything that is locked, is being committed, is too large, or is not under a lease of this store, and the
+ * client reads that with the other commands.
  *
- * The store can take the timestamp for the client. The newest state would be no substitute: a commit whose timestamp is calculated
- * can still arrive, and sort before what the client has already seen on another store.
+ * The store can obtain the timestamp for the client. Simply reading the newest state would not be equivalent, because a
+ * commit with a calculated timestamp can still arrive, and be ordered before data that the client has already seen on
+ * another store.
  */
 
 import { EMPTY, type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
@@ -27,7 +29,7 @@ import { planScan } from "./scan.ts"
 
 const { KeyError, KvPair, ReadResponse, ScanRequest } = kvrpcpb
 
-/** The most keys of a request, and its highest limit. */
+/** The maximum number of keys in a request, and the maximum `limit`. */
 export const readKeysMax = 2_048
 
 const declined = ReadResponse.create()
@@ -41,7 +43,7 @@ interface Reply extends kvrpcpb.ReadResponse {
 
 export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
   method: services.Tikv.methods.KvRead,
-  // An entry can name any key with the prefix, and no other.
+  // An index entry can point to any key with `rowPrefix`, so the request needs read access to that whole prefix.
   needs: (request) => {
     const { keys, rowPrefix } = request
     const rows = rowPrefix.length === 0 ? [] : [{ start: rowPrefix, end: prefixEnd(rowPrefix) }]
@@ -73,7 +75,7 @@ const rowKeysOf = (
   return keys
 }
 
-/** Throws KeyFailure. */
+/** Validates the request. Throws KeyFailure. */
 const checkForm = ({ endKey, keys, limit, reverse, rowPrefix, startKey, version }: kvrpcpb.ReadRequest): void => {
   if (limit === 0 && (reverse || startKey.length + endKey.length > 0))
     throw aborted("the range of a read needs a limit")
@@ -92,7 +94,7 @@ const answer = (
 ): kvrpcpb.ReadResponse => {
   checkForm(request)
   const { context, keys, limit, rowPrefix } = request
-  // It comes before the look at the leases, so no later leader can have committed below it.
+  // Take the timestamp before checking the leases, so that no later leader can have committed below it.
   const version = request.version === 0n ? store.timestamp() : request.version
   if (version === undefined) return declined
   const named = rowPrefix.length === 0 ? keys : [...keys, rowPrefix]
@@ -110,7 +112,7 @@ const answer = (
     cut: undefined,
     takenTs: 0n
   }
-  // A separate function for the most common read keeps V8 from compiling all the others with it.
+  // The most common read has its own function, so that V8 does not compile the code of all other reads into it.
   if (limit === 0 && keys.length === 1 && rowPrefix.length === 0 && version !== TIMESTAMP_MAX)
     return withOneValue(reply, mvccKey(keys[0]!), store, read, budget)
   return withAllParts(reply, request, env, store, read, budget)
@@ -159,8 +161,9 @@ const withAllParts = (
 }
 
 /**
- * Returns false if it has not added all. Here and in the engines, loops build the arrays of a read: once V8 has optimized a call of
- * `map`, it returns another kind of array, and all functions that get it are compiled again.
+ * Adds the values of the keys to the reply. Returns false if some were left out. Arrays are built with loops here and
+ * in the engines, because an optimized `map` in V8 returns a different kind of array, which makes V8 recompile every
+ * function that receives it.
  */
 const addValues = (
   reply: Reply,
@@ -173,9 +176,11 @@ const addValues = (
   for (let i = 0; i < users.length; i++) keys.push(mvccKey(users[i]!))
   const { count, view } = store.readable(keys, read.ts)
   if (view === undefined) return keys.length === 0
-  // Without a timestamp no lock can be passed: its transaction may have committed by another key.
+  // A read without a timestamp cannot ignore any lock, because its transaction may already have committed at its
+  // primary key.
   if (read.ts === TIMESTAMP_MAX && view.get("lock", keys[0]!.stored) !== undefined) return false
-  // The engine keeps the versions of keys at their second read. A transaction's single key is kept at once, for its commit.
+  // The engine normally caches a key's version on its second read. The plain reader caches it at once, which helps the
+  // commit of a transaction that has read a single key.
   const isKept = count === 1 && reply.values.length === 0 && read.ts !== TIMESTAMP_MAX
   const reader = isKept ? new MvccReader(view) : readerOfKeys(view, count < keys.length ? keys.slice(0, count) : keys)
   try {
