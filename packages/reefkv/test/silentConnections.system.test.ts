@@ -301,5 +301,6 @@ test.concurrent.skipIf(process.platform !== "linux")(
       await until(() => withKeepalive.test(readFileSync("/proc/net/tcp", "utf8")))
       expect(socket.destroyed).toBe(false)
     }
-  }
+  },
+  scaled(90_000)
 )

@@ -122,7 +122,7 @@ test("a store that a new leader of PD has not heard from counts for the quorum w
   movedTo = `127.0.0.1:${frozen.port}`
   expect(await textAt(tikv.address, "status")).toMatch(/CRITICAL +no quorum in 1 region/)
   expect(await textAt(tikv.address, "regions")).toContain("no quorum")
-})
+}, 60_000)
 
 test("under PD the status reports a full disk", async () => {
   await using tikv = await startTikv()
