@@ -12,7 +12,7 @@
  *  3. `Promoter.settle` raises the limits of the lanes whose moves have committed.
  *  4. The groups of finished jobs are unblocked. In a backlog, `EndedLeases` moves lost jobs to the front.
  *
- * In the transaction, which can fail or be retried, so that no head may move past a message yet:
+ * In the transaction. It can fail or be retried, so no head may move past a message yet:
  *  5. `begin` reads the pause row, the finished messages and the new locators. Then `Heads.lookBack` runs.
  *  6. The full scan continues, and the finished messages are deleted, which frees their slots for step 8.
  *  7. `Promotions.handle` moves each due message into its lane, or reports it to `Promoter`, which limits that lane.

@@ -1,6 +1,7 @@
 /**
- * Finds the parts of a valid schedule that other schedulers read differently, or that people often mean differently. Stored schedules
- * must keep their times, so the reading stays, and `repeat` warns. Each text says how the part is read, and what to write instead.
+ * Finds the parts of a valid schedule that other schedulers interpret differently, or that people often get wrong. The
+ * interpretation cannot change, because stored schedules must keep their times, so `repeat` warns instead. Each warning
+ * says how the part is interpreted, and what to write instead.
  */
 import { type Schedule, shown } from "@reefkv/format/internal"
 
@@ -30,7 +31,7 @@ export const doubtsOf = ({ cron, timeZone }: Pick<Schedule, "cron" | "timeZone">
   return [...ofFields.map((doubt) => fields && doubt(fields)), zone(timeZone, nowMs)].filter((one) => one !== undefined)
 }
 
-/** Undefined for a shortcut such as "@daily". */
+/** Splits an expression into its fields. Returns undefined for a shortcut such as "@daily". */
 const fieldsOf = (cron: string): Fields | undefined => {
   const parts = cron.trim().split(/\s+/)
   const [minute = "", hour = "", day = "", month = "", weekday = ""] = parts.slice(-5)
@@ -40,11 +41,15 @@ const fieldsOf = (cron: string): Fields | undefined => {
 
 const isAny = (field: string): boolean => field === "*" || field === "?"
 
-/** Amazon EventBridge has six fields with the year last, and "?" as the day or the weekday. Read from the second, that is the hour or the month. */
+/**
+ * Warns about an expression that seems to come from Amazon EventBridge, which has six fields with the year last, and
+ * "?" as the day or the weekday. ReefKV reads six fields as beginning with the second, so the "?" lands in the hour or
+ * the month.
+ */
 const yearLast = ({ day, hour, minute, month, second, weekday }: Fields): string | undefined => {
   const hasStrayMark = [second, minute, hour, month].some((field) => field?.includes("?"))
   if (second === undefined) return hasStrayMark ? '"?" is read as "*"' : undefined
-  // "0 9 * * 1-5 *" would be each hour from January to May.
+  // For example, "0 9 * * 1-5 *" would run every hour from January to May.
   const hasWeekdaysAsMonths = hour === "*" && day === "*" && weekday === "*" && /^[1-7](?:[,-][1-7])*$/.test(month)
   if (!hasStrayMark && !hasWeekdaysAsMonths) return undefined
   return (
@@ -53,7 +58,10 @@ const yearLast = ({ day, hour, minute, month, second, weekday }: Fields): string
   )
 }
 
-/** "?" shows that the expression comes from Quartz or EventBridge, which count from Sunday as 1, or from Spring, which does not. */
+/**
+ * Warns about numeric weekdays together with "?". The "?" shows that the expression comes from Quartz or EventBridge,
+ * where 1 is Sunday, or from Spring, where 1 is Monday.
+ */
 const weekdayNumbers = ({ day, weekday }: Fields): string | undefined =>
   day === "?" && /(?:^|[,+-])\d/.test(weekday)
     ? `in the weekday ${shown(weekday)}, 1 is read as Monday, not as Sunday as in Quartz and EventBridge. Write names such as MON`
@@ -75,7 +83,7 @@ const unevenStep = (fields: Fields): string | undefined => {
   return undefined
 }
 
-/** "* 9 * * *" is often meant as once at nine. */
+/** Warns about an expression such as "* 9 * * *", which runs every minute but is often meant to run once at nine. */
 const burst = ({ hour, minute, second }: Fields): string | undefined => {
   const isPoint = (field: string) => /^(?:\d+(?:,\d+)*|\*\/(?!1$)\d+)$/.test(field)
   const advice = 'Write "0" there for one run, or "0-59" if you mean that'
@@ -90,7 +98,7 @@ const lateDay = ({ day, month }: Fields): string | undefined =>
     : undefined
 
 const zone = (timeZone: string, nowMs: number): string | undefined => {
-  // Node takes "BST" for Bangladesh and "IST" for India. "EST" has no daylight saving time.
+  // Abbreviations mislead: Node takes "BST" for Bangladesh and "IST" for India, and "EST" has no daylight saving time.
   const isAbbreviation = /^(?!GMT|UCT)[A-Z]{2}T$/i.test(timeZone)
   const hasReversedSign = /^Etc\/GMT[+-][1-9]/i.test(timeZone)
   if (!isAbbreviation && !hasReversedSign) return undefined

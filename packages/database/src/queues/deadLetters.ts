@@ -32,8 +32,8 @@ export interface DeadLetter<Value> {
   /** The thrown error with its fields, such as `code`, and its stack. Absent if the thrown value was no error. */
   readonly stack?: string
   /**
-   * Up to ten errors behind the thrown one, outermost first: each `cause`, and the members of an `AggregateError`. If a
-   * plain object was thrown, the first entry shows its fields.
+   * Up to ten errors that have caused the thrown error, outermost first: each `cause`, and the members of an
+   * `AggregateError`. If a plain object was thrown, the first entry shows its fields.
    */
   readonly causes: ReadonlyArray<string>
   /** When the message became a dead letter, if its consumer has recorded that. */
@@ -55,15 +55,15 @@ export interface DeadLetters<Value> {
   /** Deletes a dead letter. */
   discard(id: string): Promise<boolean>
   /**
-   * Sends each dead letter again, once, and returns their number. A letter whose id is in use stays. It works in
-   * several transactions, so after an error a part may be done.
+   * Sends each dead letter again, once, and returns their number. A dead letter whose id is in use is kept. The call
+   * uses several transactions, so after an error some of the dead letters may have been sent.
    */
   resendAll(): Promise<number>
   /** Deletes all dead letters, and returns their number. It works in several transactions, like `resendAll`. */
   discardAll(): Promise<number>
 }
 
-/** Returns whether it has changed the dead letter. */
+/** Resends or discards one dead letter. Returns whether it has changed anything. */
 type Change = (rows: QueueRows, serial: Serial) => Promise<boolean>
 
 /** The most dead letters that one transaction changes. */
@@ -73,7 +73,7 @@ const plannedLettersMax = 16_384
 const plannedGroupsMax = 64
 
 interface Batches {
-  /** For each group, the letters of each of its transactions. */
+  /** For each group, a list of batches. Each batch holds the dead letters of one transaction. */
   readonly byGroup: ReadonlyArray<ReadonlyArray<ReadonlyArray<Serial>>>
   readonly next: QueueKey | undefined
 }
@@ -93,7 +93,10 @@ export const makeDeadLetters = <Input, Output>(
       })
     )
   }
-  /** It passes the letters once, in the order of their keys. So it ends even if each resent message fails again at once. */
+  /**
+   * Applies `body` to all dead letters, in a single pass in key order. The call therefore ends even if each resent
+   * message fails again at once.
+   */
   const changeAll = (done: string, body: Change): Promise<number> =>
     inOrder(undefined, async () => {
       let count = 0
@@ -157,7 +160,10 @@ export const makeDeadLetters = <Input, Output>(
 /** The first key after this one. */
 export const after = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
 
-/** A resend waits for the senders of its group, so with `separatesGroups` each transaction has the letters of only one. */
+/**
+ * Reads dead letters and divides them into transactions. With `separatesGroups`, each transaction has the dead letters
+ * of only one group, because a resend can be blocked by the senders of its group.
+ */
 const readBatches = async (
   table: TableReader<QueueKey, Message, never>,
   range: { readonly from: QueueKey; readonly to: QueueKey },
@@ -209,11 +215,11 @@ const findDead = async (rows: QueueRows, id: string): Promise<Serial | undefined
   const [kind] = queueKeys.deadId(id, [0n, 0])
   for await (const [key] of rows.deadIds.list({ prefix: [kind] })) {
     if (await exists(serialOf(key))) return serialOf(key)
-    // An older package has resent or discarded it.
+    // Remove the stale id row. An older release has resent or discarded its dead letter.
     await rows.deadIds.delete(...key)
   }
   if (generated !== undefined) return undefined
-  // An older package stores no id beside a dead letter.
+  // Scan all dead letters, because an older release writes no id row for a dead letter.
   for await (const [key, letter] of rows.messages.list({ prefix: ["dead"] })) {
     if (letter.id === id) return serialOf(key)
   }

@@ -1,6 +1,7 @@
 /**
- * Chooses the messages of one take. The highest priority comes first. Within a priority the groups are served round robin, and the
- * messages without a group count as one more group. lanes.ts of @reefkv/format has the layout.
+ * Chooses the messages of one take, the transaction in which a consumer leases messages. The highest priority comes
+ * first. Within a priority the groups are served round robin, and the messages without a group count as one more group.
+ * Each pair of priority and group has its own key range, called a lane; see lanes.ts of @reefkv/format.
  */
 import {
   firstLaneAt,
@@ -23,26 +24,32 @@ import type { Promoter } from "./Promoter.ts"
 import { joinsGroup, type QueueRows, type Stored } from "./QueueRows.ts"
 
 /**
- * One take moves the heads over at most about this many messages that it cannot take: those of a newer program, and
- * unmoved ones.
+ * The approximate limit on the messages that one take skips because it cannot take them: messages of a newer program,
+ * and messages that are not in their lane yet.
  */
 const newerRowsMax = 4_096
-/** A scan of the plain lane reads this many further rows for the next takes. */
+/**
+ * A scan of the plain lane, which has the messages without priority and group, prefetches this many extra rows for the
+ * next takes.
+ */
 const aheadRows = 16
 const straysMax = 128
-/** A move into a lane writes its front. While one is under way, takes let the front lag, so that the move seldom has to run again. */
+/**
+ * While messages are being moved into a lane, takes update the lane's front row only when it lags by this much. The
+ * move writes that row too, so frequent updates would make the move conflict and retry.
+ */
 const frontLagMs = 1_000
 
 export interface Wish {
   readonly count: number
   /**
-   * How many messages without a group to leave to other consumers, if there are enough. Above 0 the round robin also
-   * starts at a random group.
+   * How many messages without a group to skip and leave to other consumers, if there are enough. If it is above 0, the
+   * round robin also starts at a random group.
    */
   readonly skip: number
   /** The first key that is not due. */
   readonly dueEnd: QueueKey
-  /** See `TakerOptions`. */
+  /** The number of migrations that this program has. */
   readonly version: number
   readonly keepOrder: boolean
   readonly groupConcurrency: number | undefined
@@ -63,14 +70,17 @@ interface Visit {
   /** The range that is still to be read. */
   at: QueueKey
   end: QueueKey
-  /** Where it has begun, while it is ahead of other consumers. */
+  /** The key at which this visit has begun, if the consumer has skipped ahead of other consumers in the lane. */
   cursor?: QueueKey | undefined
-  /** The first message that was passed and that this consumer must see again, and the first that any consumer must. */
+  /**
+   * `overdue` is the first skipped message that this consumer must read again. `passed` is the first skipped message
+   * that any consumer must read again.
+   */
   overdue?: QueueKey
   passed?: QueueKey
   front?: QueueKey | undefined
   page?: Page
-  /** `end` is the position of a due message that has yet to be moved into the lane. */
+  /** True if `end` is the position of a due message that still has to be moved into the lane. */
   isLimited?: boolean
   taken: number
   state: "open" | "blocked" | "held" | "empty"
@@ -80,13 +90,13 @@ const isOfGroup = (lane: number): boolean => lane !== firstLaneAt(lane)
 
 export class Dequeue {
   readonly chosen: Array<Chosen> = []
-  /** Due messages that belong into a lane, and are not there. */
+  /** Due messages that belong in a priority or group lane, but were found in the plain lane. */
   readonly strays: Array<Stored> = []
   /** The keys and lanes of the due messages that only `Promoter` may move. */
   readonly unmoved: Array<readonly [QueueKey, number]> = []
   /** The version of a message that was left to a newer program. */
   newerVersion: number | undefined
-  /** A message is due that a job of this database still has. */
+  /** True if a due message is still being processed by a job of this database. */
   hasOverdue = false
   private readonly due: DueRows
   private readonly rows: QueueRows
@@ -109,7 +119,10 @@ export class Dequeue {
     this.wish = wish
   }
 
-  /** It has ended among messages that it cannot take. The next take must go on there, or it might never pass them. */
+  /**
+   * True if the take has stopped after skipping too many messages. The next take must continue at that point, or the
+   * consumer might never get past them.
+   */
   get isCut(): boolean {
     return this.newerRows + this.unmoved.length >= newerRowsMax
   }
@@ -119,7 +132,10 @@ export class Dequeue {
     return chosen.length >= wish.count || strays.length >= straysMax || bytes >= pageBytesMax || isCut
   }
 
-  /** Reads the plain lane beside the other reads of a take. `expected` has the rows of the first keys of `Heads.ahead`. */
+  /**
+   * Reads the plain lane concurrently with the other reads of a take. `expected` has the already fetched rows of the
+   * first keys of `Heads.ahead`.
+   */
   async readAhead(expected: ReadonlyArray<Found | undefined> = []): Promise<void> {
     const { count, dueEnd, skip } = this.wish
     if (skip > 0) return
@@ -147,13 +163,14 @@ export class Dequeue {
     }
   }
 
-  /** Call it when the take has committed. */
+  /** Moves the consumer's read positions past the chosen messages. Must be called after the take has committed. */
   advanceHeads(): void {
     const { heads, wish } = this
     const [head, edge] = [heads.headOf(plainLane), keyAt(Math.floor(wish.dueEnd[1]) - recentMs)]
     const recent = isBefore(head, edge) ? edge : head
     const notRecent = (key = recent): QueueKey => (isBefore(key, recent) ? key : recent)
-    // The plain lane was read even if the round robin did not reach it, and the leases of all lanes leave their tombstones there.
+    // Advance the plain lane even if the round robin did not reach it. It was read anyway, and the leases of all lanes
+    // leave tombstones there, which later scans should skip.
     if (this.plainPage?.from === head) heads.advance(plainLane, notRecent(this.plainPage.rows[0]?.stored[0]), false)
     for (const [first, nextLane] of this.nextLanes) heads.nextLanes.set(first, nextLane)
     for (const { at, cursor, lane, overdue, page, passed, state } of this.visits) {
@@ -180,7 +197,10 @@ export class Dequeue {
     for (let lane = heads.next(first); lane < nextLane; lane = heads.next(lane + laneStep)) yield lane
   }
 
-  /** Reads as many lanes at once as messages are missing, and gives each an equal share. */
+  /**
+   * Takes messages from the lanes of one priority. Each round reads as many lanes at once as messages are still needed,
+   * and gives each lane an equal share.
+   */
   private async takeRoundRobin(first: number): Promise<void> {
     const lanes = this.lanesAt(first)
     const open: Array<Visit> = []
@@ -246,13 +266,13 @@ export class Dequeue {
     const { at, end, lane, page, state } = visit
     if (state !== "open" || (page !== undefined && !isBefore(at, page.from) && isBefore(at, page.end))) return
     const wanted = isOfGroup(lane) ? Math.min(share, this.wish.groupConcurrency ?? share) : share
-    // The more rows were passed, the more will probably follow.
+    // Read as many extra rows as were skipped so far, because more such rows will probably follow.
     visit.page = await this.read(at, end, wanted + (page === undefined ? 0 : this.passedRows))
   }
 
   private async read(from: QueueKey, to: QueueKey, wanted: number): Promise<Page> {
     if (!isBefore(from, to)) return { from, end: to, rows: [] }
-    // One more shows whether the lane goes on.
+    // Read one extra row, which shows whether the lane has more messages.
     return this.due.page(from, to, Math.min(this.size.rows, wanted) + 1)
   }
 
@@ -284,7 +304,10 @@ export class Dequeue {
     else Object.assign(visit, { at: this.heads.headOf(lane), end: cursor, cursor: undefined, page: undefined })
   }
 
-  /** Returns false if neither this message nor a later one of its lane may be taken. */
+  /**
+   * Chooses, skips or sets aside one message. Returns false if neither this message nor a later message of its lane may
+   * be taken.
+   */
   private consider(visit: Visit, { bytes, stored }: Found): boolean {
     const { keepOrder, processed, version } = this.wish
     const [key, message] = stored

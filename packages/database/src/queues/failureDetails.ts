@@ -1,6 +1,7 @@
 /**
- * What a dead letter stores of a thrown value beside its text: the stack, the fields, and the errors that caused it. The value can be
- * anything: huge, cyclic, or with getters that throw. So each walk has a bound, and nothing here throws.
+ * Extracts the details that a dead letter stores about a thrown value: the stack, the fields, and the errors that
+ * caused it. The value can be anything: huge, cyclic, or with getters that throw. So each traversal has a bound, and no
+ * function in this file throws.
  */
 import { encodeValue, type Message, textOf, valueLimits } from "@reefkv/format/internal"
 
@@ -10,32 +11,54 @@ const textLengthMax = 1_000
 const framesMax = 20
 const causeFramesMax = 5
 const frameLengthMax = 300
-/** Frames are looked for in this much of the end of a stack. Its beginning is the message, which can take megabytes. */
+/**
+ * Only this many characters at the end of a stack are searched for frames. A stack begins with the error's message,
+ * which can be megabytes long.
+ */
 const stackLengthMax = 65_536
 const causesMax = 10
-/** Of a longer chain the first causes are kept, and this many from its end, where the root cause is. */
+/**
+ * If there are too many causes, the first causes are kept, plus this many from the end of the chain, where the root
+ * cause is.
+ */
 const lastCausesKept = 3
 const visitedMax = 1_000
 const fieldsMax = 20
 const fieldDepthMax = 3
 const fieldLengthMax = 200
-/** What a message needs to be resent and taken: its locator and its lease. */
+/**
+ * The bytes that stay free in a dead letter, for the locator and the lease that it needs when it is resent and taken.
+ */
 const reservedBytes = 1_024
 
-/** The errors of HTTP clients hold the request with its credentials, and a dead letter is shown to every operator. */
+/**
+ * The names of fields whose values are hidden. The errors of HTTP clients hold the request with its credentials, and
+ * every operator can see a dead letter.
+ */
 const secretName = /auth(?:orization)?$|cookie|credential|passw|secret|token|api.?key|^(?:config|headers|request)$/i
-/** The start of a URL, and its password. The user can be empty, as for Redis. A password that was not escaped can contain `/` and `@`. */
+/**
+ * Matches the start of a URL, including its password. The user name can be empty, as for Redis. A password that was not
+ * escaped can contain `/` and `@`.
+ */
 const urlPassword = /(:\/\/[^\s:/["]*:)(?!\d+[/?#])[^\s@"]+@(?:[^\s/"]*@)?/g
-/** A text is searched this far beyond its cut, for the `@` of a password that begins before the cut. */
+/**
+ * How far beyond its truncation point a text is searched for passwords. A password that begins before that point is
+ * recognized only by its closing `@`.
+ */
 const passwordLengthMax = 2_048
 const shownElsewhere = new Set(["cause", "message", "name", "stack"])
-/** Bun adds these to an error, and the stack has the same. */
+/**
+ * The source position fields that Bun adds to an error. They are left out, because the stack has the same information.
+ */
 const positions = new Set(["column", "line", "originalColumn", "originalLine", "sourceURL"])
 
-/** The field `error` of a message. */
+/** Returns the text for the field `error` of a message. */
 export const errorText = (thrown: unknown): string => cut(textOf(thrown), textLengthMax)
 
-/** Adds the details to a message that becomes a dead letter. Beside a value of the largest size there is room for fewer, or none. */
+/**
+ * Adds the details to a message that becomes a dead letter. If the message is close to the size limit, it gets
+ * shortened details, or none.
+ */
 export const withDetails = (message: Message, thrown: unknown): Message => {
   const room = valueLimits.bytesMax - reservedBytes - encodeValue(message).length
   const all = detailsOf(thrown)
@@ -50,7 +73,8 @@ export const withDetails = (message: Message, thrown: unknown): Message => {
 const detailsOf = (thrown: unknown): Details => {
   if (!isObject(thrown)) return {}
   const hasStack = isError(thrown)
-  // The text of a plain object is "[object Object]", so its fields are the first cause.
+  // A thrown plain object is kept as the first cause, which shows its fields, because its text is only "[object
+  // Object]".
   const found = causesOf(thrown).slice(hasStack ? 1 : 0)
   const describe = (cause: unknown) => described(cause, causeFramesMax)
   const firstKept = causesMax - lastCausesKept - 1
@@ -65,12 +89,13 @@ const detailsOf = (thrown: unknown): Details => {
   return { ...(hasStack && { stack: described(thrown, framesMax) }), ...(causes.length > 0 && { causes }) }
 }
 
-/** The value itself, and then its causes, level by level. */
+/** Returns the thrown value followed by its causes, breadth first. */
 const causesOf = (thrown: object): Array<unknown> => {
   const found = new Set<unknown>([thrown])
   for (const one of found) {
     if (!isObject(one) || found.size >= visitedMax) continue
-    // `error` and `suppressed` are those of SuppressedError. Libraries use other names too, such as `originalError`.
+    // Any field that holds an error counts as a cause. SuppressedError uses `error` and `suppressed`, and libraries use
+    // other names, such as `originalError`.
     const held = ["error", "suppressed", ...namesOf(one)].map((name) => fieldOf(one, name)).filter(isError)
     for (const cause of [fieldOf(one, "cause"), ...membersOf(one), ...held]) {
       if (cause !== undefined && cause !== null) found.add(cause)
@@ -79,7 +104,7 @@ const causesOf = (thrown: object): Array<unknown> => {
   return [...found]
 }
 
-/** Those of an AggregateError. */
+/** Returns the member errors of an AggregateError. */
 const membersOf = (error: object): Array<unknown> =>
   orElse([], () => {
     const members = fieldOf(error, "errors")
@@ -96,7 +121,10 @@ const described = (value: unknown, frames: number): string => {
   return [headOf(value) + fields, ...framesOf(value).slice(0, frames)].join("\n")
 }
 
-/** Not `String(error)`: a plain object with a stack, as from a worker or an RPC, has no `toString` of its own. */
+/**
+ * Returns "name: message". `String(error)` would not work for a plain object with a stack, as from a worker or an RPC,
+ * which has no `toString` of its own.
+ */
 const headOf = (error: object): string => {
   const [name, message] = [fieldOf(error, "name"), fieldOf(error, "message")]
   const parts = [name ?? "Error", message ?? ""].map((part) => (isObject(part) ? written(part, 0) : textOf(part)))
@@ -121,7 +149,7 @@ const written = (value: unknown, depth: number): string =>
     if (Array.isArray(value)) {
       return `[${Array.from(value.slice(0, fieldsMax), (item) => written(item, depth + 1)).join(", ")}]`
     }
-    // A class can have these as getters, as Response has.
+    // Look for these fields explicitly, because a class such as Response defines them as inherited getters.
     const inherited = ["message", "code", "status", "statusText"].filter((name) => fieldOf(value, name) !== undefined)
     return writtenFields(value, [...new Set([...inherited, ...namesOf(value)])], depth)
   })
@@ -136,7 +164,7 @@ const writtenFields = (object: object, names: ReadonlyArray<string>, depth: numb
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
-/** `instanceof` alone would miss the errors of another realm. */
+/** Any object with a stack counts as an error, because `instanceof` alone would miss the errors of another realm. */
 const isError = (value: unknown): value is Error =>
   isObject(value) && (typeof fieldOf(value, "stack") === "string" || orElse(false, () => value instanceof Error))
 
@@ -145,7 +173,10 @@ const fieldOf = (object: object, name: string): unknown => orElse(undefined, () 
 const namesOf = (object: object): Array<string> =>
   orElse([], () => (ArrayBuffer.isView(object) || Array.isArray(object) ? [] : Object.keys(object).slice(0, fieldsMax)))
 
-/** A getter or a proxy can throw. That must not hide the rest of the error, or keep its message from becoming a dead letter. */
+/**
+ * Returns `fallback` if `read` throws. A throwing getter or proxy must not hide the rest of the error, or prevent the
+ * message from becoming a dead letter.
+ */
 const orElse = <A>(fallback: A, read: () => A): A => {
   try {
     return read()
@@ -154,7 +185,10 @@ const orElse = <A>(fallback: A, read: () => A): A => {
   }
 }
 
-/** Every stored text passes here, so it also hides the passwords of URLs. Half of a surrogate pair could not be stored. */
+/**
+ * Truncates a text. Every stored text passes through here, so this function also hides the passwords in URLs. It
+ * repairs a split surrogate pair, which could not be stored.
+ */
 const cut = (text: string, lengthMax: number): string =>
   text
     .slice(0, lengthMax + passwordLengthMax)

@@ -1,7 +1,8 @@
 /**
- * Messages that wait for a date. Their keys have the database's time, which is the date plus the clock offset. The offset shrinks if a
- * clock that was behind is corrected, if a stop is longer than the offset, and in a restore. Such a message would then be late, so it
- * has a row with its date, by which consumers move it. A database without a clock offset writes no such rows.
+ * Keeps messages that wait for a date on time. A message's key holds the database's time, which is the date plus the
+ * database's offset from the system clock. That offset shrinks if a clock that was behind is corrected, if a downtime
+ * is longer than the offset, and in a restore. The message would then be late. So it gets a row with its original date,
+ * which consumers use to move it. A database without a clock offset writes no such rows.
  */
 
 import { type GivenDate, isTaken, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
@@ -20,11 +21,14 @@ export interface Due {
   readonly atMs: number | undefined
 }
 
-/** A clock offset that has grown changes nothing, because deadlines keep their remaining time when the clock is set back. */
+/**
+ * Returns the database time at which a date is due. If the clock offset has grown since the date was given, the
+ * original offset is used, because deadlines keep their remaining time when the clock is set back.
+ */
 export const timeOfDate = (date: GivenDate | undefined, clockOffsetMs = Number.POSITIVE_INFINITY): number =>
   date === undefined ? 0 : date.atMs + Math.min(date.leadMs, clockOffsetMs)
 
-/** Call it for a message that was written under `key`. */
+/** Stores the date row for a message that was written under `key`, if the database has a clock offset. */
 export const noteDate = async (rows: QueueRows, key: QueueKey, date: GivenDate): Promise<void> => {
   if (date.leadMs > 0) await rows.dates.put(queueKeys.givenDate(key[1], serialOf(key)), date)
 }
@@ -47,7 +51,10 @@ const follow = async (
   await noteDate(rows, after, date)
 }
 
-/** Moves messages to their dates, and deletes the rows of those that are due. With "due" it reads only the latter. */
+/**
+ * Moves messages whose due time no longer matches their date, and deletes the date rows of messages that are due. With
+ * "due", it reads only the rows of messages that are due.
+ */
 export const followDates = async (
   host: QueueHost,
   messages: Messages,
@@ -55,7 +62,7 @@ export const followDates = async (
   signal: AbortSignal
 ): Promise<void> => {
   const keyAt = (ms: number): QueueKey => queueKeys.givenDate(ms, [0n, 0])
-  // The values of the rows that are read here are dates; see `QueueRows`.
+  // The cast is safe, because the rows in the scanned range hold dates; see `QueueRows`.
   const table: unknown = messages
   const dates = table as Collection<QueueKey, GivenDate, GivenDate, never>
   for (let from: QueueKey | undefined = keyAt(1); from !== undefined && !signal.aborted; ) {

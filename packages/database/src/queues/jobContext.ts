@@ -1,20 +1,23 @@
 /**
- * Lets a call find the job whose function has made it, for two purposes:
+ * Lets a call find the job whose handler has made it. This has two purposes:
  *
- * - A job that is given up must not keep the locks of its transaction, or its next attempt and other jobs would wait for them until
- *   their own time is over.
- * - A job may send a message with its own id, which is a duplicate if any other code sends it.
+ * - The transactions of a job that has timed out are aborted. Otherwise they would keep their locks, and the next
+ *   attempt and other jobs would wait for those locks until they time out too.
+ * - A job may send a message with its own id, although the same send from any other code would be a duplicate.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { Serial } from "@reefkv/format/internal"
 
 export interface CallingJob {
   readonly serial: Serial
-  /** Aborted by the time limit of the job. */
+  /** Aborted when the job times out. */
   readonly timedOut: AbortSignal | undefined
 }
 
-/** Created by the first job with a time limit or an id, because before version 24 it makes all promises of Node slower. */
+/**
+ * Holds the current job. It is created only for the first job with a timeout or an id, because before Node 24 an
+ * AsyncLocalStorage slows down all promises.
+ */
 let context: AsyncLocalStorage<CallingJob | undefined> | undefined
 
 export const runAsJob = <A>(job: CallingJob, body: () => A): A => {
@@ -22,7 +25,10 @@ export const runAsJob = <A>(job: CallingJob, body: () => A): A => {
   return context.run(job, body)
 }
 
-/** A transaction that has waited in the write queue or for a lock can go on in the context of the call that it has waited for. */
+/**
+ * Binds a transaction's body to the calling job. Otherwise a transaction that has waited in the write queue or for a
+ * lock could continue in the async context of the call that it has waited for.
+ */
 export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
   if (typeof body !== "function") return body
   const job = context?.getStore()
@@ -31,7 +37,10 @@ export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
 
 export const callingJobSerial = (): Serial | undefined => context?.getStore()?.serial
 
-/** Undefined after the time limit, so that the function can still clean up in a transaction. */
+/**
+ * Returns the timeout signal of the calling job. Returns undefined once the job has timed out, so that its handler can
+ * still clean up in a transaction.
+ */
 export const callingJobSignal = (): AbortSignal | undefined => {
   const signal = context?.getStore()?.timedOut
   return signal?.aborted === false ? signal : undefined

@@ -13,10 +13,13 @@ export interface LaneOptions {
   readonly group?: string
 }
 
-/** It must fit into the room that `storedValue` leaves, beside the longest id and error. */
+/**
+ * The longest group name. It must fit into the space that `messageLimits` reserves, together with the longest id and
+ * error.
+ */
 const groupBytesMax = 256
 
-/** Checks the options, and returns what a message stores of them. */
+/** Validates the options, and returns the fields that a message stores for them. */
 export const laneFields = (
   where: string,
   { group, priority = 0 }: LaneOptions

@@ -1,6 +1,7 @@
 /**
- * The form in which messages are sent, for migrations that have a way back. Each message carries its own version, so senders of any
- * version are welcome, and the shape only says which one the newer of them use.
+ * Chooses the schema version in which messages are sent, if the queue has reversible migrations. Each message carries
+ * its own version, so senders of all versions can share a queue. The queue's stored shape only tells newer senders
+ * which version to use.
  */
 import { decodeValue, type Row } from "@reefkv/format"
 import { writeRow } from "../collections/rows/writeRow.ts"
@@ -20,11 +21,14 @@ interface VersionedQueue extends Versioned {
 
 interface MessageForm {
   readonly value: unknown
-  /** Absent if it is 0. */
+  /** The schema version of the value. Absent if it is 0. */
   readonly version?: number
 }
 
-/** What to store for an output of the queue's schema. Throws CollectionError if the old form cannot hold it. */
+/**
+ * Converts an output of the queue's schema to the version in which messages are sent. Throws CollectionError if that
+ * version cannot hold the value.
+ */
 export const messageForm = async (shapes: Shapes, queue: VersionedQueue, output: unknown): Promise<MessageForm> => {
   const { length: newest } = queue.migrations
   const oldest = oldestVersionOf(queue.migrations)
@@ -41,7 +45,10 @@ const formOf = async (queue: VersionedQueue, output: unknown, version: number): 
 export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<void> =>
   sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
 
-/** Also rewrites the stored messages, dead letters and schedules. Its other rows have no version. */
+/**
+ * Makes senders use the version `target`, and rewrites the stored messages, dead letters and schedules to that version.
+ * The queue's other rows have no version.
+ */
 export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
   const { messages, name: collection } = queue
   const rewritten = async (row: Row): Promise<Uint8Array | undefined> => {
@@ -50,7 +57,7 @@ export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, tar
     const output = await upgraded(queue, message.value, version, () => ({ collection }))
     return encoded({ ...message, ...(await formOf(queue, output, target)) }, { collection }, messages.limits)
   }
-  // A trial, so that a message which the old form cannot hold is refused before anything has changed.
+  // Do a dry run first, so that a message which the old form cannot hold is refused before anything has changed.
   await forEachRow(work.store, collection, work.signal, (_, __, row) => rewritten(row))
   await sendAs(work, queue, (version) => Math.min(version, target))
   await forEachRow(work.store, collection, work.signal, async (txn, packed, row) => {

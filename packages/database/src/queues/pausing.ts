@@ -35,13 +35,13 @@ export interface HeldGroup {
   readonly group: string
   /** The id of the blocking message. */
   readonly id: string
-  /** The number of its attempts that have ended. */
+  /** The number of the blocking message's attempts that have ended. */
   readonly attempts: number
-  /** Why its last attempt has failed. Absent if it was postponed. */
+  /** Why the blocking message's last attempt has failed. Absent if the message was postponed. */
   readonly error?: string
-  /** Whether its job has called `postpone`. */
+  /** Whether the blocking message's job has called `postpone`. */
   readonly isPostponed: boolean
-  /** When it runs again. If it is due already, this is the time of the status. */
+  /** When the blocking message runs again. If it is already due, this is the time at which the status was read. */
   readonly dueAt: Date
 }
 
@@ -49,9 +49,15 @@ export interface QueueStatus extends QueueCounts {
   readonly paused: boolean
   /** How long the oldest waiting message has been due, in milliseconds. It is 0 if no message waits. */
   readonly oldestWaitingMs: number
-  /** The handlers that block their groups after their timeout or the stop of their consumer. Absent if there are none. */
+  /**
+   * The handlers that are still running after their timeout or after the stop of their consumer, and so block their
+   * groups. Absent if there are none.
+   */
   readonly hung?: ReadonlyArray<HungHandler>
-  /** The other handlers that have held a slot of their group for a minute. Absent if there are none. */
+  /**
+   * The handlers that are not in `hung`, but have held a slot of their group for at least a minute. Absent if there are
+   * none.
+   */
   readonly longRunning?: ReadonlyArray<HungHandler>
   /** How many of the `delayed` messages wait for a retry after a failed attempt. Absent if there are none. */
   readonly retrying?: number
@@ -64,8 +70,8 @@ export interface QueueStatus extends QueueCounts {
   /** The number of all held groups. Absent if there are none. */
   readonly heldGroupCount?: number
   /**
-   * Names the counts that may be too low, even if they are absent. A status reads at most 10,000 delayed messages, 1,000
-   * waiting ones and 1,000 blocking ones, and fewer if they are large. Absent if all counts are exact.
+   * Names the counts that may be too low, or wrongly absent. A status reads at most 10,000 delayed messages, 1,000
+   * waiting messages and 1,000 blocking messages, and fewer if they are large. Absent if all counts are exact.
    */
   readonly lowerBounds?: ReadonlyArray<"retrying" | "retriesDue" | "heldGroupCount">
 }
@@ -73,8 +79,8 @@ export interface QueueStatus extends QueueCounts {
 /** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
 export interface Pausing {
   /**
-   * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules go on. Returns false if the
-   * queue was already paused.
+   * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules continue to work. Returns
+   * false if the queue was already paused.
    */
   pause(): Promise<boolean>
   /** Ends a pause. Returns false if the queue was not paused. */
@@ -83,14 +89,17 @@ export interface Pausing {
   status(): Promise<QueueStatus>
 }
 
-/** No message or schedule has this name, so only `pause` and `resume` wait for each other. */
+/**
+ * The name under which `pause` and `resume` are ordered. No message or schedule has the empty name, so these calls wait
+ * only for each other.
+ */
 const orderKeyOfPause = ""
 
 export const makePausing = ({ snapshot, store, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
   const setPaused = (paused: boolean): Promise<boolean> =>
     inOrder(orderKeyOfPause, () =>
       write(async (tx) => {
-        // The key decides the type of a row's value, which the type of a table cannot say.
+        // The cast is needed because a row's key determines the type of its value, which a table's type cannot express.
         const table: unknown = tx.in(messages)
         const rows = table as Table<QueueKey, Pause, Pause, never>
         const key = queueKeys.paused()

@@ -56,7 +56,10 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
   readonly groupOrder?: "commit" | "none"
 }
 
-/** A symbol, so that it is not among the fields of a definition. Another copy of the package may have defined the queue. */
+/**
+ * Marks the collection that stores a queue's rows. It is a symbol so that it does not appear among a definition's
+ * fields, and a global symbol because another copy of the package may have defined the queue.
+ */
 const queueRows: unique symbol = Symbol.for("reefkv/queueRows")
 
 /** Defines a queue. A queue and a collection cannot have the same name. */
@@ -71,10 +74,11 @@ export const queue = <Schema extends StandardSchemaV1>(
   if (groupOrder !== "commit" && groupOrder !== "none") {
     throw errorIn(`queue ${shown(name)}`, `groupOrder must be "commit" or "none", got ${shown(groupOrder)}`)
   }
-  // Checks the name and the schema.
+  // `collection` validates the name, the schema and the migrations.
   const { migrations, schema } = collection(name, { ...ofValue, key: [String] })
   const messages = collection(name, { key: [String, Number, BigInt, Number], value: unchecked<Message>() })
-  // The value was checked when it was sent. A message that could not be written again would stop its queue.
+  // The rows have no depth limit, because the value was checked when it was sent. A message that could not be written
+  // again would block its queue.
   return {
     name,
     schema,
@@ -88,10 +92,10 @@ export const queue = <Schema extends StandardSchemaV1>(
   }
 }
 
-/** Tells the rows of a queue from a collection of the program. */
+/** Returns whether a collection stores the rows of a queue, and is not a collection of the program. */
 export const isQueueRows = (definition: object): boolean => queueRows in definition
 
-/** Tells queues from collections, for `in`. */
+/** Returns whether the argument of `in` is a queue or a collection. Throws if it is neither. */
 export const isQueue = (definition: unknown): definition is Queue<unknown, unknown> => {
   if (typeof definition === "object" && definition !== null) {
     if ("messages" in definition) return true
@@ -112,11 +116,11 @@ export type Transact = <A>(
   options?: { attempts?: number; timeoutMs?: number; signal?: AbortSignal }
 ) => Promise<A>
 
-/** Leaves room for an id, the lease, and the error of a failed attempt. */
+/** The limits of a message's value. They leave space for an id, the lease, and the error of a failed attempt. */
 export const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
 const nameBytesMax = 512
 
-/** Call it when `tx` has written the value for which `storedValue` has found these fields. */
+/** Reports the fields that `storedValue` has dropped. Must be called after `tx` has written the value. */
 export const noteDroppedIn = (
   tx: QueueTransaction,
   queue: Queue<unknown, unknown>,
@@ -131,13 +135,19 @@ export const innerTransaction = (tx: QueueTransaction, queue: Queue<unknown, unk
   return access.reader()
 }
 
-/** Undefined if the program has wrapped the table of its transaction. */
+/**
+ * Returns the call order of the transaction to which a table belongs. Returns undefined if the program has wrapped the
+ * table.
+ */
 export const callsOf = (table: object): CallOrder | undefined => {
   const source: CopySource | undefined = Reflect.get(table, copySource)?.()
   return source?.access.calls
 }
 
-/** Checks a value of the program, and returns what a message or a schedule stores of it. Adds to `dropped` what it loses. */
+/**
+ * Validates a value of the program, and returns the form that a message or a schedule stores. Fields that are lost on
+ * the way are added to `dropped`.
+ */
 export const storedValue = async (
   { shapes, write }: { readonly shapes: Shapes; readonly write: Transact },
   queue: Queue<unknown, unknown>,
@@ -152,11 +162,11 @@ export const storedValue = async (
     ? validated(queue.schema, given, details, copy, wait)
     : sentValue(queue.schema, given, details, copy, wait, (found) => dropped.push(...found)))
   const form = await messageForm(shapes, queue, value)
-  // An older form is a new value, which can be larger.
+  // Check the limits again for an older form, because it is a different value, and can be larger.
   return form.value === value ? form : { ...form, value: copy(form.value) }
 }
 
-/** What a consumer gets: a copy, with migrations and defaults. */
+/** Returns the value that a handler gets: a copy of the stored value, with migrations and defaults applied. */
 export const readMessage = async <Output>(
   queue: Queue<unknown, Output>,
   message: Pick<Message, "value" | "version">
@@ -166,7 +176,7 @@ export const readMessage = async <Output>(
   return needsBase(schema, value) ? { value, origin: { schema, stored: attachBases({ schema }, value) } } : { value }
 }
 
-/** The same for lists, which must also show a value that cannot be migrated. It is returned as it was sent. */
+/** Like `readMessage`, but for listing messages. A value that cannot be migrated is returned as it was sent. */
 export const listedValue = <Output>(
   queue: Queue<unknown, Output>,
   message: Pick<Message, "value" | "version">

@@ -1,4 +1,7 @@
-/** Runs the searches that programs share with `ctl` and the dashboard. */
+/**
+ * Executes a `ReadPlan` on a snapshot. A plan describes a search of a queue without doing I/O, so that programs can
+ * share it with `ctl` and the dashboard.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { ReadPlan } from "@reefkv/format/internal/browse"
 

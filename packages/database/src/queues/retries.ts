@@ -16,27 +16,30 @@ export interface RetryOptions {
    */
   readonly backoff?: (attempt: number, error: unknown) => Duration
   /**
-   * Shortens each delay by a random share of up to this size, from 0 to 1. So messages that have failed together are not
-   * retried together. Default 0.
+   * Shortens each delay by a random fraction of at most this value, from 0 to 1, so that messages which have failed
+   * together are not retried together. Default 0.
    */
   readonly jitter?: number
 }
 
 export interface FailedAttempt {
-  /** As in `job.attempt`. */
+  /** The number of the failed attempt, as in `job.attempt`. */
   readonly attempt: number
   /** How many earlier attempts count towards a dead letter. */
   readonly countedBefore: number
   readonly error: unknown
 }
 
-/** Returns milliseconds, and never throws. `report` gets the failure of the program's `backoff`. */
+/**
+ * Returns the delay before the next attempt in milliseconds, and never throws. An error of the program's `backoff` is
+ * passed to `report`.
+ */
 export type RetryDelay = (failed: FailedAttempt, report: (error: unknown) => void) => number
 
-/** Doubling ends here. Older packages never wait longer. */
+/** The limit of the exponential backoff. Older releases never wait longer than this. */
 export const retryMsMax = 3_600_000
 
-/** Checks the options. */
+/** Validates the retry options, and returns the function that computes the delays. */
 export const retryDelayOf = (queue: string, { backoff, jitter = 0, retry }: RetryOptions): RetryDelay => {
   const retryMs = millisOf(`${queue}: retry`, retry ?? "1s")
   if (backoff !== undefined && typeof backoff !== "function") {
@@ -68,7 +71,7 @@ const backoffMs = (
     throw Object.assign(errorIn(queue, `backoff threw ${errorText(cause)}`), { cause })
   }
   if (result instanceof Promise) {
-    // The next line reports the mistake. A rejection must not end the process as well.
+    // Handle a possible rejection, so that it does not end the process. The next line reports the mistake.
     result.catch(() => {})
     throw errorIn(queue, 'backoff must return a duration like "30s", not a promise')
   }

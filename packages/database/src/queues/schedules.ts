@@ -1,7 +1,7 @@
 /**
- * Jobs that repeat. A schedule stores its first occurrence that was not sent. The transaction that sends it also advances the schedule, so
- * of all processes that try, one commits. timers.ts starts these transactions. Occurrences are dates, so a schedule follows the
- * system clock of the database, also backwards.
+ * Repeating jobs. A schedule stores its first unsent occurrence. The transaction that sends the occurrence also
+ * advances the schedule, so if several processes try, only one commits. timers.ts starts these transactions.
+ * Occurrences are dates, so a schedule follows the database's system clock, even when that clock is set back.
  */
 
 import { checkOptions } from "@reefkv/client/internal"
@@ -62,14 +62,20 @@ export interface ScheduleHost extends QueueHost {
   readonly nextNumber: () => number
 }
 
-/** Each downtime and each step of the clock can begin a run. */
+/**
+ * The most runs that a schedule remembers. A run is an unbroken period whose occurrences were sent, and are not sent
+ * again if the clock is set back. Each downtime and each jump of the clock can begin a new run.
+ */
 const runsMax = 8
-/** A schedule is silent while the clock passes a run again, so only the end of a run is kept. Unix cron has the same limit. */
+/**
+ * Only the last three hours of a run are remembered, because a schedule sends nothing while the clock passes through a
+ * run again. Unix cron has the same limit.
+ */
 const runMsMax = 3 * 3_600_000
 
 type Runs = NonNullable<Schedule["runs"]>
 
-/** Adds the run from `firstMs` to `lastMs`. It continues one that ends at `beforeMs`. */
+/** Adds the run from `firstMs` to `lastMs`, and merges it with an existing run that ends at `beforeMs`. */
 const withRun = (runs: Runs, beforeMs: number, firstMs: number, lastMs: number): Runs => {
   const continued = runs.filter(([, endMs]) => endMs === beforeMs)
   const fromMs = Math.max(lastMs - runMsMax, Math.min(firstMs, ...continued.map(([startMs]) => startMs)))
@@ -87,7 +93,7 @@ const nextRuns = (nextAfter: NextAfter, nowMs: number): string => {
   return `The next runs are at ${times.join(", ")}`
 }
 
-/** `onRepeat` is called when a schedule was stored. */
+/** Creates the schedule methods of a queue. `onRepeat` is called after a schedule has been stored. */
 export const makeSchedules = <Input, Output>(
   host: ScheduleHost,
   queue: Queue<Input, Output>,
@@ -105,7 +111,7 @@ export const makeSchedules = <Input, Output>(
     const lane = laneFields(where, options)
     const dropped: Array<DroppedField> = []
     const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value, dropped)
-    // The call reports the rejection when the calls before it have ended.
+    // Mark a rejection as handled for now. It is reported below, once the earlier calls have ended.
     storing.catch(() => {})
     await inOrder(name, async () => {
       const stored = await storing
@@ -114,7 +120,7 @@ export const makeSchedules = <Input, Output>(
         const rows = new QueueRows(tx, queue.messages)
         let before = await rows.schedules.get(...queueKeys.schedule(name))
         const isSameTime = before?.cron === cron && before.timeZone === timeZone
-        // What is due by the old expression is not lost.
+        // Send the occurrences that are due by the old expression first, so that they are not lost.
         if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
         const dateMs = (await rows.nowMs()) - (await clockOffsetOf(host.store))
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(dateMs)
@@ -122,7 +128,8 @@ export const makeSchedules = <Input, Output>(
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
         const ofClock = isSameTime && before?.runs && { runs: before.runs }
         const schedule = { ...stored, ...lane, ...ofOverlap, ...ofClock, cron, timeZone, nextMs, serial }
-        // Programs repeat their schedules at each start, which must not cause an expensive write.
+        // On a standby, skip the write if nothing has changed. Programs call `repeat` at each start, and a write on a
+        // standby is expensive.
         if (!host.mayBeStale() || !isEqual(before, schedule)) await replace(rows, name, before, schedule)
         noteDroppedIn(tx, queue, dropped)
         return dateMs
@@ -192,7 +199,8 @@ export const sendDue = async (
   let { last } = schedule
   for (const atMs of await withoutOverlap(rows, schedule, unsent)) {
     last = [sent, nextNumber()]
-    // Each has a locator, because a later `repeat` can turn `overlap` on while it runs.
+    // `add` gives each message a locator, which is needed because a later `repeat` can set `overlap` to "skip" while
+    // the job runs.
     await rows.add(queueKeys.waiting(nowMs, last), { ...message, occurrence: { name, atMs } })
   }
   const [firstMs = nextMs, secondMs = nextMs] = due

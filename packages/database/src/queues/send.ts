@@ -1,4 +1,4 @@
-/** Sends messages and cancels them, in a transaction of the program or in one of their own. */
+/** Sends and cancels messages, either in a transaction of the program or in a separate transaction. */
 
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
@@ -44,7 +44,10 @@ export interface SendOptions extends LaneOptions {
   readonly id?: string
   /** How long the `id` stays blocked after the message is done. */
   readonly keepId?: Duration
-  /** Treats all of the value as new input, even the parts that equal those of the message that the caller handles. */
+  /**
+   * Treats the whole value as new input for the schema. By default, a handler's `send` does not transform the parts
+   * again that equal the message that is being handled.
+   */
   readonly fresh?: boolean
 }
 
@@ -61,7 +64,9 @@ export interface QueueSender<Input> {
 export interface QueueWriter<Input> extends QueueSender<Input> {
   /**
    * Deletes a waiting or delayed message. Returns false if the message is running, done, dead or unknown. A running job
-   * is not interrupted. For a generated id whose message has begun its first attempt or is done, it reads the keys of
+   * is not interrupted.
+   *
+   * If the id was generated, and its message has begun its first attempt or is done, the call has to scan the keys of
    * the waiting messages.
    */
   cancel(id: string): Promise<boolean>
@@ -75,11 +80,13 @@ export interface SenderHost {
   readonly shapes: Shapes
   readonly write: Transact
   readonly inOrder: InOrder
-  /** Only a transaction has it. */
+  /** The call order of the program's transaction. Undefined outside a transaction. */
   readonly calls?: CallOrder
-  /** Gives the messages of one transaction their order. It counts from `firstNumber`. */
+  /**
+   * Returns the next message number, which orders the messages of one transaction. The numbers start at `firstNumber`.
+   */
   readonly nextNumber: () => number
-  /** See `TakerOptions`. */
+  /** The messages that running jobs of this database hold; see `TakerOptions`. */
   readonly processed: ReadonlySet<string>
 }
 
@@ -100,14 +107,14 @@ export const makeWriter = <Input, Output>(
     const dropped: Array<DroppedField> = []
     const check = () => storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
     const storing = calls === undefined || isUnchecked(queue.schema) ? check() : calls.asMessageCheck(check)
-    // The call reports the rejection when the calls before it have ended.
+    // Mark a rejection as handled for now. It is reported below, once the earlier calls have ended.
     storing.catch(() => {})
     const send = (message: Message) =>
       write(async (tx) => {
         const serial: Serial = [await tx.timestamp(), number]
         const sentMs = queueMsOf(serial[0])
         const date = atMs === undefined ? undefined : { atMs, leadMs: await clockOffsetOf(store) }
-        // Consumers do not look far into the past.
+        // A date in the past becomes the current time, because consumers do not scan far into the past.
         const key = queueKeys.waiting(queueMsAfter(serial[0], delayMs, timeOfDate(date)), serial)
         if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
@@ -118,7 +125,8 @@ export const makeWriter = <Input, Output>(
         const passed = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
         if (id !== undefined && passed === undefined && (await rows.isInUse(id))) {
           const holder = await rows.holderOfId(id)
-          // A job goes on after `done`, and after the end of its lease.
+          // Also check `processed`, because a handler can still be running after `done`, and after the end of its
+          // lease.
           if (holder !== undefined && (holder.isRunning || processed.has(generatedId(holder.serial)))) {
             const event = { type: "send-dropped", queue: queue.name, id } as const
             sendAfterCommit(innerTransaction(tx, queue), JSON.stringify(event), event)
@@ -155,7 +163,9 @@ export const makeWriter = <Input, Output>(
   }
 })
 
-/** Several messages have an id if a job has sent it again, and has not ended yet. */
+/**
+ * Returns the messages that have this id. There can be several if a job has sent its id again and has not ended yet.
+ */
 export const findById = async (rows: QueueRows, id: string): Promise<Array<Stored>> => {
   const claim = await rows.claims.get(...queueKeys.id(id))
   const named = claim === undefined ? [] : [claim.serial, ...(claim.earlier ?? [])]
@@ -168,14 +178,16 @@ export const findById = async (rows: QueueRows, id: string): Promise<Array<Store
 }
 
 /**
- * A first lease has no locator, because that would cost each message two more writes. Nor has what an older package has delayed or moved.
- * So a message that is not under its first key is searched, by keys alone.
+ * Finds a message by its generated id. A message that is not under its original key may have no locator, and is then
+ * searched for by a scan of keys. The first lease writes no locator, because that would cost two more writes per
+ * message. Older releases write none when they delay or move a message.
  */
 const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | undefined> => {
   const found = await rows.find(serial)
   if (found !== undefined || (await rows.messages.get(...queueKeys.dead(serial))) !== undefined) return found
   const isOfOlderSender = serial[1] < firstNumber
-  // Beyond the longest wait for a retry, a message without a locator can only be running.
+  // Stop the scan at the longest retry delay, because a message without a locator that is due even later can only be
+  // running.
   const lastMs = isOfOlderSender ? Number.POSITIVE_INFINITY : (await rows.nowMs()) + retryMsMax + 1
   let from: QueueKey | undefined = queueKeys.waiting(queueMsOf(serial[0]), serial)
   while (from !== undefined) {
@@ -190,10 +202,10 @@ const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | 
   return undefined
 }
 
-/** `instanceof` would refuse the dates of a test runner's sandbox. */
+/** Returns whether the value is a Date. `instanceof` would refuse the dates from a test runner's sandbox. */
 export const isDate = (value: unknown): value is Date => Object.prototype.toString.call(value) === "[object Date]"
 
-/** Checks a delay or a date. */
+/** Validates a delay or a date, and converts it to a `Due`. */
 export const dueTimeOf = (option: string, until: Duration | Date): Due => {
   const atMs = isDate(until) ? Number(until) : undefined
   if (Number.isNaN(atMs)) throw errorIn(option, "got an invalid Date")
