@@ -1,4 +1,4 @@
-/** Blocks of a backup: parts of a range as bytes that are written to a file as they are. Each comes from one region. */
+/** Reads the blocks of a backup. A block is a part of a range from one region, already encoded for the backup file. */
 import { backuppb, EMPTY, type KeyCodec, type kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
@@ -14,18 +14,21 @@ export interface Block {
   /** Keys and values, as `decodeItems` reads them. */
   readonly items: Uint8Array
   readonly count: number
-  /** The items are what has changed since the earlier backup, with deleted keys. */
+  /** True if the items are only the changes since the earlier backup, including deleted keys. */
   readonly hasChangesOnly: boolean
-  /** For the next backup. */
+  /** The region's position when the block was read, which the next incremental backup sends back. */
   readonly mark: backuppb.RegionMark | undefined
-  /** What is left of the range. */
+  /** The part of the range that remains to be read after this block. */
   readonly rest: Range | undefined
 }
 
-/** An earlier backup of the whole range. */
+/** Identifies an earlier backup of the whole range, on which an incremental backup builds. */
 export interface BlockSince {
   readonly mark: backuppb.RegionMark
-  /** 0n for raw keys, and if the stores may have deleted versions since. */
+  /**
+   * The timestamp of the earlier backup. It is 0n for raw keys, and if the stores may have garbage-collected versions
+   * since then.
+   */
   readonly timestamp: bigint
 }
 
@@ -33,7 +36,7 @@ export interface BlockReply extends RegionReply {
   readonly value: backuppb.ReadBlockResponse
 }
 
-/** Refuses to read a block from TiKV's stores. A backup scans them instead. */
+/** Runs `read` if the stores support backup blocks, and fails on TiKV. A backup of TiKV uses scans instead. */
 export const ifServed = <A>(routing: Routing, read: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
   Effect.flatMap(
     learnAbility(routing, "backupBlocks", routing.runner.nowMs() + routing.settings.timeoutMs),
@@ -45,7 +48,9 @@ export const ifServed = <A>(routing: Routing, read: Effect.Effect<A, KvError>): 
           )
   )
 
-/** `contextOf` adds what the read needs to the context of requests to the region. */
+/**
+ * Builds the ReadBlock command. `contextOf` returns the request's context for a region, and can add read options to it.
+ */
 export const blockCommand = (
   codec: KeyCodec,
   range: Range,

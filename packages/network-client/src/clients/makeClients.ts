@@ -1,9 +1,9 @@
 /**
- * The raw and the transactional client, over the same connections.
+ * Creates the raw client and the transactional client, which share their connections.
  *
- * With API versions dual and V2 each has keys of its own. With V1 both would write into the same regions in different forms: a raw scan
- * would return the records of transactions, and a raw range delete would destroy them. So the first use decides which of the two
- * can be used.
+ * With the API versions dual and V2, raw keys and transactional keys are separate. With V1 both clients would write
+ * into the same regions in different formats: a raw scan would return the records of transactions, and a raw range
+ * delete would destroy them. So with V1, whichever client is used first disables the other.
  */
 
 import { Context, Effect, type Scope } from "effect"
@@ -33,7 +33,10 @@ export interface ClientsParts extends KeyForm, Omit<RoutingParts, "codec" | "ref
   readonly tikvHistoryMs?: number | undefined
 }
 
-/** With V2, TiKV still serves transactions of V1 on the keys of TiDB, which begin with `m` or `t`. */
+/**
+ * Returns true for a key of TiDB, which begins with `m` or `t`. A TiKV with API V2 still serves V1 transactions on
+ * those keys.
+ */
 const isOfTidb = ({ key }: { readonly key: Uint8Array }): boolean => key[0] === 0x6d || key[0] === 0x74
 
 /** Closing the scope fails all open calls and then closes the connections to the stores. */
@@ -43,7 +46,7 @@ export const makeClients = Effect.fnUntraced(function* (
   let usedRaw = false
   let usedTxn = false
   let usedWatch = false
-  /** A transaction began after a raw call, when the version was not known yet. */
+  /** True if a transaction began after a raw call, before the API version was known. */
   let mixedEarly = false
   const { search } = parts
   const sharesRegions = (): boolean =>
@@ -80,7 +83,7 @@ export const makeClients = Effect.fnUntraced(function* (
     ),
     parts.tikvHistoryMs,
     () => {
-      // With API version V1, a watch after a raw call is refused.
+      // Do not count a watch that follows a raw call, because with API version V1 it is refused.
       usedWatch ||= !usedRaw
     }
   )
@@ -92,7 +95,8 @@ export const makeClients = Effect.fnUntraced(function* (
     const deadlineMs = routing.runner.nowMs() + routing.settings.timeoutMs
     return run(hasRestoreMark(parts.pd, keyspaceId, deadlineMs), routing.runOptions)
   })
-  // Only a success counts: a store that does not serve transactions has refused them.
+  // Count only a successful transaction as use, because a store without transactions refuses them, and raw calls must
+  // still work.
   const onCommitted = (): void => {
     usedTxn = sharesRegions() && !usedRaw
   }

@@ -46,21 +46,24 @@ import type { TxnClientService } from "../txn/TxnClient.ts"
 import { TxnParts } from "../txn/TxnParts.ts"
 import { makeWatch } from "../watch/makeWatch.ts"
 
-/** An attempt whose body has ended, and the part of its commit that is done. */
+/** An attempt whose body has ended. `begun` is the prewrite that it has already sent, if any. */
 interface Attempt<A, E> {
   readonly open: OpenTransaction
   readonly exit: Exit.Exit<A, E>
   readonly begun: Begun | undefined
 }
 
-/** True if the body itself has decided to fail. An interruption or a failed request does not follow from what it has read. */
+/**
+ * Returns true if the body failed with an error of its own, which may be based on what it read. An interruption or a
+ * failed request does not count.
+ */
 const isOwnFailure = (exit: Exit.Exit<unknown, unknown>): boolean => {
   if (Exit.isSuccess(exit) || Cause.hasInterrupts(exit.cause)) return false
   const error = Cause.squash(exit.cause)
   return !((error instanceof Thrown ? error.error : error) instanceof KvError)
 }
 
-/** The routing must be for transactional keys. */
+/** Creates the transactional client. `routing` must be configured for transactional keys. */
 export const makeTxnClient = Effect.fnUntraced(function* (
   routing: Routing,
   tikvHistoryMs?: number,
@@ -70,7 +73,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const finish = yield* makeSecondPhases()
   const random = yield* Random.Random
   const parts = new TxnParts(routing, random, finish, tikvHistoryMs)
-  // This finalizer runs before the one above, which then waits for the removal of the locks.
+  // This finalizer runs before that of `makeSecondPhases`, which then waits until the locks of the abandoned
+  // transactions are removed.
   yield* Effect.addFinalizer(() => Effect.sync(() => parts.bodies.close()))
   yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
@@ -79,7 +83,10 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const checkGiven = makeCheckGiven(routing, history)
   const watch = yield* makeWatch(parts, clearLocks, history, onWatch)
   let collecting: TxnParts | undefined
-  /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
+  /**
+   * Returns the client parts for garbage collection. Keyspaces without their own safe points share the cluster's, so
+   * old transactions must then be ended in all keyspaces.
+   */
   const partsForGarbage = (hasOwnSafePoints: boolean): TxnParts => {
     if (hasOwnSafePoints || routing.codec.api !== "V2") return parts
     collecting ??= new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, finish)
@@ -87,7 +94,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   }
   const collect = yield* makeCollector(parts, partsForGarbage, tikvHistoryMs)
 
-  /** As Commit, and without a fiber if nothing is in the way. */
+  /** Commits a transaction. It tries the fast path without a fiber first, and falls back to `commit`. */
   const end = (open: OpenTransaction): Effect.Effect<KvError | undefined, KvError> =>
     Effect.callback((resume) =>
       commitAtOnce(
@@ -103,7 +110,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     restore: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>,
     runBody: (open: OpenTransaction) => Effect.Effect<A, E, R>,
     call: Call,
-    /** An attempt whose body has ended. */
+    /** The first attempt, if the caller has already run its body. */
     ended?: Attempt<A, E>
   ): Effect.fn.Return<A, E | KvError, R> {
     const { attemptsMax, contention, nesting, time } = call
@@ -165,7 +172,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       timeoutOf(options, settings.timeoutMs),
       routing.hasDefaultTimeout && options?.timeoutMs === undefined
     ),
-    // The same key in another client can belong to another store.
+    // An outer transaction of another client is ignored, because the same key there may belong to another database.
     nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
     contention: new Contention(),
     attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1),
@@ -192,7 +199,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       }
       begun = answer
     }
-    // A fiber runs in the context of whichever call has resumed it, so each further run needs its own.
+    // Give each retry its own async context, because a fiber runs in the context of whichever call resumed it.
     const inFiber = (next: OpenTransaction) => Effect.flatten(Effect.promise(() => runAsyncBody(next, body, true)))
     const rest = await Effect.runPromiseExit(
       Effect.uninterruptibleMask((restore) => attempts(restore, inFiber, call, { open, exit, begun })),
@@ -245,11 +252,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           }),
         scan: (range = {}) => reads.scan(range),
         hold: (key) => {
-          // The hold begins after the check. If that fails, the first read repeats it and gets the error.
+          // Start validating the given timestamp, because the hold only takes effect after that. If it fails, the first
+          // read validates again and reports the error.
           if (timestamp !== undefined && ts.held === undefined) routing.fork(Effect.ignore(ts.take))
           return reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
         },
-        // V8 adds each property after a computed one by a slow call.
+        // Keep this computed property last, because V8 adds every property after a computed one with a slow call.
         [directReads]: new DirectReads(runner, () => reads)
       }
     },

@@ -27,19 +27,23 @@ import { type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "./ma
 import { warnOfCertificates } from "./warnOfCertificates.ts"
 
 /**
- * Each is the path of a PEM file, or its content. Files are read again when they change. `{}` is enough for a cluster
- * whose certificate comes from an authority that the system trusts.
+ * The TLS settings of a client. Each field is the path of a PEM file, or its content. Files are read again when they
+ * change. `{}` is enough for a cluster whose certificate comes from an authority that the system trusts.
  */
 export interface TlsOptions {
-  /** The authority that signed the cluster's certificates. Default: those that the system trusts. */
+  /**
+   * The certificate authority that signed the cluster's certificates. Default: the authorities that the system trusts.
+   */
   readonly ca?: string
-  /** The certificate of this client and its key, for a cluster that demands one. */
+  /** The certificate of this client, for a cluster that requires one. Its private key goes in `key`. */
   readonly cert?: string
   readonly key?: string
 }
 
 export interface NetworkClientOptions extends Partial<ClientOptions> {
-  /** Scheduler (PD) addresses, `host:port`. One member is enough; more help when it is down. */
+  /**
+   * Scheduler (PD) addresses, as `host:port`. One member is enough, but further addresses help if that member is down.
+   */
   readonly endpoints: string | ReadonlyArray<string>
   /**
    * How long to look for the scheduler at the start. Default 10,000, but not longer than half a second if all endpoints refuse
@@ -47,30 +51,40 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
    */
   readonly connectTimeoutMs?: number
   /**
-   * `V1` (also for V1 with TTL, and for dual) or `V2`. Default: what the stores say at the first call; `V1` for stores of TiKV, which do not
-   * say it. With V2 the client uses one keyspace, `DEFAULT` unless `keyspace` names another one.
+   * The cluster's API version: `V2`, or `V1`, which also covers V1 with TTL and dual. By default the client asks the
+   * stores at its first call, and assumes `V1` for TiKV stores, which do not report it. With V2 the client uses one
+   * keyspace, which is `DEFAULT` unless `keyspace` names another.
    */
   readonly apiVersion?: "V1" | "V2"
   readonly keyspace?: string
   /**
-   * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and keeps the
-   * versions of this many milliseconds: 60,000 or more. Failures are warnings of the process. A ReefKV cluster collects by itself.
+   * Enables garbage collection on TiKV, which deletes old versions only if a client asks for it. The client then does
+   * so in the background, and keeps the versions of this many milliseconds, which must be 60,000 or more. Failures are
+   * reported as process warnings. A ReefKV cluster collects garbage by itself.
    */
   readonly tikvHistoryMs?: number | undefined
-  /** For a cluster with TLS. Endpoints that begin with `https://` need it only for a certificate. */
+  /**
+   * The settings for a cluster with TLS. Endpoints that begin with `https://` use TLS without this option, which is
+   * then only needed to supply certificates.
+   */
   readonly tls?: TlsOptions
   /**
-   * For a cluster that gives rights by tokens: one from `reefkv ctl token`, or a function that returns a new one. The function is
-   * called at the start, and when the cluster no longer accepts the last token.
+   * The access token, for a cluster that uses tokens. It is a token from `reefkv ctl token`, or a function that returns
+   * a new token. The function is called at the start, and whenever the cluster no longer accepts the last token.
    */
   readonly token?: string | (() => string | Promise<string>)
-  /** Called once a day in the last four weeks of a certificate in `tls`. Default: a warning of the process. */
+  /** Called once a day during the last four weeks before a certificate in `tls` expires. Default: a process warning. */
   readonly onCertificateWarning?: (message: string) => void
-  /** Connections to each store, each with one stream. One is enough for one JavaScript thread. */
+  /**
+   * The number of connections to each store, each with one stream. One connection is enough for one JavaScript thread.
+   */
   readonly connectionsPerStore?: number
-  /** The most requests in one message. */
+  /** The maximum number of requests that are batched into one message. */
   readonly batchMax?: number
-  /** Sends spans of a sample of the calls to an OpenTelemetry collector. Stores with `tracing.endpoint` add theirs. */
+  /**
+   * Sends spans for a sample of the calls to an OpenTelemetry collector. Stores with `tracing.endpoint` add their own
+   * spans.
+   */
   readonly tracing?: TracingOptions
 }
 
@@ -78,10 +92,16 @@ const CONNECT_TIMEOUT_MS = 10_000
 const REFUSED_MS = 500
 const CONNECTIONS_MAX = 64
 const BATCH_MAX = 128
-/** A shorter history would end ordinary transactions of clients that set no barriers. */
+/**
+ * The minimum of `tikvHistoryMs`. A shorter history would abort ordinary transactions of other clients, which set no GC
+ * barriers.
+ */
 const HISTORY_MS_MIN = 60_000
 
-/** `keepsProcess` false: the connections do not keep the process alive; the caller does during calls. */
+/**
+ * Connects to a cluster. If `keepsProcess` is false, the connections do not keep the process alive, and the caller must
+ * do that during calls.
+ */
 export const makeNetworkClient = (
   options: NetworkClientOptions,
   keepsProcess = true
@@ -89,19 +109,19 @@ export const makeNetworkClient = (
   inOwnScope(withSecurity(options, connect(options, keepsProcess)))
 
 /**
- * Connections are opened on first use. In the caller's scope they would close before the finalizers that were added until then, such
- * as the one that waits for the second phases of commits.
+ * Runs `opening` in a child scope. Connections are opened on first use, so in the caller's scope they would be closed
+ * before any finalizer that was added earlier, such as the finalizer that waits for the second phases of commits.
  */
 const inOwnScope = <A, E>(opening: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E, Scope.Scope> =>
   Effect.flatMap(Effect.flatMap(Effect.scope, Scope.fork), (own) => Scope.provide(opening, own))
 
-/** The connections that `work` opens use the certificates and the token of the options. */
+/** Runs `work` so that the connections it opens use the certificates and the token from `options`. */
 export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
   options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token" | "onCertificateWarning">,
   work: Effect.Effect<A, E, R>
 ): Effect.fn.Return<A, E | KvError, R | Scope.Scope> {
   const isHttps = String(options.endpoints).startsWith("https://")
-  // A command or a process of the cluster has provided its certificates already.
+  // A CLI command or a cluster process may already have provided its certificates.
   const provided = yield* Security
   if (options.token !== undefined) {
     const { token: given, ...others } = options
@@ -141,7 +161,7 @@ const connect = Effect.fnUntraced(function* (
       `tikvHistoryMs must be an integer of at least ${HISTORY_MS_MIN}, got ${shown(tikvHistoryMs)}`
     )
   }
-  // Wrong options are reported before the wait for the cluster.
+  // Validate the options first, so that a mistake is reported without waiting for the cluster.
   yield* settingsOf(options)
   const endpoints = endpointsOf(options.endpoints)
   if (endpoints === undefined) {
@@ -158,7 +178,8 @@ const connect = Effect.fnUntraced(function* (
   }).pipe(inOwnScope)
   const servers = yield* askServers(pd, keepsProcess)
   const form = yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)
-  // No store gets a request before it. ReefKV's stores are known by then, so they cost no further question.
+  // Refuses a TiKV without API V2, before any store gets a request. ReefKV's stores are already identified by then, so
+  // the check costs them no extra request.
   const checkV2 = (deadlineMs: number) =>
     Effect.flatMap(servers.learn(deadlineMs), (kind) =>
       kind.name === "TiKV" && kind.isV2 === false ? Effect.fail(noV2()) : Effect.void
@@ -186,7 +207,10 @@ const connect = Effect.fnUntraced(function* (
 const isHistory = (ms: number): boolean =>
   ms === Number.POSITIVE_INFINITY || (Number.isSafeInteger(ms) && ms >= HISTORY_MS_MIN)
 
-/** Undefined for anything else, which programs without types can pass. */
+/**
+ * Parses the option `endpoints`. Returns undefined unless it is a string or an array of strings, because untyped
+ * programs can pass anything.
+ */
 export const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefined => {
   const all: ReadonlyArray<unknown> = Array.isArray(endpoints) ? endpoints : [endpoints]
   if (!all.every((endpoint) => typeof endpoint === "string")) return undefined
@@ -210,8 +234,8 @@ const keyForm = Effect.fnUntraced(function* (
 })
 
 /**
- * The API version that the stores name; undefined for stores of TiKV, unless it is V2. Fails as `unavailable` if no store answers.
- * It uses the certificates and the token of `Security`.
+ * Returns the API version that the stores report. For TiKV it returns "V2" or undefined. Fails with `unavailable` if no
+ * store answers. It uses the certificates and the token from `Security`.
  */
 export const readApiVersion = Effect.fnUntraced(function* (
   options: Pick<NetworkClientOptions, "endpoints">
@@ -235,7 +259,7 @@ export const readApiVersion = Effect.fnUntraced(function* (
 export const layerClient = (options: NetworkClientOptions): Layer.Layer<RawClient | TxnClient, KvError> =>
   Layer.effectContext(Effect.map(makeNetworkClient(options), contextOf))
 
-/** Only the raw client. */
+/** Like `layerClient`, but provides only the raw client. */
 export const layerRawClient = (options: NetworkClientOptions): Layer.Layer<RawClient, KvError> =>
   Layer.effect(
     RawClient,

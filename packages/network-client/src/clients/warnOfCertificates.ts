@@ -1,4 +1,4 @@
-/** Announces the end of a client's certificates, which no server's status shows. */
+/** Warns before a client's certificates expire, because no server's status shows them. */
 import type { Tls } from "@reefkv/grpc"
 import { endWarnings } from "@reefkv/grpc/internal"
 import { terminalLine } from "@reefkv/wire"

@@ -5,7 +5,7 @@ import { invalidArgument } from "./KvError.ts"
 export type Bytes = Uint8Array | string
 
 const utf8 = new TextEncoder()
-// By default a decoder removes a byte order mark at the start.
+// Set `ignoreBOM`, because by default a decoder strips a leading byte order mark.
 const text = new TextDecoder("utf-8", { ignoreBOM: true })
 
 export const toBytes = (value: Bytes): Uint8Array => (typeof value === "string" ? utf8.encode(value) : value)
@@ -19,7 +19,10 @@ export const toText = (value: Uint8Array): string => text.decode(value)
  */
 export const own = (view: Uint8Array): Uint8Array => new Uint8Array(view)
 
-/** UTF-8 encodes every lone surrogate as U+FFFD, so different strings would be the same key. `name` begins the message. */
+/**
+ * Throws if a string key has a lone surrogate. UTF-8 encodes every lone surrogate as U+FFFD, so different strings would
+ * become the same key. The error message begins with `name`.
+ */
 export const checkWellFormed = (name: string, key: Bytes): void => {
   if (typeof key !== "string" || key.isWellFormed()) return
   throw invalidArgument(
@@ -39,7 +42,9 @@ export const checkedKey = (key: Bytes): Uint8Array => {
   return bytes
 }
 
-/** As `checkedKey`, but a copy: a request is encoded later, and the caller may have filled its buffer again by then. */
+/**
+ * Like `checkedKey`, but returns a copy. A request is encoded later, and the caller may have reused its buffer by then.
+ */
 export const toKey = (key: Bytes): Uint8Array => (typeof key === "string" ? checkedKey(key) : own(checkedKey(key)))
 
 /** The bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */

@@ -1,6 +1,9 @@
 import type { Retried } from "./Retries.ts"
 
-/** What the clients hold at the moment. All except `cachedRegions` and `retries` return to 0 after the last call. */
+/**
+ * The clients' current use of resources. All values except `cachedRegions` and `retries` return to 0 after the last
+ * call.
+ */
 export interface ClientStats {
   readonly openCalls: number
   readonly cachedRegions: number
@@ -8,11 +11,11 @@ export interface ClientStats {
   readonly openRequests: number
   /** Requests to the scheduler, for a region or a store, that calls wait for. */
   readonly lookUps: number
-  /** Fibers of the client: backoffs, timers, requests to the scheduler. */
+  /** The client's running fibers, for backoffs, timers and requests to the scheduler. */
   readonly fibers: number
   /**
-   * Attempts that were repeated, since the start, by reason: the name of a region error such as `serverIsBusy`, `noAnswer`,
-   * `connectionLost`, `regionUnknown` or `scheduler`.
+   * The retries since the client's start, by reason. A reason is the name of a region error such as `serverIsBusy`, or
+   * one of `noAnswer`, `connectionLost`, `regionUnknown` and `scheduler`.
    */
   readonly retries: Readonly<Record<string, Retried>>
 }

@@ -1,4 +1,4 @@
-/** The error of the clients, and how a refusal of a store becomes one. */
+/** Re-exports KvError, the error type of the clients, and has helpers that convert a store's refusal into a KvError. */
 import { isOverLimit } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
 
@@ -7,7 +7,7 @@ export { invalidArgument, KvError } from "@reefkv/wire/internal/KvError"
 
 export const nothingWritten = "; nothing was written"
 
-/** A store's refusal. One for a size says that the data is unchanged. */
+/** Returns the text of a store's refusal. If a size limit was exceeded, it adds that nothing was written. */
 export const explained = (text: string): string => (isOverLimit(text) ? `${text}${nothingWritten}` : text)
 
 /** The reason of an error that a store has put into a reply as text: `denied` or `refused`. */

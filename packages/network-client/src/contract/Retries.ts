@@ -1,12 +1,15 @@
-/** Counts the attempts of calls that were repeated, so that a program can see what its calls wait for. */
+/** Counts retries, so that a program can see what delays its calls. */
 export interface Retried {
   readonly times: number
-  /** What the last of them was told. */
+  /** The error message that caused the last retry. */
   readonly last: string
 }
 
 export class Retries {
-  /** The reasons are names of region errors and those in Dispatcher.ts, so there are a few dozen at most. */
+  /**
+   * The counts by reason. The map stays small, because a reason is the name of a region error or one of a few names in
+   * Dispatcher.ts.
+   */
   private readonly byReason = new Map<string, Retried>()
 
   add(reason: string, last: string): void {

@@ -8,18 +8,24 @@ export type ServerKind =
   /** At least one store is TiKV's. */
   | {
       readonly name: "TiKV"
-      /** API version V1 with `storage.enable-ttl`. */
+      /** True if TiKV uses API version V1 with `storage.enable-ttl`. */
       readonly isV1Ttl: boolean
-      /** `storage.api-version` is 2. Absent if no TiKV store has said it. */
+      /** True if TiKV's `storage.api-version` is 2. It is absent if no TiKV store has reported its version. */
       readonly isV2?: boolean
-      /** Other stores are ours, and so is the scheduler, which may have records of their backups. */
+      /**
+       * True in a mixed cluster, whose scheduler and some stores are ReefKV's. That scheduler may have records of
+       * backups.
+       */
       readonly hasOwnScheduler?: boolean
-      /** Our stores in a mixed cluster. */
+      /** The ids of ReefKV's stores in a mixed cluster. */
       readonly ownStoreIds?: ReadonlyArray<StoreId>
     }
 
 export interface Servers {
-  /** Undefined until it was found out. After that, only `ownStoreIds` can grow. */
+  /**
+   * Returns the kind of the servers, or undefined until it is detected. After that it never changes, except that
+   * `ownStoreIds` can grow.
+   */
   readonly known: () => ServerKind | undefined
   readonly learn: (deadlineMs: number) => Effect.Effect<ServerKind, KvError>
 }
@@ -31,5 +37,8 @@ export interface Cluster {
   readonly pd: { readonly servers?: Servers }
 }
 
-/** Embedded and simulated stores are always ReefKV's. */
+/**
+ * Returns the detector of a cluster's server kind. Embedded and simulated clusters have none, because their stores are
+ * always ReefKV's.
+ */
 export const serversOf = ({ pd }: Cluster): Servers => pd.servers ?? ownServers

@@ -36,11 +36,11 @@ export const countOf = (name: string, count: number, least = 0): number => {
   throw invalidArgument(`${name} must be an integer of at least ${least}, got ${shown(count)}`)
 }
 
-/** The most entries of a scan. */
+/** Validates the `limit` of a scan. An absent or infinite limit becomes the largest safe integer. */
 export const limitOf = (limit: number | undefined): number =>
   limit === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : countOf("limit", limit ?? Number.MAX_SAFE_INTEGER)
 
-/** Without types an object is easily given for a list. */
+/** Throws unless `items` is iterable. An untyped program can easily pass a plain object instead of a list. */
 const checkIterable = (what: string, items: unknown): void => {
   if (typeof items === "object" && items !== null && Symbol.iterator in items) return
   throw invalidArgument(`expected an array or another iterable of ${what}, got ${typeof items}`)
@@ -78,7 +78,7 @@ const boundOf = (name: string, bound: Bytes): Uint8Array => {
   throw invalidArgument(`${name} must be a string or bytes, got ${typeof bound}`)
 }
 
-/** `[start, end)`; an empty bound is open. */
+/** Converts range options to `[start, end)`, in which an empty bound means unbounded. */
 export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
   if (prefix === undefined) {
     return {
@@ -91,7 +91,7 @@ export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
   return { start: from, end: prefixEnd(from) }
 }
 
-/** Undefined for "from now on". */
+/** Validates the `since` of a watch. Returns undefined if the watch starts now. */
 export const sinceOf = ({ since }: WatchOptions): bigint | undefined => {
   if (since === undefined || (typeof since === "bigint" && since >= 0n && since < TIMESTAMP_MAX)) return since
   throw invalidArgument(
@@ -108,7 +108,7 @@ export const rangeOf = (options: KeyRangeOptions): Range | undefined => {
   return nonEmpty(start, end)
 }
 
-/** The error for a value that is neither an isolation nor undefined. */
+/** Returns an error unless the value is a valid isolation level or undefined. */
 export const wrongIsolation = (isolation: unknown): KvError | undefined =>
   isolation === undefined || isolation === "snapshot" || isolation === "serializable"
     ? undefined

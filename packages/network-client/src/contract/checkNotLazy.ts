@@ -1,9 +1,10 @@
 /**
- * A function that returns an Effect or a generator has only described its work. To take that for a success would commit a transaction
- * without its writes, or delete a message that was not handled.
+ * Detects a callback of the program that returns an Effect or a generator, and so has only described its work without
+ * running it. Treating that as a success would commit a transaction without its writes, or delete a message that was
+ * not handled.
  *
- * The value comes from the program's copy of Effect, which can be version 3 or 4. So it is recognized by the keys that all copies
- * share: registered symbols in Effect 3, and strings in Effect 4.
+ * The value comes from the program's own copy of Effect, which can be version 3 or 4. So it is recognized by the
+ * property keys that all copies share: registered symbols in Effect 3, and strings in Effect 4.
  */
 import { terminalLine } from "@reefkv/wire"
 import { invalidArgument } from "./KvError.ts"
@@ -11,7 +12,10 @@ import { invalidArgument } from "./KvError.ts"
 const effect3 = Symbol.for("effect/Effect")
 const effect4 = "~effect/Effect"
 
-/** The keys of results, running work and shared state. Effect lets a program yield them, but they are not work that is left undone. */
+/**
+ * The property keys that mark Effect's results, running work and shared state. Such values count as Effects because
+ * they can be yielded, but they are not unexecuted work.
+ */
 const keysOfValues: ReadonlyArray<PropertyKey> = [
   ...[
     "effect/Config",
@@ -31,17 +35,17 @@ const keysOfValues: ReadonlyArray<PropertyKey> = [
     "effect/ScopedRef",
     "@effect/platform/HttpServerResponse"
   ].map((name) => Symbol.for(name)),
-  // A latch of Effect 3 has no symbol.
+  // A latch of Effect 3 has no symbol, so it is recognized by this method.
   "whenOpen",
   "~effect/Config",
   "~effect/Context/Service",
   "~effect/Exit"
 ]
 
-/** An Exit of Effect 3 has no symbol either. */
+/** Recognizes an Exit of Effect 3, which has no symbol of its own. */
 const isExit3 = (value: object): boolean => "_op" in value && (value._op === "Success" || value._op === "Failure")
 
-/** `instanceof` misses the errors of another realm, as under jest. */
+/** Recognizes an Error. `instanceof` alone misses errors from another realm, as under jest. */
 const isError = (value: object): boolean =>
   value instanceof Error || Object.prototype.toString.call(value) === "[object Error]"
 
@@ -54,7 +58,10 @@ const isGenerator = (value: object): boolean => {
   return tag === "Generator" || tag === "AsyncGenerator"
 }
 
-/** `result` is what a function of the program has returned, after `await`. `what` names it, like "transaction: the function". */
+/**
+ * Throws if `result`, the awaited return value of a program's callback, is an unexecuted Effect or generator. `what`
+ * names the callback, as in "transaction: the function".
+ */
 export const checkNotLazy = (what: string, result: unknown): void => {
   if (typeof result !== "object" || result === null) return
   const problem = isLazyEffect(result)

@@ -1,4 +1,7 @@
-/** The client's border to gRPC: its only module that reads the text of a status. grpc-js has one code for all failed connections. */
+/**
+ * Classifies gRPC errors by their status text, because grpc-js uses one status code for all failed connections. No
+ * other module of the client parses that text.
+ */
 import { GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
 import { codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { KvError } from "./KvError.ts"
@@ -11,16 +14,19 @@ export const isConnectionRefused = ({ message }: GrpcError): boolean => message.
 
 export const isUnresolved = ({ message }: GrpcError): boolean => /ENOTFOUND|Name resolution failed/.test(message)
 
-/** Also true if the name server has failed for the moment. */
+/** Returns true if the host name could not be resolved, even if the DNS failure is temporary. */
 export const isUnknownHost = (error: GrpcError): boolean =>
   error.code === GrpcCode.unavailable && (isUnresolved(error) || error.message.includes("EAI_AGAIN"))
 
 export const tlsProblemOf = ({ message }: GrpcError): string | undefined =>
   message.startsWith(tlsProblem) ? message.slice(tlsProblem.length) : undefined
 
-/** Such as `EHOSTUNREACH`. */
+/** Extracts a system error code, such as `EHOSTUNREACH`, from the message. */
 export const errnoOf = ({ message }: GrpcError): string | undefined => /\bE[A-Z]{4,}\b/.exec(message)?.[0]
 
-/** The status of a guest's request has the error of the directory's owner as its cause. */
+/**
+ * Returns the KvError code of a gRPC error. If the request went to another process that owns an embedded store's
+ * directory, that process's KvError is the `cause`, and its code is used.
+ */
 export const codeOfStatus = ({ cause, message }: GrpcError): KvErrorCode | undefined =>
   (cause instanceof KvError ? cause.code : undefined) ?? codeOfText(message)

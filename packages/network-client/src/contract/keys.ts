@@ -4,7 +4,7 @@ import { compareBytes, type KeyCodec } from "@reefkv/wire"
 export interface KeyItem {
   readonly key: Uint8Array
   readonly value?: Uint8Array | undefined
-  /** The result of `sizeOf`, for an item whose key and value are costly to get. */
+  /** A precomputed result for `sizeOf`, for an item whose key and value are expensive to access. */
   readonly size?: number
 }
 export interface PairItem extends KeyItem {
@@ -17,7 +17,7 @@ export const sizeOf = (item: KeyItem): number => item.size ?? item.key.length + 
 export const encodeKeys = (codec: KeyCodec, items: ReadonlyArray<KeyItem>): Array<Uint8Array> =>
   items.map(({ key }) => codec.encodeKey(key))
 
-/** `[start, end)`; an empty end is +∞. */
+/** The range `[start, end)`. An empty end means no upper bound. */
 export interface Range {
   readonly start: Uint8Array
   readonly end: Uint8Array
@@ -29,14 +29,19 @@ export const clip = (region: Range, { start, end }: Range): Range => ({
   end: region.end.length > 0 && (end.length === 0 || compareBytes(region.end, end) < 0) ? region.end : end
 })
 
-/** True if the region has the end of the range, given that it has its start. */
+/** Returns true if the range ends within the region. The range must start in the region. */
 export const endsWithin = ({ end }: Range, region: Range): boolean =>
   region.end.length === 0 || (end.length > 0 && compareBytes(end, region.end) <= 0)
 
-/** The default limit of the stores. With API version V2 four more bytes of a key are its prefix. */
+/**
+ * The longest key under the stores' default limit of 4,096 bytes, allowing for the four-byte prefix of API version V2.
+ */
 export const usualKeyBytesMax = 4_092
 
-/** The part of the range that is inside the region, as the bounds of a request. A reverse scan has them swapped. */
+/**
+ * Returns the part of the range that is inside the region, as the bounds of a request. For a reverse scan the bounds
+ * are swapped.
+ */
 export const requestBounds = (codec: KeyCodec, region: Range, range: Range, reverse = false) => {
   const { end, start } = codec.encodeRange(clip(region, range))
   return reverse ? { startKey: end, endKey: start } : { startKey: start, endKey: end }

@@ -1,17 +1,23 @@
-/** Functions of the program that only receive notifications. No call waits for them, so their errors become process warnings. */
+/**
+ * Helpers for a program's listeners, which are callbacks that only receive notifications. No call waits for a listener,
+ * so its errors become process warnings.
+ */
 import { terminalLine } from "@reefkv/wire"
 import { textOf } from "@reefkv/wire/internal"
 
-/** `what` is the subject of the warning, such as "onDamage has thrown". */
+/** Emits a process warning for a listener's error. `what` begins the warning, as in "onDamage has thrown". */
 export const warnOfListener = (what: string, error: unknown): void =>
   process.emitWarning(terminalLine(`reefkv: ${what}: ${textOf(error)}`))
 
-/** Call it with the result of a listener. An `async` listener returns a promise, whose rejection would end the process. */
+/**
+ * Turns the rejection of an `async` listener into a warning, because an unhandled rejection would end the process.
+ * `result` is what the listener returned.
+ */
 export const warnOfRejection = (what: string, result: unknown): void => {
   if (result !== undefined) Promise.resolve(result).catch((error: unknown) => warnOfListener(what, error))
 }
 
-/** Returns a listener that neither throws nor rejects. `name` is that of its option. */
+/** Wraps a listener so that it neither throws nor rejects. `name` is the name of the listener's option. */
 export const guardedListener = (
   name: string,
   listener: ((message: string) => unknown) | undefined

@@ -12,7 +12,10 @@ import {
 import { Effect } from "effect"
 import { invalidArgument, type KvError } from "./KvError.ts"
 
-/** A store in memory does not follow its container, so that a simulation is the same on each machine. */
+/**
+ * Converts the option to a memory plan. By default, a store with files adapts to its container's memory limit. An
+ * in-memory store does not, so that a simulation behaves the same on every machine.
+ */
 export const planOfOption = (memory: unknown, hasFiles: boolean): Effect.Effect<MemoryPlan, KvError> =>
   memory === undefined || memory === "auto"
     ? Effect.sync(() => (hasFiles ? containerPlan() : usualPlan))

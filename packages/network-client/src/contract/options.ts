@@ -1,4 +1,4 @@
-/** Options and results of the calls, for the Effect form and for promises. */
+/** The options and results of calls, which the Effect API and the promise API share. */
 import type { Bytes } from "./Bytes.ts"
 
 export interface CallOptions {
@@ -9,11 +9,11 @@ export interface CallOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** False: a write whose answer was lost fails as `undetermined` and is not sent again. */
+  /** If false, a write whose response was lost fails with `undetermined` instead of being retried. */
   readonly resendWrites?: boolean
   /**
-   * Makes the write atomic with respect to compare-and-swaps of the same key, at additional cost. Not for range
-   * deletes.
+   * Makes the write atomic with respect to compare-and-swaps of the same key, at additional cost. It does not apply to
+   * range deletes.
    */
   readonly atomic?: boolean
 }
@@ -42,7 +42,7 @@ export interface ScanOptions extends CallOptions, KeyRangeOptions {
 }
 
 export interface ScanBatchOptions extends CallOptions {
-  /** The most entries of each range. */
+  /** The maximum number of entries from each range. */
   readonly eachLimit: number
   readonly reverse?: boolean
   readonly keysOnly?: boolean
@@ -83,9 +83,12 @@ export interface TransactionOptions {
   readonly isolation?: Isolation | undefined
   /** Milliseconds for the transaction with all its attempts; default is the client's `timeoutMs`. */
   readonly timeoutMs?: number
-  /** How often `body` may run. Default: until `timeoutMs` is over. */
+  /** The maximum number of times that `body` runs. Default: no limit other than `timeoutMs`. */
   readonly attempts?: number
-  /** If it is aborted while `body` runs, the locks are released, nothing is written, and the call fails with `closed`. */
+  /**
+   * Cancels the transaction. If the signal is aborted while `body` runs, the locks are released, nothing is written,
+   * and the call fails with `closed`.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -105,7 +108,7 @@ export interface SnapshotOptions {
 }
 
 export interface GarbageOptions {
-  /** Snapshots and transactions that are older than this can end with an error. */
+  /** How many milliseconds of history to keep. Snapshots and transactions that are older than this can fail. */
   readonly historyMs: number
   /** Milliseconds for the call; default is the client's `timeoutMs`. */
   readonly timeoutMs?: number
@@ -117,8 +120,8 @@ export interface GarbageOptions {
  */
 export interface WatchOptions extends KeyRangeOptions {
   /**
-   * Changes after this revision: the `revision` of a change, or the timestamp of a snapshot. Default: changes from now on. The
-   * stores keep changes as long as old versions.
+   * Reports the changes after this revision, which is the `revision` of a change or the timestamp of a snapshot.
+   * Default: changes from now on. Changes are available until garbage collection deletes their versions.
    */
   readonly since?: bigint
 }
@@ -126,11 +129,11 @@ export interface WatchOptions extends KeyRangeOptions {
 export interface Change {
   readonly type: "put" | "delete"
   readonly key: Uint8Array
-  /** Undefined for a delete. */
+  /** The new value, or undefined for a delete. */
   readonly value: Uint8Array | undefined
   /**
-   * Pass it as `since` to go on after this change. Within a transaction only the last change has a revision of its own: after
-   * any other, the watch begins with the first change of the transaction again.
+   * Pass this as `since` to resume after this change. Only the last change of a transaction has a revision of its own.
+   * Resuming from any other change repeats the transaction from its first change.
    */
   readonly revision: bigint
 }

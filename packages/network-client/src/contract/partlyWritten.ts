@@ -1,12 +1,15 @@
-/** The error of a call that is not atomic, and that has failed after it wrote, or may have written, a part. */
+/** Builds the error for a non-atomic call that failed after it wrote, or may have written, part of its data. */
 import { KvError, type KvErrorReason, nothingWritten } from "./KvError.ts"
 
-/** These reasons tell the caller that it may simply try again, because nothing was changed. */
+/**
+ * The reasons that imply that nothing was changed and a retry is safe. After a partial write they are replaced by
+ * `undetermined`.
+ */
 const passing: ReadonlyArray<KvErrorReason> = ["deadline", "unavailable", "closed", "conflict"]
 
 /**
- * `written` says what has happened, and `rowsChanged` counts the writes that are confirmed. A refusal keeps its reason, because a
- * repetition would fail in the same way.
+ * Wraps the error of a partial write. `written` describes what was written, and `rowsChanged` counts the confirmed
+ * writes. A refusal keeps its reason, because a retry would fail in the same way.
  */
 export const partlyWritten = (error: KvError, written: string, rowsChanged = 0): KvError =>
   new KvError({

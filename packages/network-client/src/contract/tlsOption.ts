@@ -1,8 +1,11 @@
-/** Checks the option `tls`, for programs without types. No message shows a value, which may be a private key. */
+/**
+ * Validates the option `tls`, for untyped programs. Error messages never include a value, because it may be a private
+ * key.
+ */
 import { isBytes } from "@reefkv/wire"
 import { shownType } from "@reefkv/wire/internal"
 
-/** The message for a field of `tls` that has no text. */
+/** Returns the error message for a field of `tls` that is empty or not a string. */
 export const wrongPemText = (name: string, value: unknown): string => {
   const found = typeof value === "string" ? "an empty string" : shownType(value)
   const advice = isBytes(value) ? '. Give the path, or use readFileSync(path, "utf8")' : ""

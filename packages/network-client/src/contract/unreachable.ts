@@ -1,9 +1,12 @@
-/** How errors name an address that the cluster has told this client, and that it cannot reach. */
+/** Builds the error messages for an address that the cluster advertises, but that this client cannot reach. */
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import type { StoreId } from "@reefkv/wire"
 import { errnoOf, isConnectionRefused, isNotConnected, isUnknownHost, tlsProblemOf } from "./grpcTexts.ts"
 
-/** What follows the address in a sentence. Undefined: the error says nothing about the address. No error: it is silent. */
+/**
+ * Returns the phrase that follows the address in a message, such as "refuses connections". No `error` means that the
+ * address did not answer. Returns undefined if the error is not about reaching the address.
+ */
 const causeOf = (error: GrpcError | undefined): string | undefined => {
   if (error === undefined || error.code === GrpcCode.deadlineExceeded) return "does not answer"
   if (isUnknownHost(error)) return "is not a known host"
@@ -25,14 +28,17 @@ const adviceIfAnswered = (whoHas: string): string =>
 
 export const isUnreachable = (error: GrpcError): boolean => causeOf(error) !== undefined
 
-/** `store 1 at 10.0.0.1:20160 refuses connections`. */
+/** Describes an unreachable store, as in `store 1 at 10.0.0.1:20160 refuses connections`. */
 export const storeProblem = (storeId: StoreId, address: string, error?: GrpcError): string =>
   described(`store ${storeId}`, address, error)
 
-/** The most stores that one error names. */
+/** The maximum number of stores that one error names. */
 const storesNamedMax = 3
 
-/** Results of `storeProblem` by store, and what helps. `hasAnswered`: the store's address has worked for this client. */
+/**
+ * Combines the `storeProblem` texts of several stores, and adds advice. `hasAnswered` returns true if a store's address
+ * has worked for this client before.
+ */
 export const unreachableStores = (
   problems: ReadonlyMap<StoreId, string>,
   hasAnswered: (id: StoreId) => boolean = () => false
@@ -51,7 +57,10 @@ export const unreachableStores = (
   return `${[...problems.values()].slice(0, storesNamedMax).join("; ")}${more}. ${help}`
 }
 
-/** `member` has answered, and has named `leader`. `hasAnswered`: the leader's address has worked for this client. */
+/**
+ * Describes a scheduler `member` that answered, but whose `leader` is unreachable. `hasAnswered` is true if the
+ * leader's address has worked for this client before.
+ */
 export const unreachableLeader = (member: string, leader: string, error: GrpcError, hasAnswered: boolean): string => {
   const help = hasAnswered ? adviceIfAnswered("That scheduler has") : advice("that scheduler")
   return `${member} answers, but ${described("its leader", leader, error)}. ${help}`

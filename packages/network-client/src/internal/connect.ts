@@ -1,4 +1,7 @@
-/** The client over gRPC. It is an entry of its own, so that a program with an embedded store does not load it. */
+/**
+ * The entry point for the gRPC client. It is separate, so that a program with an embedded store does not load that
+ * client.
+ */
 export * from "../clients/networkClient.ts"
 export { keyspaceForm } from "../keyForm/KeyForm.ts"
 export { makePdClient } from "../pd/makePdClient.ts"

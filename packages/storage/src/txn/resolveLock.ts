@@ -1,6 +1,7 @@
 /**
- * KvResolveLock: commits or rolls back the locks of transactions whose end is known. With `keys` only there; otherwise all of
- * their locks in the region, on the keys that the client may write.
+ * KvResolveLock commits or rolls back the locks of transactions whose outcome is known. If the request has `keys`, it
+ * resolves only those. Otherwise it resolves all locks of these transactions in the region, on the keys that the client
+ * may write.
  */
 import type { ReadView } from "@reefkv/engine"
 import { decodeMemcomparable, kvrpcpb, services } from "@reefkv/wire"
@@ -19,13 +20,15 @@ import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 
 const { ResolveLockResponse } = kvrpcpb
 
-/** `commitTs` 0n: the transaction was rolled back. */
+/** Commits one key at `commitTs`, or rolls it back if `commitTs` is 0n. */
 const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { mayBeFar, txnMemory }: Environment): void => {
-  // The lock is gone, so another request has resolved it. Below the safe point its commit record may be gone too, and so may that
-  // of the primary key, which the client then took for a rollback. So the request cannot be checked, and changes nothing.
+  // Do nothing if the transaction is below the safe point and another request has already resolved the lock. The key's
+  // commit record may have been collected. So may the primary key's record, whose absence the client then mistook for a
+  // rollback. The request therefore cannot be verified.
   if (txn.startTs < txnMemory.safePoints.ofKeys([key.user]) && txn.lock(key)?.startTs !== txn.startTs) return
   if (commitTs === 0n) {
-    // A far record would block the key. The transaction is decided already, so a key without its lock needs none.
+    // A rollback record far in the future would block the key. The transaction is already decided, so a key without its
+    // lock needs no record.
     if (mayBeFar(txn.startTs)) rollbackIfLocked(txn, key)
     else rollbackKey(txn, key, { isProtected: false })
     return
@@ -81,7 +84,7 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
         atomically(undefined, (writes) => {
           const reader = new MvccReader(view)
           for (const key of found.map(decodeMemcomparable).map(mvccKey)) {
-            // Another request may have resolved the lock since it was found.
+            // Read the lock again, because another request may have resolved it since it was found.
             const stored = reader.storedLock(key)
             for (const { startTs } of stored === undefined ? [] : locksIn(stored)) {
               const commitTs = ends.get(startTs)

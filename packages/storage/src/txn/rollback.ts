@@ -17,13 +17,17 @@ export const kvBatchRollback = txnCommand<kvrpcpb.BatchRollbackRequest, kvrpcpb.
   regionError: (regionError) => BatchRollbackResponse.create({ regionError }),
   failed: (error) => BatchRollbackResponse.create({ error }),
   run: (txn, _request, _env, keys) => {
-    // Each key needs its record, also at a timestamp that may be far. Any of them can be the primary key of a late prewrite.
+    // Write a rollback record on every key, even at a timestamp that may be far in the future, because any of them can
+    // be the primary key of a delayed prewrite.
     for (const key of keys) rollbackKey(txn, key, { isProtected: false })
     return BatchRollbackResponse.create()
   }
 })
 
-/** For one key, and with `currentTs` only after its lock has expired. A committed transaction is no error here. */
+/**
+ * KvCleanup rolls back one key. If the request has a `currentTs`, it does so only after the lock has expired. If the
+ * transaction has committed, it returns the commit timestamp instead of an error.
+ */
 export const kvCleanup = txnCommand<kvrpcpb.CleanupRequest, kvrpcpb.CleanupResponse>({
   method: services.Tikv.methods.KvCleanup,
   step: "rollback",

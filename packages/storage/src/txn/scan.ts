@@ -1,9 +1,9 @@
 /**
- * KvScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower one (inclusive), and
- * pairs come in descending order. Fewer pairs than `limit` mean that the region has no more, unless the request has a
- * `PageLimit` and the reply a `PageCut`.
+ * KvScan reads `[startKey, endKey)` at a timestamp. With `reverse`, `startKey` is the exclusive upper bound, `endKey`
+ * is the inclusive lower bound, and the pairs are in descending order. A reply with fewer pairs than `limit` means that
+ * the region has no more, unless the request has a `PageLimit` and the reply has a `PageCut`.
  *
- * With `countLimit`, which is ReefKV's own, the same walk counts the keys (KeyCount.ts).
+ * With `countLimit`, a ReefKV extension, the scan counts the keys instead of returning them (KeyCount.ts).
  */
 
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
@@ -41,7 +41,7 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   onSent: releasePairs
 }
 
-/** The walk adds its pairs to `reply`. */
+/** Plans a scan whose walk adds its pairs to `reply`. */
 export const planScan = (
   request: kvrpcpb.ScanRequest,
   env: Environment,
@@ -51,7 +51,8 @@ export const planScan = (
   const { context, countLimit, endKey, keyOnly, limit, reverse, sampleStep, showsReadable, startKey, version } = request
   const refuse = (error: kvrpcpb.KeyError) =>
     ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
-  // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
+  // Allow a bound that is one byte longer than the largest key, because a client continues a scan at the last key
+  // followed by a zero byte.
   const bounds = [startKey, endKey]
     .filter(({ length }) => length > 0)
     .map((bound) => (bound.length === config.keyMaxBytes + 1 ? bound.subarray(0, -1) : bound))

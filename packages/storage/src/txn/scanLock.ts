@@ -70,7 +70,7 @@ class LockWalk implements Walk {
       seen++
       this.start = nextKey(stored)
       const key = { user: decodeMemcomparable(stored), stored }
-      // All locks of a shared key are added, also above the limit, because clients continue behind the last key.
+      // Add all locks of a shared key even if that exceeds the limit, because clients continue after the last key.
       for (const lock of locksIn(decodeStoredLock(bytes))) {
         if (lock.startTs > this.maxTs) continue
         const info = lockInfoOf(key, lock)

@@ -14,17 +14,17 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly method: Command<Request, Response>["method"]
   readonly keysOf: (request: Request) => ReadonlyArray<Uint8Array>
   readonly startTsOf: (request: Request) => bigint
-  /** Checks more than the keys of `keysOf`. */
+  /** Validates the parts of the request other than the keys from `keysOf`, which are always validated. */
   readonly refusalOf?: (request: Request, config: StorageConfig) => kvrpcpb.KeyError | undefined
-  /** Default: writing `keysOf`. */
+  /** Returns the access rights that the request needs. The default is write access to the keys from `keysOf`. */
   readonly needs?: (request: Request) => Needs
   readonly regionError: (error: errorpb.Error) => Response
   readonly failed: (error: kvrpcpb.KeyError) => Response
-  /** How events call it; undefined for commands without events. */
+  /** The command's name in step events. Without it, the command emits no events. */
   readonly step?: TransactionStepName
   readonly primaryOf?: (request: Request) => Uint8Array
   readonly isOnePhase?: (response: Response) => boolean
-  /** Holds back the writes of `run` if their timestamp may be far: see farWrites.ts. */
+  /** Holds back the writes of `run` if their timestamp may be far in the future. See farWrites.ts. */
   readonly far?: (
     txn: MvccTxn,
     env: Environment,
@@ -32,9 +32,12 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
     request: Request,
     keys: ReadonlyArray<MvccKey>
   ) => UnconfirmedCommit<Response> | undefined
-  /** For a command that can write values, which a full disk refuses. */
+  /** Returns the mutations of a command that can write values. On a full disk, a request with values is refused. */
   readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
-  /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. `keys` are those of `keysOf`. */
+  /**
+   * Adds writes to `txn`, and returns the reply. If it throws KeyFailure, nothing is written. `keys` are the keys from
+   * `keysOf`.
+   */
   readonly run: (
     txn: MvccTxn,
     request: Request,

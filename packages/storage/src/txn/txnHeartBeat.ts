@@ -1,7 +1,8 @@
 /**
- * KvTxnHeartBeat: keeps the lock of a running transaction's primary key from expiring. The TTL never falls.
+ * KvTxnHeartBeat extends the TTL of a running transaction's primary lock. It never shortens the TTL.
  *
- * A pipelined transaction also raises `minCommitTs`, so that readers before that timestamp can ignore its many locks.
+ * For a pipelined transaction it also raises `minCommitTs`, so that readers before that timestamp can ignore the
+ * transaction's many locks.
  */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { txnNotFound } from "../mvcc/KeyFailure.ts"

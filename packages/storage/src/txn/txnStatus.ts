@@ -9,8 +9,8 @@ import { txnCommand } from "./txnCommand.ts"
 const { Action, CheckSecondaryLocksResponse, CheckTxnStatusResponse } = kvrpcpb
 
 /**
- * client-java sends Long.MAX_VALUE as the current time to expire a lock whose TTL is 0. Taken for a read, it would make
- * commits wait for the scheduler each time.
+ * Java's Long.MAX_VALUE, which client-java sends as the current time to expire a lock whose TTL is 0. It is not
+ * recorded as a read, because that would make commits wait for the scheduler each time.
  */
 const javaMaxTs = 2n ** 63n - 1n
 
@@ -35,7 +35,8 @@ const replyOf = (status: TxnStatus): kvrpcpb.CheckTxnStatusResponse => {
 
 export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcpb.CheckTxnStatusResponse>({
   method: services.Tikv.methods.KvCheckTxnStatus,
-  // The other two forms can roll back what has been committed, if they are used wrongly.
+  // A request with `forceSyncCommit`, or without `verifyIsPrimary`, needs write access, because misusing it can roll
+  // back a committed transaction.
   needs: ({ forceSyncCommit, lockTs, primaryKey, verifyIsPrimary }) =>
     verifyIsPrimary && !forceSyncCommit
       ? { right: "any", keys: [primaryKey], rollbackTs: lockTs }

@@ -1,12 +1,14 @@
 /**
- * The check of `PrewriteRequest.reads`, with which a serializable transaction commits in one phase. It runs in the same event-loop
- * tick as the calculation of the commit timestamp C. Another write of a key that was read is then in one of these states:
+ * Validates `PrewriteRequest.reads`, which lets a serializable transaction commit in one phase. The check runs in the
+ * same event-loop tick as the calculation of the commit timestamp C. Any other write of a key that was read is then in
+ * one of these states:
  *
- *   applied, as a version or a lock          the check finds it in the view
- *   proposed, with a calculated timestamp    the check finds it among the commits under way
- *   its timestamp is not chosen yet          it gets C or more, because the check counts as a read (CommitTimestamps.ts)
+ * - It is applied, as a version or a lock. The check finds it in the view.
+ * - It is proposed, with a calculated timestamp. The check finds it among the unapplied commits.
+ * - Its timestamp is not chosen yet. It will get at least C, because the check counts as a read (CommitTimestamps.ts).
  *
- * So these keys need no latches. Commits that share C take effect in the order of their checks, and no snapshot lies between them.
+ * So the keys that were read need no latches. Commits that share C take effect in the order of their checks, and no
+ * snapshot lies between them.
  */
 import { compareBytes, compareEnds, type KeyRange, kvrpcpb, type metapb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
@@ -22,20 +24,29 @@ import { keyOutside } from "../region/ranges.ts"
 import { refusalOfRead } from "./checks.ts"
 import { planScan } from "./scan.ts"
 
-/** The check blocks the thread, so it gives up after so many versions in all ranges together. */
+/**
+ * The maximum number of versions that the check reads in all ranges together. It gives up beyond that, because it
+ * blocks the thread.
+ */
 const versionsMax = 4 * CHECKED_KEYS_MAX
 
 interface Check {
   readonly env: Environment
   readonly reader: MvccReader
   readonly region: metapb.Region
-  /** Reads with it fail at each newer version, and at each lock of a write. */
+  /** A context with the isolation level RCCheckTS, so that a read fails on any newer version and on any write lock. */
   readonly context: kvrpcpb.Context
-  /** No version is newer than the reads, so only a lock or a commit under way can change what they have found. */
+  /**
+   * True if the region has no version newer than the reads, so that only a lock or an unapplied commit can change their
+   * results.
+   */
   readonly hasNoNewVersions: boolean
 }
 
-/** False also if this store cannot tell. The client then compares the results itself, and gets the errors of ordinary reads. */
+/**
+ * Returns true if the reads are certainly unchanged. Returns false if they have changed or this store cannot tell. The
+ * client then repeats the reads and compares the results itself.
+ */
 export const areReadsUnchanged = (
   env: Environment,
   { bounds, reader }: MvccTxn,
@@ -97,7 +108,8 @@ const areRangesUnchanged = (
     if (env.isCommitting(region.id, { ts: TIMESTAMP_MAX, keys: [], ranges: scan.ranges })) return false
     for (const range of scan.ranges) {
       if (compareBytes(range.start, region.startKey) < 0 || compareEnds(range.end, region.endKey) > 0) return false
-      // The client has not read `emptyRanges`, so older versions matter there too.
+      // This shortcut does not apply to `emptyRanges`. The client has not read those ranges, so older versions matter
+      // there too.
       if (hasNoNewVersions && at < reads.ranges.length && !hasLocks(reader, range)) continue
       const walk = scan.walk(range, region)
       while (!walk.over && versionsLeft > 0) {
