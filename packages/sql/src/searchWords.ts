@@ -4,7 +4,7 @@ import { shown } from "@reefkv/format"
 import type { SearchWordsOptions } from "./types.ts"
 
 /**
- * Whoever calls `searchWords` as a callback passes a second argument of its own, such as an index, a key, or zod's
+ * As a callback, `searchWords` gets a second argument that is not meant as options, such as an index, a key, or zod's
  * context. An object of booleans counts as options even without `prefix`, so that a misspelled option is reported.
  */
 const isOptions = (value: unknown): value is SearchWordsOptions => {
