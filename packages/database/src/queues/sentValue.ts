@@ -1,4 +1,7 @@
-/** Checks the value of a `send`. A message that is sent again keeps the parts that it passes on, as a row does. */
+/**
+ * Validates the value of a `send`. If a handler sends parts of its own message again, those parts are kept as they are
+ * stored, as in the update of a row.
+ */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../common/errors.ts"
 import { carriesBases } from "../schemas/bases.ts"
@@ -10,23 +13,32 @@ import { run } from "../schemas/steps.ts"
 import { separateSurplus, withSurplus } from "../schemas/surplus.ts"
 import { validated, type Wait } from "../schemas/validated.ts"
 
-/** The message of a job. */
+/** The stored message that a job is handling, and its schema. */
 export interface Origin {
   readonly schema: Schema
   readonly stored: unknown
 }
 
-/** Created by the first message that needs it, because before version 24 it makes all promises of Node slower. */
+/**
+ * Holds the message of the current job. It is created only for the first message that needs it, because before Node 24
+ * an AsyncLocalStorage slows down all promises.
+ */
 let handled: AsyncLocalStorage<Origin | undefined> | undefined
 
-/** A message has no key. So its base is the message of the job that sends it. */
+/**
+ * Runs `body` with `origin` as the message that is being handled. A sent message has no key under which an earlier
+ * value is stored, so it is compared with the message of the sending job instead.
+ */
 export const handling = <A>(origin: Origin | undefined, body: () => A): A => {
   if (origin === handled?.getStore()) return body()
   handled ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<Origin | undefined>()
   return handled.run(origin, body)
 }
 
-/** Works like `validated`. `onDropped` gets the stored unknown fields that the value has and the message lacks. */
+/**
+ * Works like `validated`. `onDropped` receives the stored fields that the schema does not know, and that the value has
+ * but the sent message lacks.
+ */
 export const sentValue = async <A>(
   schema: Schema,
   value: unknown,
@@ -43,7 +55,8 @@ export const sentValue = async <A>(
   if (copy === undefined || (stored === undefined && !hasBases)) return validated(schema, value, details, use, wait)
   const output = run(rewritten({ schema }, stored, withSurplus(copy, surplus), { isPut: true }, details))
   const message = use(output instanceof Promise ? await wait(output) : output)
-  // A message replaces nothing, so only the objects of a read can lose stored fields.
+  // A message replaces no stored value, so stored fields can be lost only if the value contains objects that a read has
+  // returned.
   if (!hasBases || !mayHaveUnknowns(schema, copy)) return message
   const dropped = run(droppedFields({ source: { schema }, stored: undefined, given: copy, result: message }))
   onDropped(dropped instanceof Promise ? await wait(dropped) : dropped)

@@ -1,4 +1,7 @@
-/** Deletes the rows of a queue that lead to no message. No call depends on it; it only gives back space. */
+/**
+ * Periodically deletes the helper rows of a queue that no longer belong to any message. This only frees space, and no
+ * call depends on it.
+ */
 
 import { generatedId, laneStep, lanesEnd, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import type { ConsumerHost } from "./consume.ts"
@@ -11,10 +14,13 @@ import type { Messages } from "./queue.ts"
 const intervalMs = 60_000
 /** The most rows that one transaction deletes. */
 const pageRows = 64
-/** In a longer queue, what an older package has left behind stays until the queue is shorter. */
+/**
+ * The most messages that are scanned to confirm that a locator is stale. In a longer queue, the rows that an older
+ * release has left behind stay until the queue is shorter.
+ */
 const searchedMax = 1_000
 
-/** A semicolon is the character after a colon. */
+/** The range of all slot rows. The semicolon is the character that follows the colon. */
 const [slotsStart, slotsEnd] = ["slot:", "slot;"]
 
 const groupsStart = queueKeys.tail(laneStep)
@@ -27,7 +33,7 @@ interface Swept {
   readonly next: QueueKey | undefined
 }
 
-/** Runs until the signal. Any number of processes may run it for one queue. */
+/** Runs the cleanup until the signal is aborted. Any number of processes may run it for one queue. */
 export const sweep = async (host: ConsumerHost, messages: Messages, signal: AbortSignal): Promise<void> => {
   const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
   let locators: From = ["place"]
@@ -46,7 +52,8 @@ export const sweep = async (host: ConsumerHost, messages: Messages, signal: Abor
       await followDates(host, messages, "due", signal)
       const firstSlot: From = slots
       slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot, host.processed))
-      // Most locators belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
+      // Continue with the next page at once only if this page had stale locators. Most locators are valid, so the next
+      // page otherwise waits for the next interval.
       for (let goesOn = true; goesOn && !signal.aborted; ) {
         const from: From = locators
         const swept: Swept = await step<Swept>((rows) => deleteLostLocators(rows, from))
@@ -59,18 +66,18 @@ export const sweep = async (host: ConsumerHost, messages: Messages, signal: Abor
   }
 }
 
-/** Deletes a page of the ids whose `keepId` is over. Returns the key from which to go on. */
+/** Deletes a page of the ids whose `keepId` time is over. Returns the key from which to continue. */
 const deleteKeptIds = async (rows: QueueRows, from: From): Promise<QueueKey | undefined> => {
   const page = await rows.names.list({ from, to: ["kept", await rows.nowMs()], limit: pageRows }).toArray()
   if (page.length === 0) return undefined
   const claims = await rows.claims.getMany(page.map(([, id]) => queueKeys.id(id)))
-  // A later message can have the id by now.
+  // Delete an id's claim only if it is unchanged, because a later message can have the id by now.
   const over = page.filter(([[, untilMs]], i) => claims[i]?.untilMs === untilMs)
   await rows.names.deleteMany([...page.map(([key]) => key), ...over.map(([, id]) => queueKeys.id(id))])
   return page.at(-1)?.[0]
 }
 
-/** Deletes a page of the slots that dead processes have left behind. Returns the key from which to go on. */
+/** Deletes a page of the slots that dead processes have left behind. Returns the key from which to continue. */
 const deleteEndedSlots = async (rows: QueueRows, from: From, held: ReadonlySet<string>): Promise<From> => {
   const nowMs = await rows.nowMs()
   const found = await rows.slots.list({ from, to: [slotsEnd], limit: pageRows + 1 }).toArray()
@@ -81,7 +88,9 @@ const deleteEndedSlots = async (rows: QueueRows, from: From, held: ReadonlySet<s
   return found[pageRows]?.[0] ?? [slotsStart]
 }
 
-/** Deletes a page of the fronts and group holds whose messages are gone. Returns the key from which to go on. */
+/**
+ * Deletes a page of the front rows and group hold rows whose messages are gone. Returns the key from which to continue.
+ */
 const deleteUnusedGroupRows = async ({ groups, messages }: QueueRows, from: QueueKey): Promise<QueueKey> => {
   const found = await groups.table.list({ from, to: queueKeys.tail(lanesEnd), limit: pageRows + 1 }).toArray()
   for (const [row, keys] of found.slice(0, pageRows)) {
@@ -92,7 +101,7 @@ const deleteUnusedGroupRows = async ({ groups, messages }: QueueRows, from: Queu
   return found[pageRows]?.[0] ?? groupsStart
 }
 
-/** Deletes the locators and ids of messages that a consumer of an older package has ended. */
+/** Deletes the locators and id claims of messages that a consumer of an older release has ended. */
 const deleteLostLocators = async (rows: QueueRows, from: From): Promise<Swept> => {
   const nowMs = await rows.nowMs()
   const found = await rows.locators.list({ from, to: ["place", 1], limit: pageRows + 1 }).toArray()

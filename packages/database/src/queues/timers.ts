@@ -1,4 +1,7 @@
-/** Sends the occurrences of a queue's schedules when they are due, and lets its dates follow a clock that is set. */
+/**
+ * Sends the occurrences of a queue's schedules when they are due. When the system clock is changed, it also adjusts the
+ * schedules and the messages that wait for a date.
+ */
 
 import { msOf, type QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
@@ -11,21 +14,33 @@ import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 import { type ScheduleHost, sendDue } from "./schedules.ts"
 
-/** A look for timers begins so long before the last one. Those of slower transactions are found by a look at all, at this interval. */
+/**
+ * Each scan for due timers starts this long before the previous scan, to find timers that were committed late. Timers
+ * that were committed even later are found by a full scan, which runs at the same interval.
+ */
 const overlapMs = 60_000
 /** The most rows that one step reads. */
 const pageRows = 64
-/** How soon a schedule that another process has stored is seen. A watch would keep a program alive that has only called `repeat`. */
+/**
+ * The polling interval for schedules that another process has stored. A watch is not used, because it would keep a
+ * program alive that has only called `repeat`.
+ */
 const lookAgainMs = 5_000
 
-/** A send can wait for the senders of its group. After this time it goes on in the background, and other schedules do not wait for it. */
+/**
+ * How long the loop waits for one send, which can be blocked by the senders of its group. After this time the send
+ * continues in the background, so that it does not delay other schedules.
+ */
 const sendWaitMs = 250
-/** With so many sends in the background, the loop waits for new ones. */
+/** The most sends that continue in the background. At this limit, the loop waits for each further send to end. */
 const slowSendsMax = 1_024
 
 type Names = Collection<QueueKey, string, string, never>
 
-/** Runs until the signal, after which `alarm` must ring. Any number of processes may run it for one queue. */
+/**
+ * Sends due occurrences until the signal is aborted. The caller must ring `alarm` after the abort. Any number of
+ * processes may run this function for one queue.
+ */
 export const sendOccurrences = async (
   host: ScheduleHost,
   messages: Messages,
@@ -34,12 +49,15 @@ export const sendOccurrences = async (
 ): Promise<void> => {
   const { clock } = host.background
   const { name: queue } = messages
-  // The values of the rows that are read here are names; see `QueueRows`.
+  // The cast is safe, because the timer rows hold the names of schedules; see `QueueRows`.
   const names = messages as unknown as Names
   let lookedAtAllMs = Number.NEGATIVE_INFINITY
-  /** A scan passes the remains of deleted timers, so it begins at the very first one only at intervals. */
+  /**
+   * The time from which the next scan starts. A scan from the very beginning has to skip the tombstones of deleted
+   * timers, so it runs only at intervals.
+   */
   let fromMs = 0
-  /** The lead to which all dates of the queue were last adjusted. */
+  /** The clock offset to which all dates of the queue were last adjusted. */
   let followedOffsetMs: number | undefined
 
   const send = (name: string): Promise<boolean> =>
@@ -48,14 +66,18 @@ export const sendOccurrences = async (
       .then(
         () => true,
         (error: unknown) => {
-          // The other schedules go on: this one may have a time zone that only a newer runtime knows.
+          // Report the error and continue with the other schedules. This schedule may have a time zone that only a
+          // newer runtime knows.
           reportFailure(host, `sending a repeating job of ${queue}`, error)
           return false
         }
       )
 
   const slowSends = new Set<string>()
-  /** Returns false if the send has failed or has not ended yet. */
+  /**
+   * Sends a schedule's due occurrences, and moves a slow send to the background. Returns false if the send has failed
+   * or has not ended yet.
+   */
   const sendOrLeave = async (name: string): Promise<boolean> => {
     if (slowSends.has(name)) return false
     const ended = new AbortController()
@@ -71,7 +93,7 @@ export const sendOccurrences = async (
     return false
   }
 
-  /** Returns the time until the next schedule is due. */
+  /** Sends all due occurrences, and returns the time until the next schedule is due. */
   const step = async (): Promise<number> => {
     const snapshot = host.snapshot()
     const table = snapshot.in(names)
@@ -80,7 +102,7 @@ export const sendOccurrences = async (
     const clockOffsetMs = await clockOffsetOf(host.store)
     const nowMs = msOf(timestamp) - clockOffsetMs
     const isNewOffset = clockOffsetMs !== followedOffsetMs
-    // After a step back of the clock, any schedule can be too far ahead.
+    // After the clock was set back, check all schedules, because any of them can now be too far in the future.
     const untilMs = isNewOffset && clockOffsetMs > 0 ? Number.POSITIVE_INFINITY : nowMs
     let hasFailed = false
     const looksAtAll = isNewOffset || nowMs - lookedAtAllMs > overlapMs
@@ -111,7 +133,7 @@ export const sendOccurrences = async (
       if (hasFailed) return lookAgainMs
       followedOffsetMs = clockOffsetMs
     }
-    // The snapshot does not have the new times of those schedules.
+    // Scan again at once, because the snapshot lacks the new times of the schedules that were just sent.
     if (hasSent) return 0
     return (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs - (clock.nowMs() - startMs)
   }

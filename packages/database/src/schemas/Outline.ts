@@ -1,18 +1,30 @@
-/** Which fields and values a schema knows, in the same terms for all libraries. inputOutlineOf.ts reads it from their schemas. */
+/**
+ * An outline describes which input fields and values a schema knows, in the same form for all schema libraries.
+ * inputOutlineOf.ts builds the outline of a schema.
+ */
 
 import type { Part } from "./Part.ts"
 import { isFields } from "./withDefaults.ts"
 
-/** Parts are read when they are needed, because a recursive schema has no end. */
+/**
+ * Returns the alternatives for one value. It is a function so that nested outlines are built lazily, because a
+ * recursive schema is infinite.
+ */
 export type Outline = () => ReadonlyArray<Option>
 
-/** A value fits one of the options of its outline. Intersections are options too: their fields add up in the same way. */
+/**
+ * One alternative of an outline. A value must fit at least one option. The sides of an intersection are options too,
+ * because their known fields combine just as those of a union do.
+ */
 export type Option = Kind & {
-  /** A transform makes the stored value from this input, and may change it again in a second run. */
+  /**
+   * True if a transform computes the stored value from this input. Running the schema on its own output may then change
+   * the value again.
+   */
   readonly isMade?: boolean
-  /** The outermost part of the schema at this place. */
+  /** The outermost part of the schema at this position. */
   readonly part?: Part
-  /** Its only transforms are those of the library that trim a text or change its case. */
+  /** True if the only transforms are the library's own functions that trim a string or change its case. */
   readonly isTidied?: boolean
 }
 
@@ -22,9 +34,12 @@ type Kind =
   | { readonly type: "map" | "set"; readonly rest: Outline }
   /** A literal, or a member of an enum. */
   | { readonly type: "literal"; readonly value: unknown }
-  /** All values with the type of the samples, apart from checks. */
+  /** Any value of the same primitive type as the samples. Further checks of the schema are ignored. */
   | { readonly type: "primitive"; readonly samples: readonly [unknown, unknown] }
-  /** Nothing is known, so all of the value counts as known to the schema. `isDate` is only for reading files. */
+  /**
+   * The schema says nothing about the value, so all of its parts count as known. `isDate` is used only when files are
+   * imported.
+   */
   | { readonly type: "any"; readonly isDate?: boolean }
 
 export interface ObjectOption {
@@ -32,7 +47,7 @@ export interface ObjectOption {
   readonly fields: ReadonlyMap<string, Outline>
   /** The outline of a record's values. */
   readonly rest?: Outline
-  /** The schema passes on the fields that it does not know. */
+  /** True if the schema keeps the fields that it does not know, instead of stripping them. */
   readonly isLoose?: boolean
 }
 
@@ -45,14 +60,17 @@ export const oneOf =
 
 const objectsIn = (outline: Outline) => outline().filter((option) => option.type === "object")
 
-/** Undefined unless the outline has literals alone. */
+/** Returns the literal values of an outline, or undefined if it has any option that is not a literal. */
 const literalsIn = (outline: Outline | undefined): Array<unknown> | undefined => {
   const options = outline?.() ?? []
   const values = options.flatMap((option) => (option.type === "literal" ? [option.value] : []))
   return values.length > 0 && values.length === options.length ? values : undefined
 }
 
-/** The options that can describe an object. Of a discriminated union that is the one with its tag, or none. */
+/**
+ * Returns the options that can describe the object. In a discriminated union, that is only the option with the object's
+ * tag, if there is one.
+ */
 export const variantsOf = (outline: Outline, value: Record<string, unknown>): ReadonlyArray<ObjectOption> => {
   const objects = objectsIn(outline)
   const [first, second] = objects
@@ -61,13 +79,13 @@ export const variantsOf = (outline: Outline, value: Record<string, unknown>): Re
     const tags = objects.map(({ fields }) => literalsIn(fields.get(name)))
     const all = tags.flat()
     if (tags.includes(undefined) || new Set(all).size < all.length) continue
-    // A tag can have a default.
+    // An absent tag selects no option, because the tag can have a default.
     if (value[name] !== undefined) return objects.filter((_, i) => tags[i]?.includes(value[name]))
   }
   return objects
 }
 
-/** Undefined if none of the variants knows the field. */
+/** Returns the outline of a field, or undefined if none of the variants knows the field. */
 export const fieldIn = (variants: ReadonlyArray<ObjectOption>, name: string): Outline | undefined => {
   const [only] = variants
   if (only !== undefined && variants.length === 1) return only.fields.get(name) ?? only.rest
@@ -89,7 +107,10 @@ export const isOpen = (outline: Outline): boolean => outline().some(({ type }) =
 
 export const isMade = (outline: Outline): boolean => outline().some((option) => option.isMade === true)
 
-/** Whether only a wider schema allows the value: it is a new member of an enum or of a union, or null. */
+/**
+ * Returns whether the value probably comes from a newer, wider schema: it is an unknown member of an enum or of a
+ * union, or an unexpected null.
+ */
 export const isForeign = (outline: Outline, value: unknown): boolean => {
   if (value === undefined || isOpen(outline)) return false
   if (isFields(value)) return objectsIn(outline).length > 1 && variantsOf(outline, value).length === 0
@@ -100,14 +121,14 @@ export const isForeign = (outline: Outline, value: unknown): boolean => {
       ? option.value === value
       : option.type === "primitive" && typeof option.samples[0] === typeof value
   if (options.some(fits)) return false
-  // Any other type is from before a change of the schema, which needs a migration.
+  // A value of an entirely different type does not count. It predates a change of the schema that needs a migration.
   return value === null || options.some((option) => option.type === "literal" && typeof option.value === typeof value)
 }
 
 /** How deep a sample of a recursive schema goes. */
 const sampleDepthMax = 8
 
-/** A value that the schema probably takes. Each `attempt` chooses other options. */
+/** Returns a value that the schema probably accepts. Each `attempt` chooses different options. */
 export const sampleOf = (outline: Outline, attempt: number, depth = 0): unknown => {
   const options = outline()
   const mayBeAbsent = options.some((one) => one.type === "literal" && one.value === undefined)

@@ -1,4 +1,4 @@
-/** Pairs each part of a written value with the part of the base that it stands for. */
+/** Matches each part of a written value with its base, the corresponding part of the stored value. */
 
 import { type Base, baseOf } from "./bases.ts"
 import { childrenOf, hasParts, type Leaf, objectsIn, partAt, partsOf, printOf } from "./leaves.ts"
@@ -13,16 +13,25 @@ export interface Pair {
   readonly base: Base
   /** The name, key or index of the base in its parent. */
   readonly storedKey?: unknown
-  /** The part is its base for certain: by identity, key or `id`, or because it is equal. Otherwise it is a spread, or new. */
+  /**
+   * True if the part is certainly the same object as its base: by identity, key or `id`, or because it is equal.
+   * Otherwise the part is a spread copy of its base, or is new.
+   */
   readonly isSame: boolean
   /** The parts that the schema knows, by their names, keys or indexes. */
   readonly parts: ReadonlyMap<unknown, Pair>
 }
 
-/** The values that a spread carries along, and that new input would not have. */
+/**
+ * Returns the marks of a value: the leaves that a spread copy of a stored object would carry along, but that new input
+ * would not have.
+ */
 type Marks = (outline: Outline, value: unknown) => ReadonlyArray<Leaf>
 
-/** Wrappers such as `optional` make another outline of the same parts. */
+/**
+ * Returns whether two outlines come from the same schema. Their parts are compared, because wrappers such as `optional`
+ * create a different outline with the same parts.
+ */
 const isSameSchema = (a: Outline, b: Outline): boolean => {
   const partsIn = (outline: Outline) =>
     outline().flatMap((one): Array<unknown> => (one.type === "object" ? [one.fields] : "rest" in one ? [one.rest] : []))
@@ -35,7 +44,10 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
   const allMarksOf = (outline: Outline, part: unknown): Array<string> =>
     [marksOf(outline, part).toSorted().join()].filter((all) => all !== "")
 
-  /** Another schema may be meant to convert the object. */
+  /**
+   * Returns the base that an object from a read carries. The base is ignored if it comes from a different schema,
+   * because this schema may be meant to convert the object.
+   */
   const carriedBy = (given: unknown, outline: Outline): Base | undefined => {
     const base = baseOf(given)
     if (base?.source.schema === row.source.schema) return isOpen(base.outline) ? { ...base, outline } : base
@@ -43,7 +55,10 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
   }
 
   let objects: Map<string | undefined, Base> | undefined
-  /** An object from another place of the row is equal to it, or has all marks of one that has left its place. */
+  /**
+   * Finds the base of an object that was moved here from elsewhere in the row. The object must equal a stored object,
+   * or have all marks of a stored object that is no longer in the row.
+   */
   const movedHere = (given: unknown, { outline, stored }: Base): Base | undefined => {
     if (!isFields(given) || given === value || printOf(given) === printOf(stored)) return undefined
     if (objects === undefined) {
@@ -80,7 +95,7 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
     const parts = new Map<unknown, Pair>()
     for (const [i, [key, part, inner]] of children.entries()) {
       if (inner === undefined) continue
-      // A position in a tuple is like the name of a field.
+      // Match tuple items by position, as fields are matched by name.
       const isElement = matches !== undefined && i >= tupleLength
       const [storedKey, stored, storedOutline = inner] = byKey.get(isElement ? matches[i]?.index : key) ?? []
       const own = { source: base.source, stored, outline: storedOutline }
@@ -92,7 +107,11 @@ export const paired = (value: unknown, row: Base, marksOf: Marks = unknownsIn): 
   return pair(value, row.outline, row, true)
 }
 
-/** An equal object inside a new one is new too: a new owner must not get the hidden rights of the old one. */
+/**
+ * Returns whether the part at `key` is certainly the same object as `base`. An equal object inside a new parent counts
+ * as new. Otherwise a new owner, for example, could inherit the old owner's rights from fields that the schema does not
+ * know.
+ */
 const isSameAt = ({ given, isSame, outline }: Omit<Pair, "base" | "parts">, key: unknown, base: Base): boolean => {
   const part = partAt(given, key)
   if (!hasParts(part) || !hasParts(base.stored)) return false

@@ -1,66 +1,90 @@
-/** What is known of a schema without running it, in the same terms for all libraries. libraries.ts reads it from their objects. */
+/**
+ * A part is one node of a schema, as far as it can be understood without running the schema. Parts have the same form
+ * for all schema libraries. libraries.ts builds them from the libraries' objects.
+ */
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
 export type Schema = StandardSchemaV1<unknown, unknown>
 
-/** Parts are read when they are needed, because a recursive schema has no end. */
+/** A part that is built lazily, because a recursive schema is infinite. */
 export type LazyPart = () => Part
 
 export interface Field {
   readonly name: string
   readonly part: LazyPart
-  /** For the libraries that do not say so by a part around the field's own. */
+  /** True if the field is optional. Set for libraries that mark the field itself, instead of wrapping its schema. */
   readonly isOptional?: boolean
-  /** Returns what the absent field gets, which can be undefined or a promise. */
+  /** Returns the default of the field if it is absent. The result can be undefined or a promise. */
   readonly make: (() => unknown) | undefined
 }
 
 export interface Part {
-  /** The library's object. */
+  /** The library's own object for this part. */
   readonly node?: unknown
-  /** The same, if it can be run by itself. */
+  /** The same object as `node`, if it can be run as a schema by itself. */
   readonly schema?: Schema
-  /** "object", "record", "array", "map", "set", "date", or the name of a primitive type. Other names say nothing. */
+  /**
+   * The type of the part: "object", "record", "array", "map", "set", "date", or the name of a primitive type. Any other
+   * name is treated as unknown.
+   */
   readonly kind?: string
   readonly literals?: ReadonlyArray<unknown>
   /** The options of a union. */
   readonly members?: ReadonlyArray<LazyPart>
-  /** The parts that a value passes through at this place, such as the steps of a pipe, or what `optional` wraps. */
+  /**
+   * The parts that a value passes through at this position, such as the steps of a pipe, or the schema inside
+   * `optional`.
+   */
   readonly inner?: ReadonlyArray<LazyPart>
-  /** Those of them that describe the input, in place of `kind`. */
+  /** The inner parts that describe the input. If set, they are used instead of `kind`. */
   readonly input?: ReadonlyArray<LazyPart>
-  /** What the output is certain to be. An "array" can be a Set, and "input" stands for the output of that part. */
+  /**
+   * The kind of the output, if it is certain. "array" includes a Set. "input" means the same output as the part in
+   * `input`.
+   */
   readonly output?: "ordered" | "object" | "array" | "input" | undefined
 
   readonly fields?: ReadonlyArray<Field>
-  /** Other fields are "declared" to be anything, or only "passed" on. */
+  /**
+   * How an object treats unlisted fields: the schema has "declared" that they may have any value, or has merely
+   * "passed" them through.
+   */
   readonly others?: "declared" | "passed" | undefined
   readonly keys?: LazyPart | undefined
   readonly element?: LazyPart | undefined
   /** The first elements of a tuple. */
   readonly items?: ReadonlyArray<LazyPart>
-  /** The further elements of a tuple or fields of an object, or all values of a record, a map or a set. */
+  /**
+   * The part for the remaining elements of a tuple, the unlisted fields of an object, or all values of a record, a map
+   * or a set.
+   */
   readonly rest?: LazyPart | undefined
 
-  /** A transform makes the output, and may change it again in a second run. */
+  /** True if a transform computes the output. Running the schema on its own output may then change the value again. */
   readonly isMade?: boolean
-  /** That transform only trims a text or changes its case. */
+  /** True if the transform only trims a string or changes its case. */
   readonly isTidied?: boolean
-  /** This very part can add fields, by a transform or a fallback. Stored shapes count such parts; see indexDefaults.ts. */
+  /**
+   * True if this part itself can add fields, by a transform or a fallback. Stored shapes record the number of such
+   * parts; see indexDefaults.ts.
+   */
   readonly mayAdd?: boolean
-  /** A function of the program can read this part's whole input, also the fields that the part strips. */
+  /** True if a callback of the program can read this part's whole input, including the fields that the part strips. */
   readonly readsInput?: boolean
-  /** Only zod 4 tells this. */
+  /** True if this part is a default. Only zod 4 exposes this information. */
   readonly isDefault?: boolean
-  /** Only running it shows its defaults. */
+  /** True if the part's defaults can be found only by running it. */
   readonly isOpaque?: boolean
-  /** The defaults in it get their final values only when it runs as a whole. */
+  /** True if the defaults inside this part get their final values only when the whole part runs. */
   readonly isIndivisible?: boolean
 }
 
 type Result = StandardSchemaV1.Result<unknown> | undefined
 
-/** Undefined if the schema throws. A transform may do so when it gets its own output, and that is no error of the program. */
+/**
+ * Runs a schema, and returns undefined if it throws. A transform may throw when it gets its own output as input, which
+ * is not an error of the program.
+ */
 export const tried = (schema: Schema, input: unknown): Result | Promise<Result> => {
   try {
     const result = schema["~standard"].validate(input)
@@ -70,11 +94,11 @@ export const tried = (schema: Schema, input: unknown): Result | Promise<Result> 
   }
 }
 
-/** Continues without a promise unless `value` is one. */
+/** Calls `next` with the value: synchronously, or after awaiting the value if it is a promise. */
 export const andThen = <A, B>(value: A | Promise<A>, next: (value: A) => B | Promise<B>): B | Promise<B> =>
   value instanceof Promise ? value.then(next) : next(value)
 
-/** The output or a promise of it. It is undefined if the schema does not take the input. */
+/** Returns the schema's output, or a promise of it. The output is undefined if the schema refuses the input. */
 export const outputFor = (schema: Schema, input: unknown): unknown =>
   andThen(tried(schema, input), (result) => (result?.issues === undefined ? result?.value : undefined))
 

@@ -1,4 +1,8 @@
-/** The objects that a read has returned carry their own base: a copy of what they held. No other trace of a read decides what a write stores. */
+/**
+ * Each object that a read returns carries a hidden base: a copy of its content at the time of the read. A later write
+ * compares the object with its base to find the unchanged parts. No other state of a read influences what a write
+ * stores.
+ */
 
 import { copyOf, expandsBeyond } from "@reefkv/format/internal"
 import { orElse, ownCopyOf } from "./compare.ts"
@@ -10,7 +14,7 @@ import type { Fields } from "./withDefaults.ts"
 
 export interface Source {
   readonly schema: Schema
-  /** The collection. Queues have none, so they count as one source. */
+  /** The name of the collection. It is undefined for queues, so all queues count as one source. */
   readonly name?: string
 }
 
@@ -27,7 +31,10 @@ class Existing {
   }
 }
 
-/** Private fields are as invisible as the entries of a WeakMap, which would slow the garbage collection of long lists. */
+/**
+ * Attaches a base to an existing object as a private field. A private field is as invisible as an entry of a WeakMap,
+ * but a WeakMap would slow down garbage collection for long lists.
+ */
 class Carrier extends Existing {
   readonly #base: Base
 
@@ -54,14 +61,17 @@ export const attachBases = (source: Source, value: unknown, outline = inputOutli
     outlineAt ??= outlinesIn(outline ?? anything, value)
     return attachBases(source, part, outlineAt(at) ?? anything)
   })
-  // A migration can return the same constant for each row.
+  // The object may already have a base, because a migration can return the same constant for each row.
   if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, outline: outline ?? anything, source })
   return stored
 }
 
 const plainClasses = new Set<unknown>(["Object", "Array", "Map", "Set", undefined])
 
-/** Instances of classes are not copied, because a schema may ask for them. Throws at a cycle. */
+/**
+ * Returns a deep copy whose objects keep their bases. Instances of classes are not copied, because a schema may require
+ * the class. Throws if the value has a cycle.
+ */
 export const copyWithBases = (value: unknown): unknown => {
   if (!hasParts(value)) return ownCopyOf(value)
   const prototype: object | null = Object.getPrototypeOf(value)
@@ -70,11 +80,14 @@ export const copyWithBases = (value: unknown): unknown => {
   return withBaseOf(value, mapObjects(value, copyWithBases))
 }
 
-/** The same for a value of the program. Undefined if it is too large or cannot be read, which its validation reports. */
+/**
+ * Like `copyWithBases`, for an unchecked value of the program. Returns undefined if the value is too large or cannot be
+ * read. The validation then reports that problem.
+ */
 export const takenCopyOf = <A>(value: A): A | undefined =>
   orElse(() => (expandsBeyond(value) ? undefined : (copyWithBases(value) as A)), undefined)
 
-/** `copy` is a new object. */
+/** Gives `copy` the base of `original`, and returns `copy`. It must be a new object without a base. */
 export const withBaseOf = <A extends object>(original: unknown, copy: A): A => {
   const base = baseOf(original)
   if (base !== undefined) new Carrier(copy, base)

@@ -12,8 +12,9 @@ const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
 }
 
 /**
- * Undefined unless the schema states the types. `path` has the names of fields, and `eachElement` for the elements of
- * an array or a set. The types include "undefined" if the field or one of its parents may be absent.
+ * Returns the basic types of a field, or undefined if the schema does not declare them. `path` has the names of fields,
+ * and `eachElement` for the elements of an array or a set. The types include "undefined" if the field or one of its
+ * parents may be absent.
  */
 export const basicTypesAt = (schema: Schema, path: ReadonlyArray<string>): ReadonlySet<BasicType> | undefined => {
   const outputs = path.reduce(

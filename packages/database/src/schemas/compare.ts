@@ -2,10 +2,14 @@
 
 import { copyOf, encodeExactly, isPlainDate } from "@reefkv/format/internal"
 
-// An import of `node:util` makes Node load its streams and threads too, which slows the start.
+// `node:util` is not imported, because an import makes Node load its streams and threads too, which slows down the
+// start.
 export const isEqual: (a: unknown, b: unknown) => boolean = process.getBuiltinModule("node:util").isDeepStrictEqual
 
-/** The input of a schema need not be storable: it may turn a URL into text. */
+/**
+ * Returns the result of `encode`, or `otherwise` if it throws. Encoding can fail because a schema's input need not be
+ * storable: a schema may turn a URL into a string, for example.
+ */
 export const orElse = <A>(encode: () => A, otherwise: A): A => {
   try {
     return encode()
@@ -14,7 +18,10 @@ export const orElse = <A>(encode: () => A, otherwise: A): A => {
   }
 }
 
-/** A copy, unless it would differ from the value, as for an instance of a class. */
+/**
+ * Returns a deep copy of the value. Returns the value itself if a copy would not be equal, as for an instance of a
+ * class.
+ */
 export const ownCopyOf = (value: unknown): unknown => {
   if (typeof value !== "object" || value === null) return value
   if (isPlainDate(value)) return new Date(value.getTime())
@@ -22,6 +29,9 @@ export const ownCopyOf = (value: unknown): unknown => {
   return isEqual(copy, value) ? copy : value
 }
 
-/** A text for maps that values with the same encoding share. It is empty if the value cannot be stored. */
+/**
+ * Returns a Map key that is the same for all values with the same encoding. The key is empty if the value cannot be
+ * stored.
+ */
 export const contentOf = (value: unknown): string =>
   typeof value === "symbol" ? "" : orElse(() => Buffer.from(encodeExactly(value)).toString("latin1"), "")

@@ -1,12 +1,14 @@
 /**
- * Finds the stored unknown fields that a write loses although the program has not removed them. It only compares values after the
- * result is final, so it has no influence on what is stored (rewritten.ts decides that).
+ * Finds the stored fields that a write loses although the program has not removed them. This happens to fields that the
+ * schema does not know. The check runs after the result is final, so it has no influence on what is stored;
+ * rewritten.ts decides that.
  *
- * A field counts as stored only if it is in the row that the write replaces, or in the very object that a read has returned. A copy
- * such as `{ ...row }` cannot be told from new input.
+ * A field counts as stored only if it is in the row that the write replaces, or in an object that a read has returned.
+ * A copy such as `{ ...row }` does not count, because it cannot be distinguished from new input.
  *
- * The program removes a field if it sets the field to undefined, deletes it from an object of a read, or removes its parent. A nested
- * object with another `id`, or of another member of a tagged union, is a different object, so the stored one counts as removed too.
+ * The program removes a field if it sets the field to undefined, deletes it from an object that a read has returned, or
+ * removes its parent. A nested object with another `id`, or of another member of a tagged union, is a different object,
+ * so the stored object counts as removed too.
  */
 
 import { eachElement, shownPath } from "@reefkv/format/internal"
@@ -26,8 +28,11 @@ export interface DroppedField {
   /** The path, with `[]` for the elements of an array or a set, and `*` for the keys of a record or a map. */
   readonly field: string
   /**
-   * The write has replaced the field's row or its nested object, or has changed that to another member of a union, or the field was
-   * read in another place and not taken along.
+   * Why the field was lost:
+   * - `row`: the write has replaced the row.
+   * - `object`: the write has replaced the nested object that had the field.
+   * - `variant`: the write has changed that object to another member of a union.
+   * - `moved`: the object was read elsewhere, and the field was not carried over.
    */
   readonly cause: "row" | "object" | "variant" | "moved"
 }
@@ -50,7 +55,8 @@ export function* droppedFields({ given, result, source, stored }: Write): Steps<
   const outline = declared ?? outlineOfOutput((yield* outputOf(source.schema, stored)) ?? result)
   const row = { source, stored, outline }
   const [expected, written] = [new Survey(outline, given, stored), new Survey(outline, result, undefined)]
-  // A field with another name is surplus input, which a schema is meant to strip. Its value is not even compared.
+  // Consider only the names of stored fields. Any other unknown field is surplus input, which a schema is meant to
+  // strip, so its value is not even compared.
   const storedNames = fieldNamesIn([stored, ...reads.map((base) => base.stored)])
   const [inStored, inGiven, inResult] = [stored, given, result].map((value) =>
     countsOf(unknownFieldsIn(outline, value, storedNames))
@@ -71,7 +77,7 @@ export function* droppedFields({ given, result, source, stored }: Write): Steps<
     if (givenPart === undefined || !storedNames.has(name)) return undefined
     const leaf = leafOf(name, givenPart)
     if (!isLost(leaf, inGiven)) return undefined
-    // An equal field in another place of the replaced row counts only if the row loses it there.
+    // An equal field elsewhere in the replaced row counts as the source only if the row loses that field too.
     for (const base of isLost(leaf, inStored) ? [...carriers, row] : carriers) {
       if (yield* hasUnknownField(base, leaf)) return "moved"
     }
@@ -84,10 +90,12 @@ export function* droppedFields({ given, result, source, stored }: Write): Steps<
     for (const [name, all] of fields) {
       const sightings = all.filter(({ isRemoved }) => !isRemoved)
       const results = found?.fields.get(name) ?? []
-      // The result may repeat an undefined of the program. Any further one is a removal by `onWrite`, and counts as kept.
+      // Do not count an undefined in the result as kept if it only repeats an undefined of the program. Any further
+      // undefined is a deliberate removal by `onWrite`, and so counts as kept.
       const repeated = Math.min(results.filter(({ isRemoved }) => isRemoved).length, all.length - sightings.length)
       const kept = results.length - repeated
-      // A transform or `onWrite` may have removed whole objects, which is no loss of a field.
+      // Report no loss if the missing fields can be explained by whole objects that a transform or `onWrite` has
+      // removed.
       if (kept >= sightings.length || (found?.objects ?? 0) - kept <= objects - sightings.length) continue
       for (const sighting of sightings) {
         const cause = yield* causeOf(sighting)
@@ -107,7 +115,7 @@ const mayHaveUnknownParts = ({ outline, source, stored }: Base): boolean =>
 const fieldNamesIn = (value: unknown): ReadonlySet<string> =>
   new Set([...objectsIn(value)].flatMap((one) => (isFields(one) ? Object.keys(one) : [])))
 
-/** Whether `value` has each field of `other` at the same path. That is so for most writes. */
+/** Returns whether `value` has each field of `other` at the same path. This is a fast check that most writes pass. */
 const hasFieldsOf = (value: unknown, other: unknown): boolean => {
   if (isFields(other)) {
     if (!isFields(value)) return false
@@ -131,7 +139,7 @@ const countsOf = (leaves: ReadonlyArray<Leaf>): Counts => {
   return counts
 }
 
-/** An unknown field of one object, or of the stored object that it replaces. */
+/** One occurrence of an unknown field, in a written object or in the stored object that it replaces. */
 interface Sighting {
   readonly path: ReadonlyArray<string>
   readonly name: string
@@ -139,11 +147,11 @@ interface Sighting {
   readonly storedPart: unknown
   readonly isRemoved: boolean
   readonly isOtherVariant: boolean
-  /** The bases of the objects of a read that contain the field. */
+  /** The bases of the enclosing objects that a read has returned. */
   readonly carriers: ReadonlyArray<Base>
 }
 
-/** All elements of an array count as one path, because a schema may sort them. */
+/** The unknown fields at one path. All elements of an array share one path, because a schema may reorder them. */
 interface PathSummary {
   objects: number
   readonly fields: Map<string, Array<Sighting>>
@@ -171,7 +179,10 @@ class Survey {
     for (const [, part, inner] of childrenOf(outline, stored)) if (inner !== undefined) this.noteIds(inner, part)
   }
 
-  /** The stored object of the same schema and `id`, which the program has rebuilt in another place of the row. */
+  /**
+   * Finds the stored object with the same schema and `id`, which the program has rebuilt at another position in the
+   * row.
+   */
   private movedHere(value: Fields, variants: ReadonlyArray<ObjectOption>): Fields | undefined {
     const id = idOf(value)
     const isSameSchema = ({ fields }: ObjectOption) => variants.some((one) => one.fields === fields)
@@ -232,8 +243,9 @@ class Survey {
 }
 
 /**
- * The stored element that each element replaces. A new element that takes the place of a missing one cannot be told from a changed
- * one, unless they have different ids. So the remaining elements are paired too, first with those that have something to lose.
+ * Returns the stored element that each given element replaces. Unless their ids differ, a new element that replaces a
+ * removed element cannot be distinguished from a changed element. So unmatched elements are paired too, preferably with
+ * stored elements that have unknown fields.
  */
 const replacedElements = (outline: Outline, value: unknown, stored: unknown): Array<unknown> => {
   const [given, earlier] = [partsOf(value), isContainer(stored) ? partsOf(stored) : []]
@@ -244,7 +256,9 @@ const replacedElements = (outline: Outline, value: unknown, stored: unknown): Ar
   const tupleLength = Math.max(0, ...outline().map((one) => (one.type === "array" ? one.first.length : 0)))
   const [ours, theirs] = [given.slice(tupleLength), earlier.slice(tupleLength)]
   const storedOnes = new Set(theirs)
-  /** An object of a read that matches no stored element is an addition from elsewhere. */
+  /**
+   * Excludes objects from a read that have not matched a stored element so far, because they were added from elsewhere.
+   */
   const unlessAdded = (keysOf: Clue["keysOf"]) =>
     clueOf((one) => (hasParts(one) && (storedOnes.has(one) || baseOf(one) === undefined) ? keysOf(one) : []))
   const matches = matchElements(ours, theirs, [

@@ -1,9 +1,11 @@
 /**
- * Decodes with a changed copy of the AST of an Effect 4 schema. It is loaded on first use, to keep the start of other programs fast.
+ * Decodes values with a modified copy of the AST of an Effect 4 schema. This module is loaded on first use, so that
+ * programs without such schemas start faster.
  *
- * Only the program's own copy of Effect may parse that AST. The package bundles another copy, and the parsers of each copy mark an
- * absent or unchanged value with private symbols. The only way from a schema to its parser is `rebuild(ast).makeEffect`, which
- * constructs a value instead of decoding it. So each node is wrapped in one that asks for its decoding parser.
+ * Only the program's own copy of Effect may parse that AST. ReefKV bundles another copy, and the parsers of each copy
+ * mark an absent or unchanged value with private symbols. The only way to reach the parser from a schema is
+ * `rebuild(ast).makeEffect`, which constructs a value instead of decoding it. So each node is wrapped in a node that
+ * requests the decoding parser.
  *
  * Source: `compile` in Effect's `internal/schema/interpreter.ts`, and `getParser` in `SchemaAST.ts`.
  */
@@ -25,13 +27,19 @@ interface EffectSchema extends Schema {
   rebuild(ast: Ast): { makeEffect(input: unknown, options: object): Effect.Effect<unknown, SchemaIssue.Issue> }
 }
 
-/** Effect neither constructs a class for a node with this tag, nor generates code that would bypass its `getParser`. */
+/**
+ * The tag of the wrapper nodes. For this tag, Effect neither constructs a class nor generates code that would bypass
+ * the node's `getParser`.
+ */
 const _tag = "Suspend"
 
 /** Accepts any value as it is. */
 export const anyAst: Ast = { _tag: "Unknown", getParser: () => Exit.succeed }
 
-/** The node with its checks and transformations. Its parser gets no compiler for fields, so it applies no constructor's default. */
+/**
+ * Wraps a node so that it decodes, with its checks and transformations. Its parser gets no compiler for fields, so it
+ * applies no constructor defaults.
+ */
 const decoding: (ast: Ast) => Ast = memoized((ast) =>
   Object.assign(Object.create(ast), {
     _tag,
@@ -42,9 +50,13 @@ const decoding: (ast: Ast) => Ast = memoized((ast) =>
 
 const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
 
-/** `ast` consists of nodes of the same copy of Effect as `schema`, and of `anyAst`. */
+/**
+ * Returns a Standard Schema that decodes with `ast`. Each node of `ast` must be `anyAst`, or come from the same copy of
+ * Effect as `schema`.
+ */
 export const withAst = (schema: EffectSchema, ast: Ast): Schema => {
-  // `makeEffect` removes the transformations of all nodes that it reaches, and `recur` hides those below this one.
+  // `makeEffect` removes the transformations of all nodes that it reaches. This root's `recur` keeps it from reaching
+  // the real nodes.
   const root: Ast = { _tag, getParser: (compile) => compile(decoding(ast)), recur: () => root }
   const rebuilt = schema.rebuild(root)
   const validate = (input: unknown) =>

@@ -1,4 +1,7 @@
-/** Makes the outline of what a schema takes. Of a transform that is its input. */
+/**
+ * Builds the outline of the input that a schema accepts. For a transform, the outline describes the value before the
+ * transform.
+ */
 
 import { ofOtherLibrary, partOf } from "./libraries.ts"
 import { anything, type Option, type Outline } from "./Outline.ts"
@@ -16,7 +19,7 @@ const outlineOf = memoized((part: Part): Outline => {
   let options: ReadonlyArray<Option> | undefined
   return () => {
     if (options !== undefined) return options
-    // A union that has itself as an option adds nothing to itself.
+    // Start with no options, so that a union that contains itself does not recurse forever.
     options = []
     options = optionsOf(part).map((option) => ({
       ...option,
@@ -55,11 +58,17 @@ const objectOf = ({ fields: listed = [], keys, others, rest }: Part): Option => 
   return { type: "object", fields, isLoose: others === "passed" }
 }
 
-/** Undefined if the library is another one. */
+/**
+ * Returns the outline of a schema's input, or undefined if the schema comes from a library whose structure ReefKV
+ * cannot read.
+ */
 export const inputOutlineOf = (schema: Schema): Outline | undefined =>
   partOf(schema) === ofOtherLibrary ? undefined : outlineOf(partOf(schema))
 
-/** For other libraries: the schema knows the fields of its output. */
+/**
+ * Derives an outline from an output value, for a schema whose structure cannot be read. The schema is assumed to know
+ * the fields of its output.
+ */
 export const outlineOfOutput = (output: unknown): Outline => outlineOf(partLike(output))
 
 const partLike = (value: unknown): Part => {
@@ -71,7 +80,7 @@ const partLike = (value: unknown): Part => {
   }
   if (!(Array.isArray(value) || value instanceof Map || value instanceof Set)) return {}
   const elements: ReadonlyArray<unknown> = [...value.values()]
-  // One object with the fields of all elements, so that a long array is not as many options.
+  // Merge all elements into one object, so that a long array does not produce one option per element.
   const merged = elements.length > 0 && elements.every(isFields) && Object.fromEntries(elements.flatMap(Object.entries))
   return { kind: Array.isArray(value) ? "array" : value instanceof Map ? "map" : "set", rest: () => partLike(merged) }
 }

@@ -1,6 +1,7 @@
 /**
- * The outputs of a pipe, a codec or a transform. Its last step states the types. But a value is required only if the first
- * step requires it too, at any depth, because a step in between can supply what the input lacks.
+ * Computes the outputs of a pipe, a codec or a transform. The last step declares the types. But a value at any depth
+ * counts as required only if the first step requires it too, because an intermediate step can supply what the input
+ * lacks.
  */
 import { type AbsentType, anything, type Output, type Outputs, optional } from "./Output.ts"
 
@@ -14,7 +15,7 @@ const accepts = (input: Output, absent: AbsentType): boolean =>
   (input.type === "default" && absent === "undefined") ||
   (input.type === "not required" && input.absent === absent)
 
-/** `before` describes the previous steps, and `outputs` the last one. */
+/** Combines `outputs`, which describe the last step, with `before`, which describes the previous steps. */
 export const asLaterStep = (before: Outputs, outputs: ReadonlyArray<Output>): ReadonlyArray<Output> => {
   const inputs = before().flatMap((one) => (one.type === "unknown" ? (one.input?.() ?? one) : one))
   const own = outputs.map((output): Output => {
@@ -27,7 +28,7 @@ export const asLaterStep = (before: Outputs, outputs: ReadonlyArray<Output>): Re
 
 const withInnerSteps = (inputs: ReadonlyArray<Output>, output: Parent): Output => {
   const parents = inputs.filter((one): one is Parent => one.type === output.type)
-  // An input of another type, such as a JSON text, states nothing about the parts.
+  // An input of another type, such as a JSON string, says nothing about which nested values are required.
   const isStated = parents.length > 0 && !inputs.some(({ type }) => type === "unknown")
   const merged = (part: Outputs, inputOf: (parent: Parent) => Outputs): Outputs => {
     const before: Outputs = isStated ? () => parents.flatMap((parent) => inputOf(parent)()) : anything
@@ -43,7 +44,7 @@ const withInnerSteps = (inputs: ReadonlyArray<Output>, output: Parent): Output =
   }
   const fields = Array.from(output.fields, ([name, field]): [string, Outputs] => [
     name,
-    // No key of a record is required.
+    // A field that the input covers only as a record key is optional, because no key of a record is required.
     merged(field, (parent) => (parent.type === "object" ? parent.fields.get(name) : undefined) ?? optional(parent.rest))
   ])
   return { ...output, fields: new Map(fields), rest }

@@ -25,7 +25,10 @@ export const partAt = (value: unknown, key: unknown): unknown => {
   return hasParts(value) && Object.hasOwn(value, String(key)) ? Reflect.get(value, String(key)) : undefined
 }
 
-/** The outline is undefined for a field that the schema does not know. */
+/**
+ * A direct part of a value, with its key and its outline. The outline is undefined for a field that the schema does not
+ * know.
+ */
 export type Child = readonly [key: unknown, part: unknown, outline: Outline | undefined]
 
 /** Returns a function that finds the outline of a part of `value`, by the name of its field or by its position. */
@@ -47,8 +50,9 @@ export const childrenOf = (outline: Outline, value: unknown): Array<Child> => {
 }
 
 /**
- * A text for maps that equal values share, in any order of their fields. A date counts as its text, which is how it returns from a
- * browser. With an outline, unknown fields do not count. The text is empty for a cycle.
+ * Returns a fingerprint of a value, for use as a Map key. Equal values have the same fingerprint, whatever the order of
+ * their fields. A date equals its JSON string, because a date comes back from a browser in that form. If an outline is
+ * given, unknown fields are ignored. A value with a cycle has the empty fingerprint.
  */
 export const printOf = (value: unknown, outline = anything): string => orElse(() => print(value, outline), "")
 
@@ -60,14 +64,17 @@ const print = (value: unknown, outline: Outline): string => {
   return `(${parts.sort().join()})`
 }
 
-/** All objects and containers in a value. Each appears once, so a cycle ends. */
+/** Returns all objects and containers in a value. Each appears once, so cycles are safe. */
 export const objectsIn = (value: unknown): Set<object> => {
   const found = new Set<object>(hasParts(value) ? [value] : [])
   for (const one of found) for (const part of partsOf(one)) if (hasParts(part)) found.add(part)
   return found
 }
 
-/** A value without parts, behind the name of its field. The rest of its path is left out, because a program can move objects. */
+/**
+ * A leaf is a value without parts, encoded together with the name of its field. The rest of its path is left out,
+ * because a program can move objects.
+ */
 export type Leaf = string
 
 export const leafOf = (name: string, value: unknown): Leaf => `${name}\0${printOf(value)}`
