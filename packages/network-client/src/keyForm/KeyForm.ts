@@ -1,4 +1,4 @@
-/** The form of keys in requests, which depends on the cluster's API version. */
+/** Describes how keys are encoded in requests, which depends on the cluster's API version. */
 import {
   type ApiVersion,
   KEYSPACE_ID_DEFAULT,
@@ -20,19 +20,22 @@ export type ContextBase = Pick<kvrpcpb.Context, "apiVersion" | "keyspace" | "key
 export interface KeyForm {
   readonly rawCodec: KeyCodec
   readonly txnCodec: KeyCodec
-  /** API version V1: raw and transactional keys are in the same regions. */
+  /** True for API version V1, in which raw and transactional keys share the same regions. */
   readonly sharesRegions: boolean
   readonly context: ContextBase
-  /** Only if the version has to be found out. The other fields are those of V1 until then. */
+  /**
+   * Detects the API version, if it is not known in advance. Until it has finished, the other fields have the values for
+   * V1.
+   */
   readonly search?: VersionSearch
 }
 
 export interface VersionSearch {
-  /** Undefined until a store has answered. */
+  /** Returns the API version, or undefined until a store has answered. */
   readonly found: () => ApiVersion | undefined
-  /** Ends when the version is found and the form is final. */
+  /** Waits until the version is detected and the key form is final. */
   readonly finish: (deadlineMs: number) => Effect.Effect<void, KvError>
-  /** What it waits for at the moment, for the error of a call whose time is over. */
+  /** Describes what the detection is waiting for, for the error message of a call that times out. */
   readonly waitsFor: () => string | undefined
 }
 
@@ -72,7 +75,8 @@ export const keyspaceForm = Effect.fnUntraced(function* (
     const message = `the scheduler could not load the keyspace ${JSON.stringify(name)}: ${error.message}`
     return yield* new KvError({ reason: "refused", message })
   }
-  // In PD's releases the id is a plain field, so the id 0 of the default keyspace is not on the wire.
+  // An absent id means the default keyspace. In PD's releases the id is a plain protobuf field, so its value 0 is not
+  // sent.
   const id = keyspace && (keyspace.keyspace ?? ({ case: "id", value: KEYSPACE_ID_DEFAULT } as const))
   if (error?.type === pdpb.ErrorType.ENTRY_NOT_FOUND || id?.case !== "id") {
     return yield* new KvError({ reason: "refused", message: `the cluster has no keyspace ${JSON.stringify(name)}` })

@@ -1,4 +1,4 @@
-/** Why a call does not fit the cluster's API version, and the setting that helps. */
+/** The errors for calls that do not fit the cluster's API version. Each names the setting that fixes the problem. */
 import { printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import { tikvVersionIn } from "@reefkv/wire/internal"
 import { KvError } from "../contract/KvError.ts"
@@ -36,7 +36,10 @@ export const bothKinds = (used: string, other: string, kind: ServerKind | undefi
     `this client has used ${used}, so it refuses ${other}: with API version V1 they would damage each other's data. ${adviceFor(kind)}`
   )
 
-/** Regions of V2, and those of transactions, end at encoded keys. */
+/**
+ * Creates the error for a region bound that is a raw key. Regions for V2 and for transactions always have memcomparable
+ * bounds.
+ */
 export const cutAtRawKey = (
   regionId: number,
   bound: Uint8Array,
@@ -48,7 +51,7 @@ export const cutAtRawKey = (
   return refused(`${found}${option}. ${adviceFor(kind)}`)
 }
 
-/** TiKV's refusal names no setting. Source: tikv `storage/errors.rs`. */
+/** Adds advice to TiKV's error for a wrong API version, which names no setting. Source: tikv `storage/errors.rs`. */
 export const withVersionAdvice = (text: string): string => {
   const served = tikvVersionIn(text)
   if (served === undefined) return text

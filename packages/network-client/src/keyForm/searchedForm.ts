@@ -1,11 +1,12 @@
 /**
- * The form of keys for the API version that the stores will name. An embedded store must not import this: it loads gRPC.
+ * Creates a key form that adapts to the API version that the stores report. An embedded store must not import this
+ * file, because it loads gRPC.
  *
- * Without a given version the first look-up of a region finds it out. `connect` cannot, because stores may start after it. No
- * request is built before its region is known, so until then the codecs and the context may still change.
+ * If no version is configured, the first region lookup detects it. `connect` cannot do that, because the stores may
+ * start later. No request is built before its region is known, so the codecs and the context may change until then.
  *
- * Stores of TiKV do not name their version, and the client takes V1 for them. It must not guess V2: such a store serves
- * transactions of V1 on TiDB's keys too, and a program that relies on it would see other data.
+ * TiKV stores do not report their version, and the client assumes V1 for them. It must not guess V2: a TiKV with V2
+ * also serves V1 transactions on TiDB's keys, and a program that relies on that would see different data.
  */
 import { Security } from "@reefkv/grpc"
 import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
@@ -22,7 +23,7 @@ export const searchedForm = Effect.fnUntraced(function* (
   isV1: boolean,
   { answers, learn, onKind, waitsFor: kindWaitsFor }: AskedServers
 ): Effect.fn.Return<KeyForm> {
-  // Calls may run in fibers that lack this client's certificates and token.
+  // Capture the certificates and the token now, because calls may later run in fibers that lack them.
   const security = yield* Security
   const searching = yield* Semaphore.make(1)
   const form = plainForm(pd)
@@ -34,12 +35,12 @@ export const searchedForm = Effect.fnUntraced(function* (
   const find = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (found !== undefined) return
     const version = (yield* askApiVersion({ pd, answers, keepsProcess, deadlineMs, isV1, onKind, onWait })) ?? "V1"
-    // What TiKV cannot serve is refused before the first request.
+    // Detect the kind of the servers too, so that a call that TiKV cannot serve is refused before its first request.
     yield* learn(deadlineMs)
     waitsFor = undefined
     if (version === "V2") {
       const { context, rawCodec, txnCodec } = yield* keyspaceForm(pd, deadlineMs)
-      // In place, so that requests pay for no indirection.
+      // Update the objects in place, so that requests need no extra indirection.
       Object.assign(form.rawCodec, rawCodec)
       Object.assign(form.txnCodec, txnCodec)
       Object.assign(form.context, context)
@@ -52,7 +53,7 @@ export const searchedForm = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       if (found !== undefined) return Effect.void
       const before = failure
-      // Callers that have waited for another search share its result.
+      // If another search failed while this caller waited for it, return that failure instead of searching again.
       const search = Effect.suspend(() =>
         found === undefined && failure !== before && failure !== undefined ? failure : find(deadlineMs)
       )

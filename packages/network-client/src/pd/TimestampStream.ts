@@ -1,9 +1,10 @@
 /**
- * Timestamps from one scheduler, over one `Tso` stream. Callers of one event-loop tick share a request, and at most one
- * request is open: callers that come meanwhile share the next one. So the number of messages does not grow with the number of
- * callers, and callers that come together go on together: their next requests share messages too.
+ * Obtains timestamps from one scheduler over one `Tso` stream. All callers in one event-loop tick share a request. At
+ * most one request is in flight, and callers that arrive meanwhile share the next one. So the number of messages does
+ * not grow with the number of callers. Callers that share a request also resume together, so their next requests are
+ * batched too.
  *
- * Each caller gets its timestamp or an error, once. After an error the next caller opens a new stream.
+ * Each caller gets either its timestamp or an error, exactly once. After an error, the next caller opens a new stream.
  */
 
 import { GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
@@ -13,7 +14,7 @@ import { timeoutText } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Defer } from "../time/Defer.ts"
 
-/** Timestamps in one request. Source: pd `client`, maxMergeTSORequests. */
+/** The maximum number of timestamps in one request. Source: pd `client`, maxMergeTSORequests. */
 const batchMax = 10_000
 
 export interface TimestampTaker {
@@ -22,7 +23,7 @@ export interface TimestampTaker {
 }
 
 export class TimestampStream {
-  /** See `PdClient.leadMs`. */
+  /** How far timestamps were ahead of the scheduler's clock in the last response. See `PdClient.leadMs`. */
   leadMs = 0
   private readonly channel: PdChannel
   private readonly header: pdpb.RequestHeader
@@ -31,12 +32,15 @@ export class TimestampStream {
   private asked: Array<TimestampTaker> = []
   private requests = 0
   private lastAnswered = 0
-  /** The answers to the requests up to this one may be older than a timestamp from a store. */
+  /**
+   * The number of the last request that was sent before a store obtained a timestamp for this client. The `leadMs` in
+   * responses up to that request may be outdated.
+   */
   private lastOutdated = 0
   private isWatched = false
   private readonly fork: (effect: Effect.Effect<void>) => unknown
   private readonly defer: Defer
-  /** If the scheduler does not answer for this long, it may be gone. */
+  /** The timeout of a request, after which the scheduler is assumed to be gone. */
   private readonly answerMsMax: number
 
   constructor(
@@ -53,7 +57,7 @@ export class TimestampStream {
     this.defer = defer
   }
 
-  /** `leadMs` was requested after the last `onStoreTimestamp`. */
+  /** True if `leadMs` comes from a request that was sent after the last `onStoreTimestamp`. */
   get knowsLead(): boolean {
     return this.lastAnswered > this.lastOutdated
   }
@@ -65,11 +69,11 @@ export class TimestampStream {
     this.waiting.push(taker)
     if (this.asked.length === 0 && this.waiting.length === 1) this.defer(() => this.ask())
   }
-  /** The caller does not want its timestamp any more. */
+  /** Withdraws a caller that no longer wants its timestamp. */
   cancel(taker: TimestampTaker): void {
     this.waiting = this.waiting.filter((one) => one !== taker)
   }
-  /** Fails all callers. The scheduler did not answer in time, or the client is closed. */
+  /** Cancels the stream and fails all callers, for example after a timeout or when the client closes. */
   reset(why: string): void {
     const { stream } = this
     this.onEnded(new GrpcError({ code: GrpcCode.unavailable, message: why }))
@@ -85,7 +89,10 @@ export class TimestampStream {
     this.stream.write(pdpb.TsoRequest.create({ header: this.header, count: this.asked.length }))
   }
 
-  /** One timer for all requests: it runs while one is open, and ends the stream if the same one is still open at the next look. */
+  /**
+   * Starts the timeout timer, which all requests share. It runs while any request is in flight, and resets the stream
+   * if the same request is still in flight when it fires.
+   */
   private watch(): void {
     this.isWatched = true
     const request = this.requests
@@ -121,7 +128,7 @@ export class TimestampStream {
     this.asked = []
     this.leadMs = leadMs
     this.lastAnswered = this.requests
-    // The reply has the largest timestamp of the batch.
+    // The reply contains only the largest timestamp of the batch, so count back to the first.
     let ts = composeTimestamp(timestamp.physical, timestamp.logical) - BigInt(count)
     for (const taker of asked) taker.onTimestamp(++ts)
     this.ask()

@@ -1,4 +1,7 @@
-/** The client of the scheduler over gRPC. PdClient.ts has no sockets, so that the simulator can run it in a browser. */
+/**
+ * Connects the scheduler's client over gRPC. This is separate from PdClient.ts, which uses no sockets so that the
+ * simulator can run it in a browser.
+ */
 import { makeGrpcChannel, Security } from "@reefkv/grpc"
 import { addressOf, defaultPdTimes, isAddress, makePdConnection } from "@reefkv/pd-client"
 import { Effect, type Scope } from "effect"
@@ -6,20 +9,23 @@ import { invalidArgument, type KvError } from "../contract/KvError.ts"
 import { type PdClient, pdClientOver } from "./PdClient.ts"
 
 /**
- * A NAT or firewall can drop a connection without a reset, and only a ping then makes the channel open another. PD closes
- * a connection whose pings are less than 5 s apart. The timeout is that of one attempt of a call, so a scheduler that
- * answers calls in time also answers pings in time.
+ * The keepalive settings. A NAT or firewall can drop a connection without a reset, and only a failed ping then makes
+ * the channel reconnect. PD closes a connection whose pings are less than 5 s apart. The ping timeout equals that of
+ * one attempt of a call, so a scheduler that answers calls in time also answers pings in time.
  */
 const keepalive = { keepaliveMs: 10_000, keepaliveTimeoutMs: defaultPdTimes.attemptMs }
 
 export interface PdClientOptions {
-  /** `host:port`, with or without `http://`; at least one. */
+  /** The scheduler addresses, as `host:port` with or without `http://`. At least one is required. */
   readonly endpoints: ReadonlyArray<string>
   /** How long `makePdClient` looks for a leader. */
   readonly timeoutMs: number
-  /** The same if all endpoints refuse connections: probably no cluster runs there. */
+  /**
+   * How long it looks for a leader if all endpoints refuse connections, which probably means that no cluster runs
+   * there.
+   */
   readonly refusedMs: number
-  /** See GrpcChannelOptions. */
+  /** Whether the connections keep the process alive. See GrpcChannelOptions. */
   readonly keepsProcess: boolean
 }
 

@@ -1,4 +1,4 @@
-/** A failed search for the scheduler's leader, as the client reports it. */
+/** Classifies a failed search for the scheduler's leader, and builds its error message. */
 import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import type { MemberReport, NoLeader } from "@reefkv/pd-client"
 import { isConnectionRefused, isUnresolved, tlsProblemOf } from "../contract/grpcTexts.ts"
@@ -6,15 +6,18 @@ import { unreachableLeader } from "../contract/unreachable.ts"
 
 export interface NoLeaderVerdict {
   readonly message: string
-  /** At no endpoint is a server that accepts this client. */
+  /** True if every endpoint has refused this client: no server listens there, or the server does not accept it. */
   readonly isRefused: boolean
-  /** Nothing is known but that endpoints have not answered in time. */
+  /** True if the only failures were timeouts. */
   readonly isLate: boolean
-  /** An endpoint does not accept this client. */
+  /** The error of an endpoint that has rejected this client's credentials, if any. */
   readonly denial: GrpcError | undefined
 }
 
-/** Why an endpoint will not accept this client soon, in plain words; undefined for all other errors. */
+/**
+ * Describes an error that a quick retry will not fix, such as a refused connection. Returns undefined for all other
+ * errors.
+ */
 const refusalIn = (error: GrpcError): string | undefined => {
   if (isConnectionRefused(error)) return " refuses connections"
   if (isUnresolved(error)) return " is not a known host"
@@ -22,7 +25,7 @@ const refusalIn = (error: GrpcError): string | undefined => {
   return problem === undefined ? undefined : `: ${problem}`
 }
 
-/** A follower is named in the text of its leader. */
+/** Describes one member's result. A follower gets no text, because the text for its unreachable leader names it. */
 const textsOf = (report: MemberReport): ReadonlyArray<string> => {
   const { address } = report
   switch (report.type) {

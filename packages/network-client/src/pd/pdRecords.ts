@@ -1,6 +1,7 @@
 /**
- * What ReefKV's scheduler does for `UpdateBackupState`, done with the methods of TiKV's PD. The records are keys in the etcd that
- * PD serves on the same port, and the hold is a service safe point (pd `server/gc_service.go`).
+ * Emulates ReefKV's scheduler method `UpdateBackupState` on TiKV's PD. The backup records are stored as keys in the
+ * etcd that PD serves on the same port. A backup's hold on old versions becomes a service safe point (pd
+ * `server/gc_service.go`).
  */
 import { etcdserverpb, type Method, pdpb, prefixEnd, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -13,7 +14,10 @@ import type { PdClient } from "./PdClient.ts"
 export const pdRecordsPrefix = "/reefkv/backup/"
 const keyOf = (name: string): Uint8Array => toBytes(pdRecordsPrefix + name)
 
-/** Calls a method of etcd's API. Its request has no header, so the encoder ignores that field. */
+/**
+ * Calls a method of etcd's API. `pd.call` fills in a header, which is harmless because etcd's requests have no such
+ * field and the encoder ignores it.
+ */
 export const callEtcdUntil = <Request extends object, Response>(
   pd: PdClient,
   method: Method<Request, Response>,
@@ -24,7 +28,10 @@ export const callEtcdUntil = <Request extends object, Response>(
 
 const { Compare, Compare_CompareTarget, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } = etcdserverpb
 
-/** etcd fails every comparison of the value of an absent key, whose version is 0. */
+/**
+ * Builds the comparison for a conditional update. An absent record is tested by its version 0, because etcd fails every
+ * value comparison on an absent key.
+ */
 const conditionOf = ({ name, text }: pdpb.BackupRecord) =>
   Compare.create({
     key: keyOf(name),
@@ -65,7 +72,7 @@ export const updatePdRecords = Effect.fnUntraced(function* (
   return records
 })
 
-/** The same client, but it sends no method of ReefKV's scheduler to TiKV's PD. */
+/** Wraps `pd` so that methods that only ReefKV's scheduler has are never sent to TiKV's PD. */
 export const forServers = (pd: PdClient, servers: Servers): PdClient => {
   const byKind = <A>(deadlineMs: number, own: () => Effect.Effect<A, KvError>, other: Effect.Effect<A, KvError>) =>
     Effect.flatMap(learnAbility({ pd: { servers } }, "schedulerExtensions", deadlineMs), (isServed) =>
@@ -74,7 +81,8 @@ export const forServers = (pd: PdClient, servers: Servers): PdClient => {
   return {
     ...pd,
     servers,
-    // PD's `admin/reset-ts` is no substitute: PD's time would stand still until its clock arrives, and so would all TTLs and locks.
+    // PD cannot raise its timestamps. Its `admin/reset-ts` is no substitute, because PD's time would then stand still
+    // until its clock catches up, and no TTL or lock would expire meanwhile.
     raiseTimestamps: (above, deadlineMs) =>
       byKind(deadlineMs, () => pd.raiseTimestamps(above, deadlineMs), Effect.succeed(false)),
     call: (method, request, deadlineMs) => {

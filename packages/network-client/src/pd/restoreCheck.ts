@@ -1,16 +1,25 @@
-/** Asks the scheduler for the record that a restore keeps from before its first write until after its last one. */
+/**
+ * Checks whether a restore is unfinished. A restore keeps a record in the scheduler from before its first write until
+ * after its last write.
+ */
 import { KEYSPACE_ID_DEFAULT, KEYSPACE_ID_NONE, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
 
-/** The check of each transactional client. The key is its `watch`, which copies of the client share. */
+/**
+ * The restore check of each transactional client. The map's key is the client's `watch` function, because copies of the
+ * client share it.
+ */
 export const restoreChecks = new WeakMap<object, () => Promise<boolean>>()
 
-/** The scheduler and the keyspace of each transactional client, by the same key. */
+/** The scheduler and the keyspace of each transactional client, also keyed by its `watch` function. */
 export const schedulers = new WeakMap<object, { readonly pd: PdClient; readonly keyspaceId: number | undefined }>()
 
-/** The names are those of `RestoreJournal.ts` in the package `backup`. With `suffix`, another record of the restore is meant. */
+/**
+ * Returns true if the scheduler has a restore's record. `suffix` selects a different record of the restore. The record
+ * names must match `RestoreJournal.ts` in the package `backup`.
+ */
 export const hasRestoreMark = Effect.fnUntraced(
   function* (pd: PdClient, keyspaceId: number | undefined, deadlineMs: number, suffix: "" | "-follows" = "") {
     const isWhole = keyspaceId === undefined || keyspaceId === KEYSPACE_ID_NONE || keyspaceId === KEYSPACE_ID_DEFAULT

@@ -35,7 +35,10 @@ import type {
 
 export interface RegionDescription {
   readonly id: RegionId
-  /** `[start, end)` in user keys, limited to the client's keyspace; an empty end is +∞. */
+  /**
+   * The start of the region's range `[start, end)`, in user keys and clipped to the client's keyspace. An empty `end`
+   * means no upper bound.
+   */
   readonly start: Uint8Array
   readonly end: Uint8Array
   readonly epoch: metapb.RegionEpoch
@@ -45,15 +48,17 @@ export interface RegionDescription {
 
 export interface RawClientService {
   readonly get: (key: Bytes, options?: CallOptions) => Effect.Effect<Uint8Array | undefined, KvError>
-  /** One value or undefined for each key, in the order of the keys. Not a snapshot. */
+  /**
+   * Returns one value or undefined for each key, in the order of the keys. The values are not read from one snapshot.
+   */
   readonly batchGet: (
     keys: Iterable<Bytes>,
     options?: CallOptions
   ) => Effect.Effect<Array<Uint8Array | undefined>, KvError>
   readonly put: (key: Bytes, value: Bytes, options?: PutOptions) => Effect.Effect<void, KvError>
-  /** Not atomic. If a key is given twice, either value may remain. */
+  /** Writes several entries, but not atomically. If a key is given twice, either value may remain. */
   readonly batchPut: (entries: Iterable<readonly [Bytes, Bytes]>, options?: PutOptions) => Effect.Effect<void, KvError>
-  /** Succeeds also if the key does not exist. */
+  /** Deletes a key. It succeeds even if the key does not exist. */
   readonly delete: (key: Bytes, options?: WriteOptions) => Effect.Effect<void, KvError>
   readonly batchDelete: (keys: Iterable<Bytes>, options?: WriteOptions) => Effect.Effect<void, KvError>
   /**
@@ -61,7 +66,7 @@ export interface RawClientService {
    * keys.
    */
   readonly deleteRange: (range: KeyRangeOptions, options?: WriteOptions) => Effect.Effect<void, KvError>
-  /** Entries in key order, read page by page; not a snapshot. */
+  /** Streams the entries in key order, page by page. The pages are not read from one snapshot. */
   readonly scan: (options?: ScanOptions) => Stream.Stream<Entry, KvError>
   /** One scan for each range; the results are in the order of the ranges. */
   readonly scanBatch: (
@@ -79,7 +84,10 @@ export interface RawClientService {
     value: Bytes,
     options?: PutOptions
   ) => Effect.Effect<Swapped, KvError>
-  /** Seconds until the value expires; Infinity if it does not expire, undefined if there is none. */
+  /**
+   * Returns the seconds until the key's value expires, Infinity if it never expires, and undefined if the key does not
+   * exist.
+   */
   readonly getKeyTtl: (key: Bytes, options?: CallOptions) => Effect.Effect<number | undefined, KvError>
   readonly checksum: (range?: KeyRangeOptions, options?: CallOptions) => Effect.Effect<RangeChecksum, KvError>
   /** Splits regions at all keys that are not region bounds yet. Returns the resulting regions in ascending order. */
@@ -90,10 +98,12 @@ export interface RawClientService {
   /** The regions that overlap the range, from the scheduler. */
   readonly regions: (range?: KeyRangeOptions, options?: CallOptions) => Effect.Effect<Array<RegionDescription>, KvError>
   readonly stores: (options?: CallOptions) => Effect.Effect<ReadonlyArray<metapb.Store>, KvError>
-  /** For backups: the first part of the range. */
+  /** Reads the first block of the range. Backups use this. */
   readonly readBlock: (range: Range, since?: BlockSince, backupTs?: bigint) => Effect.Effect<Block, KvError>
 
-  /** `get`, `put` and `delete` without a fiber, for the most frequent calls. They reject with KvError. */
+  /**
+   * Promise versions of `get`, `put` and `delete`, which need no fiber and suit hot paths. They reject with KvError.
+   */
   readonly getAsync: (key: Bytes, options?: CallOptions) => Promise<Uint8Array | undefined>
   readonly putAsync: (key: Bytes, value: Bytes, options?: PutOptions) => Promise<void>
   readonly deleteAsync: (key: Bytes, options?: WriteOptions) => Promise<void>
@@ -101,5 +111,5 @@ export interface RawClientService {
   readonly stats: () => ClientStats
 }
 
-/** The service; `layerClient` in networkClient.ts provides it for a cluster. */
+/** The Effect service for raw keys. `layerClient` in networkClient.ts provides it for a cluster. */
 export class RawClient extends Context.Service<RawClient, RawClientService>()("@reefkv/client/RawClient") {}

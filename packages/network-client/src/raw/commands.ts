@@ -23,12 +23,15 @@ import type { StoreCall } from "../store/StoreCall.ts"
 export interface WriteHow {
   readonly cf: string
   readonly resend: boolean
-  /** Atomic with respect to compare-and-swaps of its keys. */
+  /** True if the write must be atomic with respect to compare-and-swaps of its keys. */
   readonly forCas: boolean
   readonly whyRefused?: CommandKind["whyRefused"]
 }
 
-/** The two most frequent commands are classes, so that a call allocates one object and no closures. */
+/**
+ * RawGet. It and RawPut are the most frequent commands, so they are classes: a call allocates one object and no
+ * closures.
+ */
 export class GetCommand implements Command<kvrpcpb.RawGetResponse>, BatchTransport<kvrpcpb.RawGetResponse> {
   readonly name = "rawGet"
   readonly kind = "batch"
@@ -109,7 +112,7 @@ const batched = <Name extends BatchedName>(
   transport: {
     kind: "batch",
     request: (region) => ({ case: name, value: request(region) }) as BatchedRequest,
-    // `case` is the name of the command, so the value has its type.
+    // The cast is safe, because `case` equals the name of the command.
     replyIn: (reply) => (reply.case === name ? (reply.value as ReplyOf<Name>) : undefined)
   }
 })
@@ -188,8 +191,8 @@ export const deleteRangeCommand = (
 export type RawPageOptions = PageOptions & { readonly cf: string }
 
 /**
- * The first `limit` pairs of the range, from the region with its start. Reverse: the last ones, from the region with
- * its end.
+ * Builds a RawScan for the first `limit` pairs of the range, in the region that contains the range's start. A reverse
+ * scan reads the last pairs, in the region that contains the range's end.
  */
 export const scanCommand = (
   codec: KeyCodec,
@@ -244,7 +247,7 @@ export const checksumCommand = (codec: KeyCodec, range: Range): Command<kvrpcpb.
     return call(services.Tikv.methods.RawChecksum, { context: region.context, algorithm, ranges }, timeoutMs)
   })
 
-/** Can be sent again, because a second split at the same key does nothing. */
+/** Builds a SplitRegion command. It can be retried, because a second split at the same key does nothing. */
 export const splitCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>
@@ -262,7 +265,7 @@ const split = (
   items: ReadonlyArray<KeyItem>,
   timeoutMs: number
 ): Effect.Effect<kvrpcpb.SplitRegionResponse, GrpcError> => {
-  // A store rejects a split at the start key of the region, and there it is not needed.
+  // Skip the region's start key. It is already a bound, and a store would reject it.
   const splitKeys = items
     .filter(({ key }) => compareBytes(key, region.start) !== 0)
     .map(({ key }) => codec.encodeKey(key))

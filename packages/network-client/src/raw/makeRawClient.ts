@@ -49,7 +49,8 @@ import { writeBatch } from "./writeBatch.ts"
 export function rawClientOver(routing: Routing): RawClientService
 export function rawClientOver(routing: Routing, whyNoWrites?: WriteHow["whyRefused"]): RawClientService
 export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]): RawClientService {
-  // As a callback, such as that of `map`, this function gets an index or a key as its second argument.
+  // Ignore a second argument that is not a function. If this function is passed as a callback, for example to `map`, it
+  // receives an index or a key there.
   const whyNoWrites = typeof guard === "function" ? guard : undefined
   const { codec, pd, runner, settings, stats } = routing
   const timeout = (options: CallOptions | undefined): number => timeoutOf(options, settings.timeoutMs)
@@ -197,7 +198,7 @@ export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]):
           const ttl = yield* readTtl
           if (ttl !== Number.POSITIVE_INFINITY) return ttl
           const { reply } = yield* runner.runUntil(readValue, deadlineMs)
-          // The value can be newer than the first answer.
+          // The key exists, but it may have been written after the first TTL read, so read its TTL again.
           return valueOf(reply) === undefined ? undefined : yield* readTtl
         })
       }),
@@ -222,7 +223,7 @@ export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]):
     regions: (range = {}, options) =>
       runner.started(() => {
         const bounds = boundsOf(range)
-        // The scheduler can list regions while no store answers; their bounds are then not decoded.
+        // List the regions even if no store answers. The API version is then unknown, so their bounds are not decoded.
         const formKnown = Effect.timeoutOption(routing.formKnown(deadline(options)), timeout(options))
         return Effect.flatMap(
           Effect.catchIf(

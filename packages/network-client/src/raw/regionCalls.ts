@@ -40,7 +40,8 @@ export const splitAt = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Array<RegionDescription>, KvError> {
   const sorted = [...keys].sort((a, b) => compareBytes(a.key, b.key))
   const items = sorted.filter(({ key }, i) => i === 0 || !equalBytes(key, (sorted[i - 1] as KeyItem).key))
-  // A key that starts a cached region is not sent to a store. That region may have merged since, so it is looked up again.
+  // Drop any cached region that starts at a split key. Such a key would not be sent to a store, although the region may
+  // have merged since it was cached.
   for (const { key } of items) {
     const cached = parts.cache.locate(key)
     if (cached !== undefined && equalBytes(cached.start, key)) parts.cache.drop(cached)
@@ -50,7 +51,7 @@ export const splitAt = Effect.fnUntraced(function* (
     const [refusal] = reply.errors
     if (refusal !== undefined) return refusalOf(refusal)
     for (const region of reply.regions) {
-      // The new regions have peers on the same stores, and the old region's leader is the first to campaign in them.
+      // Guess that the parent's leader store leads each new region, because it is the first to campaign there.
       const leader = region.peers.find(({ storeId }) => storeId === parent.peer.storeId)
       parts.cache.insert(region, leader)
       made.set(region.id, { region, leader })
@@ -62,7 +63,9 @@ export const splitAt = Effect.fnUntraced(function* (
   return [...made.values()].flatMap((info) => describe(codec, info)).sort((a, b) => compareBytes(a.start, b.start))
 })
 
-/** Returns an empty list for a region outside the client's keyspace. */
+/**
+ * Converts a region to a list with its description. The list is empty if the region is outside the client's keyspace.
+ */
 const describe = (codec: KeyCodec, { leader, region }: RegionInfo): ReadonlyArray<RegionDescription> => {
   const { endKey, id, peers, regionEpoch: epoch, startKey } = region
   if (epoch === undefined) return []

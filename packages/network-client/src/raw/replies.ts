@@ -10,7 +10,10 @@ import { withVersionAdvice } from "../keyForm/refusals.ts"
 export const valueOf = (reply: kvrpcpb.RawGetResponse): Uint8Array | undefined =>
   reply.notFound ? undefined : own(reply.value)
 
-/** A response with pairs has no error field; an error is in the first pair. */
+/**
+ * Converts pairs to entries. Returns the error instead if a pair carries one, because these responses have no error
+ * field.
+ */
 export const entriesOf = (codec: KeyCodec, pairs: ReadonlyArray<kvrpcpb.KvPair>): Array<Entry> | KvError => {
   const entries: Array<Entry> = []
   for (const pair of pairs) {

@@ -22,7 +22,7 @@ interface Position {
   readonly range: Range | undefined
   /** The number of entries that are still wanted. */
   readonly left: number
-  /** The number of entries of the next request. */
+  /** The number of entries to ask for in the next request. */
   readonly pageSize: number
 }
 
@@ -53,7 +53,10 @@ export const scan = (routing: Routing, options: ScanOptions, defaultTimeoutMs: n
     })
   )
 
-/** Reads entries of the first region of the range (reverse: the last one). Also returns the rest of the range. */
+/**
+ * Reads one page from the first region of the range, or from its last region in a reverse scan. Also returns the range
+ * that remains.
+ */
 const readPage = Effect.fnUntraced(function* (
   routing: Routing,
   range: Range,

@@ -1,6 +1,7 @@
 /**
- * Puts or deletes many keys. Such a call is not atomic, but one that is refused for the size of a key or a value should write
- * nothing. Only the stores know their limits, so the items that exceed the default ones are sent first.
+ * Puts or deletes many keys. Such a call is not atomic, but if it is refused for the size of a key or a value, it
+ * should write nothing. Only the stores know their limits, so the largest key and the largest value are sent first if
+ * they exceed the default limits.
  */
 import { mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -10,7 +11,7 @@ import { partlyWritten } from "../contract/partlyWritten.ts"
 import type { RegionReply } from "../routing/Command.ts"
 import { type Batch, type BatchRunner, runBatch } from "../routing/runBatch.ts"
 
-/** The default of the stores. */
+/** The stores' default limit for the size of a value. */
 const usualValueBytesMax = 6 * 1024 * 1024
 
 const largest = <Item>(items: ReadonlyArray<Item>, bytesOf: (item: Item) => number, above: number): Array<Item> => {
@@ -28,7 +29,8 @@ export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
   parts: BatchRunner,
   { deadlineMs, items: given, make }: Pick<Batch<Reply, Item>, "deadlineMs" | "items" | "make">
 ): Effect.Effect<void, KvError> => {
-  // An error is about one request. Others may have been answered before it, or were on their way.
+  // Track whether any request may have written. An error concerns only one request, while others may have succeeded or
+  // still be in flight.
   let mayHaveWritten = false
   const onWritten = (): undefined => {
     mayHaveWritten = true

@@ -1,4 +1,4 @@
-/** A call: one run of a command, with what the Dispatcher knows of it. */
+/** The state that the Dispatcher keeps for one call, which is one execution of a command. */
 import type { GrpcError } from "@reefkv/grpc"
 import type { TokenRetries } from "@reefkv/grpc/internal"
 import type { metapb, StoreId } from "@reefkv/wire"
@@ -16,10 +16,10 @@ export interface CallListener<Reply extends RegionReply> {
   onFail(error: KvError): void
 }
 
-/** Moves the call on; the Dispatcher. */
+/** Receives the events of a call, and decides its next step. The Dispatcher implements this. */
 export interface CallOwner {
   onBatchReply(call: Call, reply: BatchedReply | undefined): void
-  /** The connection was lost, or the call failed. `sent`: the store may have received the request. */
+  /** Called if the connection was lost or the RPC failed. `sent` is true if the store may have received the request. */
   onLost(call: Call, error: GrpcError | undefined, sent: boolean): void
   onDue(call: Call, nowMs: number): void
 }
@@ -39,24 +39,27 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
   backoff: Backoff | undefined
   /** The last error, for the message if the call fails. */
   trouble = ""
-  /** The stores that the call could not reach, with the cause. Other stores' answers must not hide them. */
+  /**
+   * The stores that the call could not reach, each with the cause. They are kept separately, so that a later response
+   * from another store does not hide them.
+   */
   unreached: Map<StoreId, string> | undefined
   region: CachedRegion | undefined
   /** The peer of the current attempt. */
   peer: metapb.Peer | undefined
-  /** The address of its store. */
+  /** The address of the current attempt's store. */
   address = ""
   lane: Lane | undefined
-  /** The value of `lane.heard` when the attempt began, or when its time was last extended. */
+  /** The value of the lane's progress counter `heard` when the attempt began, or when its timeout was last extended. */
   progressCount: number | undefined
   ticket: Ticket | undefined
   fiber: Fiber.Fiber<void> | undefined
   /** When the current attempt began. */
   sentMs = 0
-  /** When to look after the attempt, and when to end it. */
+  /** The time at which the attempt is next checked. `attemptEndsMs` is the time at which it times out. */
   attemptDueMs = Number.POSITIVE_INFINITY
   attemptEndsMs = Number.POSITIVE_INFINITY
-  /** Only for calls that are traced. */
+  /** The call's span, if the call is traced. */
   span: Tracer.Span | undefined
   private readonly owner: CallOwner
 
@@ -78,17 +81,23 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
     return Math.min(this.deadlineMs, this.attemptDueMs)
   }
 
-  /** True for a write that must not be sent again. Giving up its attempt could only lose the answer. */
+  /**
+   * True for a write that must not be retried. Abandoning its attempt early would gain nothing, and could lose the
+   * response.
+   */
   get isSentOnce(): boolean {
     return this.command.write && !this.command.resend
   }
 
-  /** False for a request that must not be sent again: the scheduler could be wrong, and then the first answer would be lost. */
+  /**
+   * True if the attempt should be abandoned because the region has another leader. It is false for a write that must
+   * not be retried, because the scheduler could be wrong, and the response would then be lost.
+   */
   get isLeaderElsewhere(): boolean {
     return this.command.isReplicaRead !== true && !this.isSentOnce && this.hasLeaderMoved
   }
 
-  /** The cache no longer has the attempt's peer as the leader of its region. */
+  /** True if the region cache no longer lists the attempt's peer as the leader. */
   get hasLeaderMoved(): boolean {
     const { peer, region } = this
     return region !== undefined && (!region.live || region.peer.id !== peer?.id)
@@ -114,7 +123,9 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
     if (error !== undefined) this.trouble = problem
   }
 
-  /** A store may apply the current attempt without an answer. */
+  /**
+   * Marks a write as uncertain, because a store may apply the current attempt without the client getting a response.
+   */
   doubt(): void {
     if (!this.command.write) return
     this.uncertain = true
