@@ -347,7 +347,7 @@ export class RaftLog {
         bytes -= entryBytes(this.buffer[i]!)
         if (i >= drop) drop = i + 1
       }
-    } else if (drop * 2 < this.buffer.length) return // copy only when at least half of the buffer can go
+    } else if (drop * 2 < this.buffer.length) return // copy only if half of the buffer can be dropped
     if (drop === 0) return
     for (let i = 0; i < drop; i++) this.bufferBytes -= entryBytes(this.buffer[i]!)
     this.buffer = this.buffer.slice(drop)
