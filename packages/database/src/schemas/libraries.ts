@@ -1,12 +1,13 @@
 /**
- * Only this module, statedOutputs.ts and effectSchema.ts read the internals of zod, valibot, arktype and Effect.
- * Standard Schema has nothing but `validate`, which lists no fields, and which may be slow or have effects.
+ * Reads the structure of zod, valibot, arktype and Effect schemas into `Part`s. Only this module, statedOutputs.ts and
+ * effectSchema.ts depend on the internals of these libraries. Standard Schema is not enough, because it offers only
+ * `validate`, which lists no fields, and which may be slow or have side effects.
  */
 import { Effect, Exit, Option } from "effect"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 import { runEffect } from "./runEffect.ts"
 
-/** An object of a library. Its properties are checked as they are read. */
+/** An internal object of a schema library. It is untyped, so each property must be checked when it is read. */
 export type Node = Readonly<Record<string, unknown>>
 
 export const nodeAt = (value: unknown, ...path: ReadonlyArray<string>): Node =>
@@ -98,7 +99,10 @@ const zodStructure = (kind: string, def: Node, values: unknown): Part => {
   return inner.length === 0 ? { kind } : around(inner)
 }
 
-/** Only its source tells zod's own `trim` from an `overwrite` of the program. */
+/**
+ * Matches the source text of zod's own string helpers, such as `trim`. Only the source text distinguishes them from an
+ * `overwrite` of the program.
+ */
 const tidying = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
 
 const overwritesIn = (def: Node): ReadonlyArray<Node> =>
@@ -110,11 +114,14 @@ const isConditionalRefinement = ({ check, when }: Node): boolean => check === "c
 
 const slugifying = /^\(?(\w+)\)? ?=> ?util\.slugify\(\1\)$/
 
-/** Whether the definition of a zod schema has an `overwrite` other than zod's own, which all return a string. */
+/**
+ * Returns whether a zod schema has an `overwrite` of the program. Zod's own overwrites do not count, because they all
+ * return a string.
+ */
 export const hasCustomOverwrite = (def: Node): boolean =>
   overwritesIn(def).some(({ tx }) => !tidying.test(String(tx)) && !slugifying.test(String(tx)))
 
-/** Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
+/** Reads zod schemas. Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {
   const def = nodeAt(nodeAt(node, "_zod")["def"] ?? node["_def"])
   const kind = zodKindOf(node)
@@ -128,7 +135,8 @@ const zod: Reader = readerWith((node) => {
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
     isTidied: kind === "string" && overwritesIn(def).every(({ tx }) => tidying.test(String(tx))),
-    // With `when`, a check also runs on a value of another type, which can be the input of a union.
+    // A refinement with `when` also runs on a value of another type, so in a union it can see the input that is meant
+    // for another member.
     readsInput:
       kind !== "object" && listOf(def["checks"]).some((check) => isConditionalRefinement(nodeAt(check, "_zod", "def"))),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
@@ -159,7 +167,7 @@ const valibotStructure = (kind: string, node: Node): Part => {
     case "literal":
       return { literals: listOf(node["options"] ?? [node["literal"]]), output: "ordered" }
     case "lazy":
-      // The getter can choose a schema by the input, and then fails without one.
+      // A getter with a parameter chooses the schema by the input, so it cannot be called without an input.
       if (nodeAt(node, "getter")["length"] !== 0) return { isMade: true, isOpaque: true }
       return { input: [valibot.of(called(node["getter"]))], isIndivisible: true }
     default:
@@ -172,7 +180,7 @@ const valibotStructure = (kind: string, node: Node): Part => {
   }
 }
 
-/** These actions leave their own output as it is. */
+/** The valibot actions that are idempotent: they leave their own output unchanged. */
 export const settledActions = new Set<unknown>([
   "brand",
   "flavor",
@@ -182,7 +190,7 @@ export const settledActions = new Set<unknown>([
   "to_upper_case"
 ])
 
-/** Source: valibot.dev/api, the properties of each schema. */
+/** Reads valibot schemas. Source: valibot.dev/api, the properties of each schema. */
 const valibot: Reader = readerWith((node) => {
   const [first, ...steps] = listOf(node["pipe"]).filter(({ kind }) => kind === "schema" || kind === "transformation")
   const mayAdd = "fallback" in node || node["type"] === "lazy" || steps.some(({ kind }) => kind !== "schema")
@@ -190,7 +198,8 @@ const valibot: Reader = readerWith((node) => {
   return {
     schema: Object(node),
     mayAdd,
-    // A raw check also runs on a value of another type, which can be the input of a union.
+    // A raw check also runs on a value of another type, so in a union it can see the input that is meant for another
+    // member.
     readsInput: node["entries"] === undefined && listOf(node["pipe"]).some(({ type }) => type === "raw_check"),
     inner: valibot.all([first, ...steps.filter(({ kind }) => kind === "schema")]),
     input: [valibot.of(first)],
@@ -199,10 +208,13 @@ const valibot: Reader = readerWith((node) => {
   }
 })
 
-/** A predicate or a morph at any depth gets the whole input as `ctx.root`, and an alias can hide either. */
+/**
+ * The arktype nodes that may read the whole input. A predicate or a morph at any depth gets the input as `ctx.root`,
+ * and an alias can contain either.
+ */
 const arktypeKindsWithRoot = new Set<unknown>(["predicate", "morph", "alias"])
 
-/** Source: `@ark/schema`, the `kind` and `inner` of its nodes. */
+/** Reads arktype schemas. Source: `@ark/schema`, the `kind` and `inner` of its nodes. */
 const arktype: Reader = readerWith((node) => {
   const inner = nodeAt(node, "inner")
   switch (node["kind"]) {
@@ -236,7 +248,10 @@ const arktype: Reader = readerWith((node) => {
   return { kind: "object", fields, rest: arktype.maybe(listOf(index)[0]?.["value"]), others, readsInput }
 })
 
-/** Runs the getters of a field on an absent key. Source: `run` in Effect's `SchemaGetter`, which `open` must not load. */
+/**
+ * Returns the default of an Effect field, by running the field's getters on an absent key. This reimplements `run` of
+ * Effect's `SchemaGetter`, because `open` must not load that module.
+ */
 const decodedAbsence = (links: ReadonlyArray<Node>): unknown => {
   const decoding = Effect.gen(function* () {
     let value = Option.none<unknown>()
@@ -293,13 +308,16 @@ const effectStructure = (node: Node): Part => {
   }
 }
 
-/** Source: Effect's `SchemaAST`. Effect 3 has the second names, and no `encoding`. */
+/**
+ * Reads Effect schemas. Source: Effect's `SchemaAST`. Where the code accepts two names, the second is that of Effect 3,
+ * which also has no `encoding`.
+ */
 const effect: Reader = readerWith((node) => {
   const structure = effectStructure(node)
   const encodings = effect.all(linksOf(node).map((link) => link["to"]))
   const input = encodings.at(-1) ?? effect.maybe(node["from"])
   const isOpaque = !("encoding" in node)
-  // Middleware can catch the error of a missing key.
+  // Middleware can supply a field, by catching the error of a missing key.
   const hasMiddleware = listOf(node["propertySignatures"])
     .flatMap(({ type }) => linksOf(type))
     .some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")
@@ -308,7 +326,7 @@ const effect: Reader = readerWith((node) => {
     ...(input && { input: [input], literals: [], inner: [...encodings, ...(structure.inner ?? [])] }),
     isMade: (node["encoding"] ?? node["transformation"]) !== undefined,
     mayAdd: encodings.length > 0 || isOpaque || hasMiddleware,
-    // An empty struct passes its input on.
+    // An empty struct strips nothing, so its checks see the whole input.
     readsInput:
       node["encodingChecks"] !== undefined || (structure.fields?.length === 0 && node["checks"] !== undefined),
     isOpaque,
@@ -363,7 +381,7 @@ const valibotPassing = (node: Node, names: Names): Node => {
   }))
   if (first === undefined)
     return { ...node, entries, options: listOf(node["options"]).map((one) => valibotPassing(one, names)) }
-  // A pipe holds its steps in a closure.
+  // Run the steps here, because valibot's pipe keeps its steps in a closure, where the first step cannot be replaced.
   const run = (dataset: unknown, config: unknown) =>
     [valibotPassing(first, names), ...steps].reduce(
       (last, step) => andThen(last, (set) => (nodeAt(set)["issues"] ? set : invoke(step, "~run", set, config))),
@@ -396,8 +414,9 @@ const effectPassing = (node: Node, names: Names, any: unknown): Node =>
   })
 
 /**
- * A schema of an object like this one, which takes the named fields as they are. Its functions of the whole object still run. For
- * another library, it is the schema itself. With `part`, it is a schema of that nested object.
+ * Returns a variant of an object schema that accepts the named fields as they are, without validating or transforming
+ * them. Checks and transforms of the whole object still run. For an unsupported library, returns the schema unchanged.
+ * If `part` is given, the result is a schema of that nested object.
  */
 export const passingFields = async (schema: Schema, names: Names, part = partOf(schema)): Promise<Schema> => {
   if (!part.isMade && part.input?.length === 1 && part !== partOf(schema))

@@ -1,14 +1,20 @@
-/** Finds the earlier element that each element of an array stands for. */
+/** Matches each element of an array with the corresponding element of an earlier version of the array. */
 
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt, printOf } from "./leaves.ts"
 
 export interface Match {
   readonly index: number
-  /** Only a certain match passes on fields that the element lacks, because a wrong one could give one user the rights of another. */
+  /**
+   * True if the match is certain. Only then does the element inherit the stored fields that it lacks, because a wrong
+   * match could give one user the rights of another.
+   */
   readonly isCertain: boolean
 }
 
-/** Elements match if they share a key. If the clue `proves`, that is certain, unless the key fits earlier elements that differ. */
+/**
+ * One way to match elements: two elements match if `keysOf` gives them a common key. If `proves` is true, such a match
+ * is certain, unless several different earlier elements have that key.
+ */
 export interface Clue {
   readonly keysOf: (element: unknown) => ReadonlyArray<unknown>
   readonly proves: boolean
@@ -26,7 +32,7 @@ export const byContent: Clue = { keysOf: (one) => [printOf(one)], proves: true }
 export const byId: Clue = { keysOf: (one) => [idOf(one) ?? []].flat(), proves: true }
 export const byLeaves: Clue = { keysOf: (one) => (hasParts(one) ? leavesOf(one) : []), proves: false }
 
-/** Tries the clues in their order. The result is undefined for an element that is new. */
+/** Returns the match of each given element, or undefined for a new element. The clues are tried in their order. */
 export const matchElements = (
   given: ReadonlyArray<unknown>,
   earlier: ReadonlyArray<unknown>,
@@ -49,7 +55,7 @@ export const matchElements = (
     const shared = given.flatMap((one, i) =>
       (matches[i] === undefined ? keysOf(one) : []).flatMap((key) => holders.get(key) ?? []).map((by) => ({ i, ...by }))
     )
-    // The rarest key says the most.
+    // Match by the rarest keys first, because they are the most reliable.
     for (const { i, isCertain, indexes } of shared.sort((a, b) => a.indexes.length - b.indexes.length)) {
       indexes.length = indexes.findLastIndex((index) => free.has(index)) + 1
       const index = indexes.at(-1)
@@ -61,7 +67,10 @@ export const matchElements = (
   return matches
 }
 
-/** Finds the input of each element that a transform has returned, by the fields that it has left alone. It may sort and filter. */
+/**
+ * Matches each element that a transform has returned with its input element, by the fields that the transform has not
+ * changed. Positions cannot be used, because the transform may sort and filter.
+ */
 export const matchOutputs = (outputs: Array<unknown>, inputs: Array<unknown>): Array<Match | undefined> => {
   const names = new Set(leavesOf(outputs).map(nameOfLeaf))
   for (const leaf of leavesNotIn(outputs, inputs)) names.delete(nameOfLeaf(leaf))

@@ -1,4 +1,4 @@
-/** Makes the form of a value that programs with fewer migrations read, and checks that it holds the whole value. */
+/** Converts a value to the form that programs with fewer migrations read, and checks that nothing is lost. */
 
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
@@ -9,10 +9,12 @@ import { inDoubt, type Path } from "./validated.ts"
 import { isFields, withAbsent, withDefaults } from "./withDefaults.ts"
 
 /**
- * `value` is storable and of the newest version; it is not changed. Throws CollectionError if a read would give another value.
+ * Migrates `value` down to `version`. `value` must be storable and in the newest version, and is not changed. Throws
+ * CollectionError if reading the result would give a different value.
  *
- * `before` is the stored value of `version` that an update replaces. It can hold what the newest form has no place for, such as a field
- * that `up` removes. The older program still uses that, so the parts that the update does not change stay as they are stored.
+ * `before` is the stored value in `version` that an update replaces. It can hold data that the newest form lacks, such
+ * as a field that `up` removes. The older program still uses that data, so the parts that the update does not change
+ * are kept as they are stored.
  */
 export const olderForm = async (
   definition: Versioned,
@@ -33,7 +35,8 @@ export const olderForm = async (
       const merged = withChanges(before, down(await read(before)), older, [], doubts)
       if (doubts.length === 0 && differenceOf(wanted, await read(merged)) === undefined) return merged
     } catch (error) {
-      // The migrations need not take the value from before, nor a mixture. The new value is checked by itself below.
+      // Ignore the error, because the migrations need not accept the old value or the merged value. The new value is
+      // checked on its own below.
       if (!(error instanceof CollectionError)) throw error
     }
     if (doubts[0] !== undefined) {
@@ -51,7 +54,10 @@ export const olderForm = async (
   throw new CollectionError("invalid-value", problem, field === "" ? details : { ...details, field })
 }
 
-/** A field that is wrongly in `keeps` or `renames` would make searches miss rows. */
+/**
+ * Throws if `down` changes a field that a migration lists in `keeps` or `renames`. Such a wrong declaration would make
+ * searches miss rows.
+ */
 const checkUnchanged = (
   { migrations }: Versioned,
   value: unknown,
@@ -67,7 +73,10 @@ const checkUnchanged = (
   }
 }
 
-/** `stored` with the changes that lead from `base` to `next`. `doubts` gets the elements whose origin matters and is not certain. */
+/**
+ * A three-way merge: applies the changes from `base` to `next` to `stored`. Adds to `doubts` the path of each array
+ * element whose match is uncertain and would affect the result.
+ */
 const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, doubts: Array<Path>): unknown => {
   if (isEqual(base, next)) return stored
   if (isEqual(base, stored) || (path.length > 0 && haveOtherIds(base, next))) return next
@@ -75,7 +84,7 @@ const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, 
     return matchElements(next, base, [byContent, byId, byLeaves]).map((match, i) => {
       if (match === undefined) return next[i]
       const merged = withChanges(stored[match.index], base[match.index], next[i], [...path, i], doubts)
-      // A default that a read has added is no loss.
+      // An uncertain match is harmless if the merged element differs only by defaults that a read has added.
       if (!match.isCertain && !isEqual(withAbsent(copyOf(merged), next[i]), next[i])) doubts.push([...path, i])
       return match.isCertain ? merged : next[i]
     })
@@ -89,7 +98,10 @@ const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, 
   return Object.fromEntries(fields.filter(([name, part]) => part !== undefined || Object.hasOwn(next, name)))
 }
 
-/** The path of the first part that differs. A field that is undefined equals one that is absent. */
+/**
+ * Returns the path of the first difference between two values, or undefined if they are equal. A field that is
+ * undefined equals an absent field.
+ */
 export const differenceOf = (a: unknown, b: unknown): Array<unknown> | undefined => {
   if (isEqual(a, b)) return undefined
   const areArrays = Array.isArray(a) && Array.isArray(b) && a.length === b.length

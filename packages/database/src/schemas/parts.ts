@@ -1,4 +1,4 @@
-/** Questions about all parts of a schema. */
+/** Searches all parts of a schema for features such as defaults and transforms. */
 import { partOf } from "./libraries.ts"
 import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
 
@@ -6,7 +6,10 @@ export type { Schema }
 
 export const isUnchecked = (schema: Schema): boolean => schema["~standard"].vendor === "reefkv"
 
-/** A lazy schema that makes a new one at each level has no end. Above this number of parts, each kind is assumed. */
+/**
+ * The most parts that a search visits. Beyond that, the feature is assumed to be present. A limit is needed because a
+ * lazy schema that creates a new schema at each level is infinite.
+ */
 const partsMax = 2_000
 
 type PartsBelow = (part: Part) => ReadonlyArray<LazyPart | undefined>
@@ -44,14 +47,15 @@ export const mayTransform: (schema: Schema) => boolean = memoized(
 )
 
 /**
- * Whether a function of the program may get the whole input, in the schema itself or in a part that it wraps or has as a
- * member. These schemas can:
+ * Returns whether a callback of the program may get the whole input, either in the schema itself, or in a part that the
+ * schema wraps or has as a union member. That is possible in:
  *
- * - one that transforms or pipes the whole value, or has a `catch` or a `fallback` for it, and valibot's `lazy`;
- * - one of arktype that has a `filter`, a `narrow` or a morph at any depth, or is recursive;
- * - a union in which another member's check sees the object, such as zod's `refine` with `when` or valibot's `rawCheck`;
- * - a `Schema.Class`, and a schema of Effect with a check of the encoded value;
- * - one of Effect 3, or of a library other than zod, valibot, arktype and Effect.
+ * - a schema that transforms or pipes the whole value, or has a `catch` or a `fallback` for it, and valibot's `lazy`;
+ * - an arktype schema that has a `filter`, a `narrow` or a morph at any depth, or is recursive;
+ * - a union in which another member's check sees the object, such as zod's `refine` with `when` or valibot's
+ *   `rawCheck`;
+ * - a `Schema.Class`, and an Effect schema with a check of the encoded value;
+ * - a schema of Effect 3, or of a library other than zod, valibot, arktype and Effect.
  */
 export const mayReadWholeInput = (schema: Schema): boolean =>
   mayHave(
@@ -60,7 +64,7 @@ export const mayReadWholeInput = (schema: Schema): boolean =>
     ({ input, members }) => input ?? members ?? []
   )
 
-/** The part whose `output` describes that of the given one. */
+/** Unwraps parts such as `optional`, and returns the inner part that determines the output. */
 export const outputPartOf = (part: Part | undefined): Part =>
   part?.output === "input" ? outputPartOf(part.input?.[0]?.()) : (part ?? {})
 

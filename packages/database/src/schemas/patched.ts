@@ -1,4 +1,7 @@
-/** Applies the fields of a `patch`. They are new input, unless they hold objects of a read. The rest is passed on as by an `update`. */
+/**
+ * Applies the fields of a `patch`. The schema treats these fields as new input, unless they hold objects that a read
+ * has returned. The other fields of the row are kept, as in an `update`.
+ */
 import { shown } from "@reefkv/format/internal"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { carriesBases, type Source, takenCopyOf } from "./bases.ts"
@@ -15,13 +18,13 @@ import { run, type Steps } from "./steps.ts"
 import { inDoubt } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
-/** Returns a copy. It throws for the fields that fit no row. */
+/** Validates the fields of a patch as far as that is possible without a row, and returns a copy. */
 export const checkedPatch = (schema: Schema, fields: unknown, details: CollectionErrorDetails): Fields => {
   if (!isFields(fields)) {
     throw errorIn(details.collection, `patch needs a plain object with the new fields, got ${shown(fields)}`)
   }
   const own = copyOfFields(fields)
-  // A variable that was never set must neither erase a field nor be ignored.
+  // Refuse undefined, so that a variable that was never set neither erases a field nor is silently ignored.
   const unset = Object.keys(own).find((name) => own[name] === undefined)
   if (unset !== undefined) {
     throw inDoubt(
@@ -34,7 +37,10 @@ export const checkedPatch = (schema: Schema, fields: unknown, details: Collectio
   return own
 }
 
-/** `fields` is a result of `checkedPatch`. Returns a promise only if the schema is asynchronous. */
+/**
+ * Returns the patched value. `fields` must be a result of `checkedPatch`. Returns a promise only if the schema is
+ * asynchronous.
+ */
 export const patched = (
   source: Source,
   stored: unknown,
@@ -71,7 +77,8 @@ function* throughSchema(
       { isPut: false, fresh, onUnknowns, passed: skipsOthers ? new Set(alone.keys()) : undefined },
       details
     )
-  // To build another schema is slow. It is needed if a function of the row would get a field that is transformed twice, or after a refusal.
+  // A variant of the schema that skips the unpatched fields is slow to build. It is used only if a function of the
+  // whole row would otherwise get a field that is transformed twice, or after the ordinary schema has refused the row.
   const mustSkip = outline !== undefined && isMade(outline) && [...alone.values()].some(isTransformed)
   let value: unknown
   try {
@@ -80,11 +87,13 @@ function* throughSchema(
     if (mustSkip || alone.size === 0) throw error
     value = yield* write(true)
   }
-  // Of a union without a tag, and of another library, only the output shows which fields it has taken.
+  // Check the output for stripped fields. For an untagged union, or an unsupported library, only the output shows which
+  // fields the schema knows.
   const isStripped = (name: string) => isFields(value) && !Object.hasOwn(value, name) && !mayConsume(outline, row)
   for (const name of names) if (isStripped(name)) throw unknownField(name, details)
   const changed = fresh.filter((name) => mayBeCopy(name, stored, fields) && repeatsStored(name, stored, fields, value))
-  // If the schema leaves the stored field as it is, the change follows from the patch, as a computed total does.
+  // Run the schema on the stored row. If it leaves the field unchanged there, the field's change results from the
+  // patch, as with a computed total, and is accepted.
   const again = changed.length > 0 ? yield* outputOf(schema, stored) : undefined
   const copied = changed.find((name) => !isEqual(partAt(again, name), stored[name]))
   if (copied === undefined) return value
@@ -97,7 +106,10 @@ function* throughSchema(
 
 const isTransformed = (field: Outline): boolean => transformsOf(field) !== "none"
 
-/** The fields that need no check, because the patch leaves them alone. A union needs its plain fields to choose a member. */
+/**
+ * Returns the stored fields that the patch does not touch, and that the schema can therefore skip. In a union, fields
+ * without a transform are not skipped, because the union needs them to choose a member.
+ */
 const leftAlone = (outline: Outline, stored: Fields, fields: Fields): Map<string, Outline> => {
   const variants = variantsOf(outline, { ...stored, ...fields })
   const alone = new Map<string, Outline>()
@@ -111,10 +123,13 @@ const leftAlone = (outline: Outline, stored: Fields, fields: Fields): Map<string
 const mayConsume = (outline: Outline | undefined, row: Fields): boolean =>
   outline !== undefined && (isMade(outline) || variantsOf(outline, row).length === 1)
 
-/** A spread leaves no trace of the read, except that it repeats a whole row, or an object in it, with stored values. */
+/**
+ * Returns whether a patched field may be a spread copy of stored data. A spread copy carries no base, so the only sign
+ * is its size: the patch repeats the whole row, or the field contains an object with several fields.
+ */
 const mayBeCopy = (name: string, stored: Fields, fields: Fields): boolean => {
   const hasSeveral = (one: unknown): boolean => isFields(one) && Object.keys(one).length > 1
-  // A program may take the row's id out of the copy.
+  // One missing field is allowed, because a program may remove the row's id from the copy.
   const isWholeRow = hasSeveral(fields) && Object.keys(stored).filter((one) => !Object.hasOwn(fields, one)).length <= 1
   return isWholeRow || [...objectsIn(fields[name])].some(hasSeveral)
 }
@@ -126,7 +141,10 @@ const outlineOfFields = (schema: Schema): Outline | undefined => {
   return outline === undefined || isOpen(outline) ? undefined : outline
 }
 
-/** `row` selects the member of a discriminated union. The schema itself refuses a row that fits no member. */
+/**
+ * Throws if the patch has a field that the schema does not know. `row` selects the member of a discriminated union. A
+ * row that fits no member is left for the schema to refuse.
+ */
 const checkKnown = (
   outline: Outline | undefined,
   row: Fields,

@@ -1,4 +1,7 @@
-/** What every read and every put asks about its schema. The answers are prepared once for each outline. */
+/**
+ * Fast checks that every read and every put makes: whether the schema has transforms, and whether a value has parts
+ * that the schema does not know. Each check is prepared once per outline.
+ */
 
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { childrenOf, type Leaf, leafOf } from "./leaves.ts"
@@ -7,7 +10,10 @@ import { memoized } from "./Part.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
-/** "containers": a transform gets a whole object or array, so it can also move elements. */
+/**
+ * Which transforms a schema has. With "values", only single values are transformed. With "containers", a transform gets
+ * a whole object or array, so it can also move elements.
+ */
 export type Transforms = "none" | "values" | "containers"
 
 const innerOutlinesOf = (option: Option): Array<Outline> => [
@@ -15,7 +21,10 @@ const innerOutlinesOf = (option: Option): Array<Outline> => [
   ...("rest" in option && option.rest !== undefined ? [option.rest] : [])
 ]
 
-/** A lazy schema that makes a new one at each level has no end. Above this number of outlines, the worst is assumed. */
+/**
+ * The most outlines that are visited. Beyond that, the result is "containers", the safest assumption. A limit is needed
+ * because a lazy schema that creates a new schema at each level is infinite.
+ */
 const outlinesMax = 2_000
 
 const transforms = new WeakMap<Outline, Transforms>()
@@ -38,7 +47,7 @@ export const transformsOf = (outline: Outline): Transforms => {
   return found
 }
 
-/** A schema of another library may have some. */
+/** Returns whether the schema may have transforms. That is always assumed for a schema of an unsupported library. */
 export const hasTransforms = (schema: Schema): boolean => {
   const outline = inputOutlineOf(schema)
   return outline === undefined || transformsOf(outline) !== "none"
@@ -47,11 +56,17 @@ export const hasTransforms = (schema: Schema): boolean => {
 export const hasUnknowns = (schema: Schema, value: unknown): boolean =>
   unknownsCheckOf(inputOutlineOf(schema) ?? anything)(value)
 
-/** What a schema of another library knows shows only when it runs. */
+/**
+ * Returns whether the value may have parts that the schema does not know. That is always assumed for a schema of an
+ * unsupported library, whose known fields show only when it runs.
+ */
 export const mayHaveUnknowns = (schema: Schema, value: unknown): boolean =>
   !isUnchecked(schema) && (inputOutlineOf(schema) === undefined || hasUnknowns(schema, value))
 
-/** False if the schema leaves the value as it is when it gets it again, so that no base can matter. */
+/**
+ * Returns whether a write of the value can depend on the stored value, its base. Returns false if the schema would
+ * leave the value unchanged.
+ */
 export const needsBase = (schema: Schema, value: unknown): boolean => baseCheckOf(schema)(value)
 
 const baseCheckOf = memoized((schema: Schema): Check => {
@@ -70,7 +85,10 @@ type Check = (value: unknown) => boolean
 
 const checks = new WeakMap<Outline, Check>()
 
-/** Tells whether a stored value has parts that the schema does not know. For the usual values it allocates nothing. */
+/**
+ * Returns a function that tests whether a stored value has parts that the schema does not know. For typical values the
+ * function allocates nothing.
+ */
 export const unknownsCheckOf = (outline: Outline): Check => {
   let check = checks.get(outline)
   if (check === undefined) {
@@ -83,7 +101,7 @@ export const unknownsCheckOf = (outline: Outline): Check => {
 const typesOf = (outline: Outline) =>
   outline().flatMap((one) => (one.type === "primitive" ? [typeof one.samples[0]] : []))
 
-/** Most fields need no call. */
+/** Prepares the check of a field. The flags let the caller accept most strings and numbers without a function call. */
 const partCheckOf = memoized((outline: Outline) => {
   const types = typesOf(outline)
   return {
@@ -104,13 +122,17 @@ const checkOf = (outline: Outline): Check => {
   const options = outline()
   const types = typesOf(outline)
   const literals = new Set(options.flatMap((one) => (one.type === "literal" ? [one.value] : [])))
-  // A set first computes the hash of each decoded text, which takes longer than a few comparisons.
+  // Search an array if there are few literals. A Set would first hash each decoded string, which takes longer than a
+  // few comparisons.
   const fewLiterals = literals.size <= comparedLiteralsMax ? [...literals] : undefined
   const isLiteral = (value: unknown): boolean => fewLiterals?.includes(value) ?? literals.has(value)
   const objects = options.filter((one) => one.type === "object")
   const [array, otherArray] = options.filter((one) => one.type === "array")
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
-  /** Those of the last value, in its order. They are prepared at their first use, because an outline can contain itself. */
+  /**
+   * Caches the field checks of the previous value, in the order of its fields. They are prepared on first use, because
+   * an outline can contain itself.
+   */
   const lastFields: Array<FieldCheck | undefined> = []
   let elementCheck: Check | undefined
   return (value) => {

@@ -5,7 +5,10 @@ import { memoized, type Schema } from "./Part.ts"
 import { statedOutputsOf } from "./statedOutputs.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
-/** Zod checks neither a default nor the result of `overwrite`, so these can be any value. */
+/**
+ * Returns whether an output can be any value. That includes a default and the result of `overwrite`, because zod
+ * validates neither.
+ */
 const isUnstated = ({ type }: Output): boolean => type === "unknown" || type === "overwritten" || type === "default"
 
 const allowsAbsence = (output: Output): boolean =>
@@ -20,12 +23,18 @@ const requiredIn = (outputs: ReadonlyArray<Output>): ReadonlyArray<string> => {
   return names.filter((name) => objects.every(({ fields }) => isRequired(fields.get(name)?.())))
 }
 
-/** In a union, all of its objects must require the field. Never throws, although the getter of a lazy schema can. */
+/**
+ * Returns the schema's required fields. In a union, a field counts only if all object members require it. Never throws,
+ * even if the getter of a lazy schema does.
+ */
 export const requiredFieldsOf = memoized(
   (schema: Schema): ReadonlyArray<string> => orElse(() => requiredIn(statedOutputsOf(schema)()), [])
 )
 
-/** Most rows have their fields in the order of the schema, and a `for in` loop reads them without a lookup by name. */
+/**
+ * Counts how many of the required fields the value has in the schema's order. This is a fast path: most rows have that
+ * order, and a `for in` loop reads their fields without a lookup by name.
+ */
 const countInOrder = (required: ReadonlyArray<string>, value: Fields): number => {
   let count = 0
   for (const name in value) {
@@ -34,7 +43,10 @@ const countInOrder = (required: ReadonlyArray<string>, value: Fields): number =>
   return count
 }
 
-/** `required` comes from `requiredFieldsOf`. Only a plain object can lack a field. */
+/**
+ * Returns whether the value lacks one of the `required` fields, which come from `requiredFieldsOf`. Returns false for
+ * any value that is not a plain object.
+ */
 export const lacksAnyOf = (required: ReadonlyArray<string>, value: unknown): value is Fields => {
   if (required.length === 0 || !isFields(value)) return false
   for (let i = countInOrder(required, value); i < required.length; i++) {

@@ -1,6 +1,12 @@
 /**
- * The rule for writes: the result is the schema's output, with the unknown parts of the base (unknownParts.ts), and with those parts of
- * the base that the schema would change again (selfChanging/). It depends on the arguments, and on the bases that their objects carry (bases.ts).
+ * Computes the value that a write stores. The base of a write is the stored value that it replaces, or the value that
+ * its objects had when they were read (bases.ts). The result is the schema's output, with two kinds of parts restored
+ * from the base:
+ *
+ * - parts that the schema does not know (unknownParts.ts);
+ * - unchanged parts that the schema would transform a second time (selfChanging/).
+ *
+ * The result depends only on the arguments, and on the bases that their objects carry.
  */
 
 import { expandsBeyond, shown } from "@reefkv/format/internal"
@@ -22,31 +28,43 @@ import { type Path, validatedNow } from "./validated.ts"
 export type OnUnknowns = (given: unknown, atKey: unknown) => void
 
 export interface Rules {
-  /** A put leaves out the unknown fields that it does not name, and renews the times that transforms set. */
+  /**
+   * True for a `put`. A put drops the stored unknown fields that its value lacks, and takes the new current times that
+   * transforms set.
+   */
   readonly isPut: boolean
   /** The fields that are transformed even if they equal the base, or true for the whole value. */
   readonly fresh?: ReadonlyArray<string> | true | undefined
-  /** Gets the path of each part that stays although the schema would change it. */
+  /** Called with the path of each part that is kept although the schema would change it. */
   readonly onKept?: ((path: Path) => void) | undefined
-  /** Gets a copy of the value if it or the stored one has unknown parts, so that the write can look for dropped fields. */
+  /**
+   * Called with a copy of the value if the value or the stored value has unknown parts, so that the write can look for
+   * dropped fields.
+   */
   readonly onUnknowns?: OnUnknowns | undefined
-  /** The schema has already been run on the value. */
+  /** The result of the schema, if the caller has already run it on the value. */
   readonly first?: Run
-  /** The fields that the schema is to take as they are. */
+  /** The fields that the schema must accept as they are, without validating or transforming them. */
   readonly passed?: ReadonlySet<unknown> | undefined
 }
 
 interface Attempt {
   readonly attempt: number | undefined
   readonly value: unknown
-  /** The schema's own output, if its input had a sample. */
+  /** The schema's own output, if its input contained a sample in place of an unknown value. */
   readonly sampled: unknown
 }
 
-/** How many samples are tried in the place of an unknown value. A check of the whole row can refuse some. */
+/**
+ * A value that the schema does not know, such as a new enum member, is replaced by a valid sample while the schema
+ * runs. Up to this many samples are tried, because a check of the whole row can refuse some.
+ */
 const samplesMax = 8
 
-/** Works like `takenCopyOf`, but is also undefined if no base can matter for a `put` or a `send` of the value. */
+/**
+ * Returns a copy of the value, like `takenCopyOf`. Also returns undefined if a `put` or a `send` of the value cannot
+ * depend on any base.
+ */
 export const inputFor = (schema: Schema, value: unknown): unknown =>
   isUnchecked(schema)
     ? undefined
@@ -58,7 +76,10 @@ export const freshIn = (name: string, options: { readonly fresh?: boolean } | un
   throw errorIn(name, `fresh must be true or false, got ${shown(fresh)}`)
 }
 
-/** `atKey` is the stored value, or undefined. Neither it nor `value` is changed. */
+/**
+ * Returns the value to store. `atKey` is the stored value under the row's key, or undefined. Neither `atKey` nor
+ * `value` is changed.
+ */
 export function* rewritten(
   source: Source,
   atKey: unknown,
@@ -76,7 +97,7 @@ export function* rewritten(
   const isOpaque = declared === undefined
   const computes = isOpaque || transformsOf(outline) === "containers"
   const row = { source, stored, outline }
-  // Most writes meet no unknown part.
+  // Skip the pairing unless there are unknown parts, which most writes do not have.
   const hasUnknowns = unknownsCheckOf(outline)
   const pair = hasUnknowns(stored) || hasUnknowns(given) ? paired(given, row) : undefined
   if (pair !== undefined || (atKey !== stored && (isOpaque || hasUnknowns(atKey)))) rules.onUnknowns?.(given, atKey)
@@ -87,7 +108,10 @@ export function* rewritten(
     return output
   }
 
-  /** Undefined if the schema refuses an input with samples. */
+  /**
+   * Runs the schema with the samples of this attempt. Returns undefined if the schema refuses an input that contains
+   * samples.
+   */
   function* attemptWith(attempt: number | undefined): Steps<Attempt | undefined> {
     const computed = new Set<string>()
     const how = { attempt, computed, details, inherits: !isPut, isMade: isOpaque, passed, target: source.name }
@@ -121,8 +145,9 @@ export function* rewritten(
     if (result.sampled === undefined) return result.value
     accepted.push(result)
   }
-  // A field that the schema computes from a sample would be wrong. Two samples give different results then. So does a transform that
-  // uses chance, but that one does so with the same sample too.
+  // Check that the result does not depend on the sample, because a field that is computed from a sample would be wrong.
+  // Such a field differs between two samples. A random transform differs too, but it also differs between two runs with
+  // the same sample.
   const [one, other = one] = accepted
   const isSound =
     one && (isEqual(one.sampled, other?.sampled) || !isEqual(one.sampled, (yield* attemptWith(one.attempt))?.sampled))

@@ -1,6 +1,9 @@
 import { Effect, type Exit } from "effect"
 
-/** Returns a promise only if the effect does not end at once, as `validate` of a Standard Schema does. */
+/**
+ * Runs an effect. Like `validate` of a Standard Schema, it returns the result synchronously if possible, and otherwise
+ * a promise.
+ */
 export const runEffect = <A, E, Result>(
   effect: Effect.Effect<A, E>,
   resultOf: (exit: Exit.Exit<A, E>) => Result

@@ -1,4 +1,7 @@
-/** Runs a schema for a write whose result may still depend on its base. */
+/**
+ * Runs a schema for a write whose result may still depend on the stored value. A refusal is therefore returned instead
+ * of thrown.
+ */
 
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { copyWithBases } from "./bases.ts"
@@ -16,7 +19,7 @@ export interface Run {
   readonly spanMs: readonly [from: number, to: number]
 }
 
-/** A transform may change `input` in place. */
+/** Runs the schema, and returns its output or its refusal. A transform may change `input` in place. */
 export function* runOf(schema: Schema, input: unknown, details: CollectionErrorDetails): Steps<Run> {
   const { now } = Date
   const from = now()
@@ -28,7 +31,7 @@ export function* runOf(schema: Schema, input: unknown, details: CollectionErrorD
   }
 }
 
-/** Undefined if the schema does not take the value. */
+/** Returns the schema's output for a copy of the value, or undefined if the schema refuses the value. */
 export function* outputOf(schema: Schema, value: unknown): Steps<unknown> {
   return value === undefined ? undefined : yield* awaited(outputFor(schema, copyWithBases(value)))
 }

@@ -1,4 +1,7 @@
-/** Chooses between the base and the schema's output for each part of a written value. */
+/**
+ * Merges a written value part by part. For each part it chooses between the stored value, called the base, and the
+ * schema's output.
+ */
 
 import { isEqual } from "../compare.ts"
 import { childrenOf, hasParts, isContainer, objectsIn, partAt, partsOf, printOf, withElements } from "../leaves.ts"
@@ -8,42 +11,64 @@ import type { Pair } from "../Pair.ts"
 import type { Path } from "../validated.ts"
 import { isFields } from "../withDefaults.ts"
 
-/** Tells a field that a function of a whole object computes from others, and that must follow them, from one that it converts. */
+/**
+ * The results of extra runs of the schema. They distinguish two kinds of fields below a transform of a whole object. A
+ * computed field is derived from other fields, and must be updated when they change. A converted field is derived from
+ * its own input, and must not be converted twice.
+ */
 export interface Evidence {
-  /** What the schema makes of the base. A computed field is the same there as in the base. */
+  /** The schema's output for the base. A computed field has the same value there as in the base. */
   readonly again: unknown
-  /** The base has lost some input, so `again` was made with that of the write. Then it cannot show what is independent of the change. */
+  /**
+   * True if the base lacks some input that the schema requires, so that `again` was produced with that input from the
+   * write. `again` then cannot show which fields are independent of the change.
+   */
   readonly hasNewInput: boolean
-  /** A second output for the written value. It differs where the schema uses chance, as a salted hash does. */
+  /**
+   * A second output for the written value. It differs from the first output where the schema is random, as with a
+   * salted hash.
+   */
   readonly second: unknown
-  /** The output for other values of the parts that equal the base. It differs in what is computed from them. */
+  /**
+   * The output after the parts that equal the base were given different values. It differs in the fields that are
+   * computed from those parts.
+   */
   readonly shifted: unknown
-  /** The names of the random fields that the schema cannot make without their own input. */
+  /** The names of the fields with random output that the schema cannot produce without their own input. */
   readonly converted: Set<unknown>
 }
 
 interface Rules {
   readonly fresh: ReadonlyArray<unknown>
   readonly isOpaque: boolean
-  /** True of an output that replaces even a part that equals the base. */
+  /** Returns true for an output that must replace even a part that equals the base, such as the current time. */
   readonly isRenewed: (output: unknown) => boolean
 }
 
 interface MergeNode extends Pick<Evidence, "again" | "second" | "shifted"> {
   readonly path: Path
-  /** Undefined for a field that is no input of the schema. */
+  /** The input part with its base. Undefined for a field that is not an input of the schema. */
   readonly pair: Pair | undefined
   readonly given: unknown
   readonly stored: unknown
   readonly output: unknown
-  /** What a function around the part has got. It has "consumed" a changed field if its output lacks that field's value. */
+  /**
+   * What an enclosing transform has received. "nothing" means that there is no such transform. Otherwise its input was
+   * "unchanged" or "changed". "consumed" means that a field was changed, and that the transform's output lacks that
+   * field's value.
+   */
   readonly around: "nothing" | "unchanged" | "changed" | "consumed"
 }
 
-/** An object that a function has got, with its merged value and the names of the fields that have kept parts. */
+/**
+ * An object that a transform receives as a whole. `merged` is its merged value, and `names` are its fields that contain
+ * kept parts.
+ */
 export type Mixed = MergeNode & { readonly pair: Pair; readonly merged: unknown; readonly names: ReadonlySet<unknown> }
 
-/** Whether the value has each field that its schema declares, so that no input can be lost. */
+/**
+ * Returns whether the value has each field that its schema declares, so that none of the original input can be missing.
+ */
 const isComplete = ({ given, outline, parts }: Pair): boolean =>
   (isFields(given) ? variantsOf(outline, given) : []).every(({ fields }) =>
     [...fields.keys()].every((name) => partAt(given, name) !== undefined)
@@ -52,11 +77,17 @@ const isComplete = ({ given, outline, parts }: Pair): boolean =>
 export class Merge {
   readonly mixed: Array<Mixed> = []
   readonly value: unknown
-  /** The parts that stay against the schema. If there is none, the whole value is new input. */
+  /**
+   * The paths of the parts that keep their stored value although the schema would change them. If there are none, the
+   * whole value is treated as new input.
+   */
   readonly kept: Array<Path> = []
-  /** The fields of the input that equal the base, and were taken for computed although their output is random. */
+  /** The input fields that equal the base, and were treated as computed although their output is random. */
   readonly random: Array<Path> = []
-  /** A part that depends on the change, and may depend on a kept part too. */
+  /**
+   * The path of a part whose correct value cannot be determined, because it depends on the change, and may depend on a
+   * kept part too.
+   */
   unclear: Path | undefined
   private readonly rules: Rules
   private readonly hasAllInput: boolean
@@ -64,7 +95,7 @@ export class Merge {
   /** The part of `again` for each object of the base, wherever the program has moved it. */
   private readonly agains = new Map<string, unknown>()
 
-  /** Without evidence, each part that equals the base stays. */
+  /** Performs the merge. Without `evidence`, each part that equals the base is kept. */
   constructor(pair: Pair, output: unknown, rules: Rules, evidence?: Evidence) {
     this.rules = rules
     this.evidence = evidence
@@ -84,14 +115,16 @@ export class Merge {
   private merge(node: MergeNode): unknown {
     const { given, output, pair, path, stored } = node
     if (this.rules.fresh.includes(path[0]) || isEqual(output, given) || this.rules.isRenewed(output)) return output
-    // The output is that of a sample.
+    // For a value that the schema does not know, the output comes from a sample, and the caller restores the real value
+    // later.
     if (pair !== undefined && isForeign(pair.outline, given) && !isMade(pair.outline)) return output
     const merged = pair && this.parts({ ...node, around: this.around(node, pair) }, pair)
     if (merged !== undefined) return merged
     const isUnchanged = isEqual(given, stored)
     const isLeftOut = given === undefined && this.evidence !== undefined && node.around !== "nothing"
     if (!isUnchanged && !isLeftOut) return output
-    // With another type, the stored part is from before a change of the schema.
+    // Take the output if the part is computed from a changed part. Also take it if its type differs from the stored
+    // part, which then predates a change of the schema.
     if (typeof output !== typeof stored || this.follows(node)) {
       const isShifted = node.shifted !== undefined && !isEqual(output, node.shifted)
       if (isShifted && isEqual(output, node.second) && !isEqual(output, stored)) this.unclear ??= path
@@ -101,7 +134,7 @@ export class Merge {
     return stored
   }
 
-  /** Whether a part that the program has left alone is computed from one that it has changed. */
+  /** Returns whether a part that the program has not changed is computed from a part that the program has changed. */
   private follows({ again, around, given, output, pair, path, second, shifted, stored }: MergeNode): boolean {
     if (this.evidence === undefined || around === "nothing") return false
     if (isEqual(again, stored) || isEqual(output, stored)) return true
@@ -114,13 +147,15 @@ export class Merge {
       if (hasNewInput && converted.has(path.at(-1))) this.unclear ??= path
       return !converted.has(path.at(-1))
     }
-    // The output for a lost input can equal that for the new one, as with `euros ?? 0`.
+    // The original input of a stored field may be lost. The output without that input can equal the output for the new
+    // input, as with `euros ?? 0`.
     const isComputed = pair === undefined || (!isMade(pair.outline) && isEqual(output, shifted))
     const mayBeLost = around === "consumed" && isComputed && !hasNewInput && isEqual(output, again)
     if (!mayBeLost && isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
     this.unclear ??= path
     if (mayBeLost) return this.hasAllInput
-    // A field of the input may be converted and not computed. So without evidence it counts as kept, and the write is refused.
+    // An input field may be converted rather than computed. So unless the evidence shows otherwise, it counts as kept,
+    // and the write is refused.
     return pair === undefined || given === undefined || (again !== undefined && !isEqual(output, again))
   }
 
@@ -132,7 +167,7 @@ export class Merge {
     return this.consumes(pair, output, second) ? "consumed" : "changed"
   }
 
-  /** Whether the function removes a changed field, or replaces it by the stored or by a random value. */
+  /** Returns whether the transform removes a changed field, or replaces it by the stored value or by a random value. */
   private consumes({ base, given, parts }: Pair, output: unknown, second: unknown): boolean {
     const { isOpaque } = this.rules
     return Object.entries(isFields(given) ? given : {}).some(([name, part]) => {
@@ -145,7 +180,10 @@ export class Merge {
     })
   }
 
-  /** Undefined if the parts of the output do not correspond to those of the input. */
+  /**
+   * Merges an object or a container part by part. Returns undefined if the parts of the output do not correspond to the
+   * parts of the input.
+   */
   private parts(node: MergeNode, pair: Pair): unknown {
     const { given, output, stored } = node
     const hasKeys = (isFields(given) && isFields(output)) || (given instanceof Map && output instanceof Map)
@@ -167,13 +205,14 @@ export class Merge {
     if (!isContainer(output) || (around === "unchanged" && !isRenewed)) return undefined
     const matches = around === "nothing" ? undefined : matchOutputs(outputs, inputs)
     if (inputs.length === outputs.length || matches?.every((match) => match?.isCertain) === true) {
-      // Other values can give another order.
+      // Ignore `shifted` if the array itself is transformed, because different values can give a different order.
       const others = { again: partsOf(again), second: partsOf(second), shifted: isMade(pair.outline) ? [] : shifted }
       const lists = { ...node, ...others, output: outputs }
       const elements = outputs.map((_, i) => {
         const { unclear } = this
         const merged = this.part(lists, i, matches?.[i]?.index ?? i)
-        // The schema may have moved an element that cannot be recognised, so its output must not count as new input.
+        // Mark the array as kept, so that its output does not count as new input. The schema may have moved an element
+        // that cannot be matched.
         if (this.unclear !== unclear && matches?.[i]?.isCertain === false) this.kept.push(path)
         return merged
       })
@@ -181,7 +220,7 @@ export class Merge {
     }
     const isNew = [...pair.parts.values()].every(({ base }) => base.stored === undefined)
     if (isNew || isEqual(given, stored) || isEqual(again, stored)) return undefined
-    // The schema adds or removes elements, so the kept ones cannot be found in its output.
+    // The schema adds or removes elements, so the unchanged elements cannot be located in its output.
     this.unclear ??= path
     this.kept.push(path)
     return output

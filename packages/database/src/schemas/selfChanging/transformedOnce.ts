@@ -1,6 +1,8 @@
 /**
- * For schemas that change their own output. The program reads the output and writes it as input, mostly as `{ ...row, stock: 2 }`, and 500
- * cents would become 50,000. So the parts that equal the base stay. Only a value that its schema has changed gets here.
+ * Keeps a schema from transforming a stored value a second time. A program usually reads the schema's output and writes
+ * it back as input, as in `{ ...row, stock: 2 }`. With a transform from euros to cents, a stored 500 would then become
+ * 50,000. So the parts that equal the stored value, the base, are kept. This module is used only for values that their
+ * schema has changed.
  */
 
 import { shownPath } from "@reefkv/format"
@@ -24,11 +26,14 @@ interface Write {
   readonly schema: Schema
   readonly row: Base
   readonly given: unknown
-  /** The given and the stored value without their unknown parts. */
+  /** The given value without its unknown parts. `before` is the stored value without its unknown parts. */
   readonly input: unknown
   readonly before: unknown
   readonly run: Run
-  /** A transform gets a whole object or array. If `isOpaque`, the outline does not show where. */
+  /**
+   * True if a transform gets a whole object or array. If `isOpaque` is true, the outline does not show where that
+   * transform is.
+   */
   readonly computes: boolean
   readonly isOpaque: boolean
   readonly isPut: boolean
@@ -56,7 +61,7 @@ export function* transformedOnce(write: Write): Steps<unknown> {
   }
   if (merge.kept.length === 0) return run.output
   if (merge.unclear !== undefined) {
-    // A patch passes on only the fields of the row itself, and it cannot restore a lost input.
+    // Suggest `patch` only where it helps. A patch keeps only top-level fields, and cannot restore a lost input.
     const canPatch = write.fresh.length === 0 && !write.passed && merge.unclear.length === 1
     const orPatch = canPatch && merge.kept.every(([name]) => pair.parts.has(name)) ? ", or use patch" : ""
     const problem = `is already transformed. Pass the original input for such fields${orPatch}. If the whole value is new input, use put with { fresh: true }`
@@ -67,7 +72,10 @@ export function* transformedOnce(write: Write): Steps<unknown> {
   return merge.value
 }
 
-/** Gives the function of an object the kept fields as they will be stored. Returns a field that it then computes otherwise. */
+/**
+ * Verifies a merged object: runs the object's transform with the kept fields as they will be stored. Returns the path
+ * of a field that the transform then computes differently.
+ */
 function* miscomputed(write: Write, object: Mixed): Steps<Path | undefined> {
   const { given, merged, output, pair, path, stored } = object
   const isRow = path.length === 0
@@ -80,7 +88,7 @@ function* miscomputed(write: Write, object: Mixed): Steps<Path | undefined> {
   const exact = yield* outputOf(passing, withPartsOf(merged, paths, input))
   const differs = (name: unknown, a: unknown, b: unknown) => !isEqual(partAt(a, name), partAt(b, name))
   if (!isFields(exact) || names.some((name) => differs(name, exact, merged))) return undefined
-  // These run later, so that a time which differs in `exact` differs here too.
+  // Run these after `exact`, so that a timestamp which differs in `exact` also differs here, and is not reported.
   const earlier = yield* outputOf(passing, isRow ? write.before : stored)
   const last = yield* outputOf(isRow ? write.schema : yield* passingOf([]), input)
   const wrong = Object.keys({ ...Object(merged), ...exact })
@@ -89,12 +97,12 @@ function* miscomputed(write: Write, object: Mixed): Steps<Path | undefined> {
   return wrong === undefined ? undefined : [...path, wrong]
 }
 
-/** A copy of the value that has the parts of `source` at these paths. */
+/** Returns a copy of `value` in which the parts at these paths are taken from `source`. */
 const withPartsOf = (source: unknown, paths: ReadonlyArray<Path>, value: unknown): unknown => {
   const copy = copyWithBases(value)
   for (const path of paths) {
     const [parent, name, part] = [path.slice(0, -1).reduce(partAt, copy), path.at(-1), path.reduce(partAt, source)]
-    // An instance of a class is not copied, so it is the program's own.
+    // Do not modify an instance of a class. It was not copied, so it still belongs to the program.
     if (name === undefined || !hasParts(parent) || parent === path.slice(0, -1).reduce(partAt, value)) continue
     if (part === undefined) Reflect.deleteProperty(parent, String(name))
     else Reflect.set(parent, String(name), part)
@@ -102,7 +110,9 @@ const withPartsOf = (source: unknown, paths: ReadonlyArray<Path>, value: unknown
   return copy
 }
 
-/** The path without indexes and the keys of records, which are data. */
+/**
+ * Returns the path with only its field names. Array indexes and the keys of records are removed, because they are data.
+ */
 const fieldsOn = (pair: Pair | undefined, [step, ...rest]: Path): Path => {
   if (pair === undefined || step === undefined) return []
   const isField =
@@ -110,7 +120,10 @@ const fieldsOn = (pair: Pair | undefined, [step, ...rest]: Path): Path => {
   return [...(isField ? [step] : []), ...fieldsOn(pair.parts.get(step), rest)]
 }
 
-/** A date, its ISO text, or Unix milliseconds or seconds. */
+/**
+ * Returns whether the value is a time within the schema's run. The time can be a date, an ISO string, or Unix
+ * milliseconds or seconds.
+ */
 const isTimeOf = ({ spanMs: [from, to] }: Run, value: unknown): boolean => {
   const isWithin = (ms: number) => from <= ms && ms <= to
   if (value instanceof Date) return isWithin(value.getTime())
@@ -118,7 +131,7 @@ const isTimeOf = ({ spanMs: [from, to] }: Run, value: unknown): boolean => {
   return typeof value === "number" && (isWithin(value) || (Math.floor(from / 1000) <= value && value <= to / 1000))
 }
 
-/** Whether the given field has a value of the stored one, which the schema has changed. */
+/** Returns whether the given field repeats a value of the stored field, and the schema has changed that value. */
 export const repeatsStored = (name: string, stored: unknown, given: unknown, output: unknown): boolean => {
   const before = new Set(leavesOf(partAt(stored, name)))
   return leavesNotIn(partAt(given, name), partAt(output, name)).some((leaf) => before.has(leaf))
@@ -126,7 +139,8 @@ export const repeatsStored = (name: string, stored: unknown, given: unknown, out
 
 function* evidenceFor({ before, fresh, input, run, schema }: Write, kept: Array<Path>): Steps<Evidence> {
   const earlier = copyWithBases(before)
-  // A fresh field that repeats the stored one still changes the row, so the two runs must differ in it.
+  // A fresh field that repeats the stored value is still transformed, and so changes the row. Give the earlier value a
+  // different input for that field, so that the two runs differ in it.
   for (const name of fresh) {
     if (isFields(earlier) && repeatsStored(name, before, input, run.output)) earlier[name] = partAt(run.output, name)
   }
@@ -135,12 +149,15 @@ function* evidenceFor({ before, fresh, input, run, schema }: Write, kept: Array<
   const again = result?.issues ? yield* outputOf(schema, withPartsOf(input, lost, earlier)) : result?.value
   const inputs = kept.filter((path) => path.reduce(partAt, input) !== undefined)
   const shifted = inputs.length === 0 ? undefined : yield* outputOf(schema, withPartsOf(run.output, inputs, input))
-  // It runs last, so that a time which differs in `again` differs here too.
+  // Run this last, so that a timestamp which differs in `again` also differs here, and is recognized as random.
   const second = (yield* outputOf(schema, input)) ?? run.output
   return { again, second, shifted, converted: new Set(), hasNewInput: result?.issues !== undefined }
 }
 
-/** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
+/**
+ * Adds advice to an error about an unchanged stored field. A schema may refuse its own output, such as a hash that is
+ * longer than any allowed password. Other errors are returned unchanged.
+ */
 export const explainIndexError = (
   error: CollectionError,
   stored: unknown,
