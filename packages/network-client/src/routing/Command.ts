@@ -22,22 +22,33 @@ export interface Command<Reply extends RegionReply> {
   /** The user key that determines the region. */
   readonly key: Uint8Array
   /**
-   * True: use the region that contains the keys just below `key` (an empty key is +∞), not the region of `key` itself.
+   * If true, the command goes to the region that contains the keys just below `key`, instead of the region of `key`
+   * itself. An empty key then stands for the end of the key space.
    */
   readonly before: boolean
   /** True if it can change data of the caller. Only such a command can fail as `undetermined`. */
   readonly write: boolean
-  /** A read that any replica may serve. It is sent to one of them first, and after a failure to the leader. */
+  /**
+   * True for a read that any replica may serve. The first attempt goes to a random replica, and retries go to the
+   * leader.
+   */
   readonly isReplicaRead?: boolean
   /** True if the command can be sent again when it is unknown whether it was applied. */
   readonly resend: boolean
-  /** Asked before each attempt, when the kind of the stores is known. With a text, nothing is sent and the call is refused. */
+  /**
+   * Called before each attempt, when the kind of the stores is known. If it returns a text, nothing is sent, and the
+   * call is refused with that text.
+   */
   readonly whyRefused?: ((storeId: StoreId) => string | undefined) | undefined
-  /** Called if an attempt of a write may have been applied, or may still be, whatever later attempts are answered. */
+  /**
+   * Called when the outcome of a write attempt is unknown. That attempt may have been applied, or may still be,
+   * regardless of the responses to later attempts.
+   */
   readonly onUncertain?: (() => void) | undefined
   /**
-   * For a member of BatchCommands that needs a `StoreFeature`. If the connection of an attempt lacks it, nothing is sent and the call
-   * ends with `declined`. An earlier attempt may have been applied; see `onUncertain`.
+   * Set for a batched request that needs a `StoreFeature`. If the store of an attempt lacks the feature, nothing is
+   * sent and the call ends with the reply `declined`. An earlier attempt may still have been applied; see
+   * `onUncertain`.
    */
   readonly extension?: { readonly feature: number; readonly declined: Reply } | undefined
   readonly transport: BatchTransport<Reply> | UnaryTransport<Reply>
@@ -45,15 +56,15 @@ export interface Command<Reply extends RegionReply> {
 
 export type CommandKind = Pick<Command<RegionReply>, "resend" | "whyRefused" | "write">
 
-/** Sent on the store's BatchCommands stream. */
+/** The transport of a command that is sent on the store's BatchCommands stream. */
 export interface BatchTransport<Reply extends RegionReply> {
   readonly kind: "batch"
   request(region: CachedRegion): BatchedRequest
-  /** Undefined if it is the reply to another command. */
+  /** Extracts this command's reply. Returns undefined if `reply` belongs to another kind of command. */
   replyIn(reply: BatchedReply): Reply | undefined
 }
 
-/** Sent as a unary call, for methods that BatchCommands does not support. */
+/** The transport of a command that is sent as a unary call, because BatchCommands does not support its method. */
 export interface UnaryTransport<Reply extends RegionReply> {
   readonly kind: "unary"
   send(call: StoreCall, region: CachedRegion, timeoutMs: number): Effect.Effect<Reply, GrpcError>
@@ -81,7 +92,8 @@ export const batchCommand = <Reply extends RegionReply, Item extends KeyItem>(
   items: ReadonlyArray<Item>,
   make: (key: Uint8Array, take: (region: CachedRegion) => ReadonlyArray<Item>) => Command<Reply>
 ): BatchCommand<Reply, Item> => {
-  // A declined extension builds no request. Its reply must count for all items, or `runBatch` would repeat it forever.
+  // Start with all items. A declined extension never builds a request, and its reply must count for all items, or
+  // `runBatch` would repeat it forever.
   let taken = items
   const first = items[0]
   if (first === undefined) throw new Error("a batch command needs at least one key")

@@ -7,7 +7,7 @@ import { type Clock, Effect, type Fiber } from "effect"
 import { monotonicMs } from "../time/monotonicMs.ts"
 
 export interface Timed {
-  /** When to call `onDue`, on the monotonic clock, in milliseconds. It can change in both directions. */
+  /** The time at which `onDue` is called, in milliseconds on the monotonic clock. It can move earlier or later. */
   readonly dueMs: number
   onDue(nowMs: number): void
 }
@@ -40,7 +40,10 @@ export class Deadlines<T extends Timed> {
     return this.open.values()
   }
 
-  /** Must be called after `add`, and when `dueMs` of a call has become earlier. */
+  /**
+   * Moves the timer if `timed` is now the earliest. Call this after `add`, and whenever a call's `dueMs` has become
+   * earlier.
+   */
   moved(timed: T): void {
     if (timed.dueMs < this.ringsMs) this.set(timed.dueMs)
   }
@@ -48,7 +51,8 @@ export class Deadlines<T extends Timed> {
   private set(atMs: number): void {
     this.alarm?.interruptUnsafe()
     this.ringsMs = atMs
-    // Rounded up to whole milliseconds: the clock may not advance by a fraction, and the timer would fire repeatedly.
+    // Round up to whole milliseconds. The clock may not advance by a fraction, and the timer would then fire
+    // repeatedly.
     const waitMs = Math.max(0, Math.ceil(atMs - monotonicMs(this.clock)))
     this.alarm = this.fork(Effect.map(Effect.sleep(waitMs), () => this.ring()))
   }
@@ -59,7 +63,7 @@ export class Deadlines<T extends Timed> {
     const now = monotonicMs(this.clock)
     let next = Number.POSITIVE_INFINITY
     for (const timed of this.open.values()) {
-      // The `onDue` of one call can end another.
+      // Check that the call is still open, because the `onDue` of an earlier call can have ended it.
       if (timed.dueMs <= now && this.open.has(timed)) timed.onDue(now)
       // After `onDue` a call that continues has a later due time.
       if (this.open.has(timed) && timed.dueMs < next) next = timed.dueMs

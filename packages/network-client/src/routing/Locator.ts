@@ -1,11 +1,13 @@
 /**
- * Requests missing regions from the scheduler. Lookups wait in a queue. When a lookup leaves the queue, it checks the cache
- * again, and those that still miss are combined into one request. So no region is requested twice.
+ * Looks up regions that are missing from the cache at the scheduler. Lookups wait in a queue. When a lookup leaves the
+ * queue, it checks the cache again, and the lookups that still miss are combined into one request. So no region is
+ * requested twice.
  *
- * `done` is called exactly once for each lookup, normally later. It gets the region; or undefined if the scheduler has
- * none, or only an older one than the cache, and the caller should ask again later; or the scheduler's error.
+ * `done` is called exactly once for each lookup, normally later, with the region or the scheduler's error. It gets
+ * undefined if the scheduler has no such region, or only an outdated version of it. The caller should then ask again
+ * later.
  *
- * If the scheduler does not answer soon, lookups get the regions that the cache has dropped after an error.
+ * If the scheduler does not answer soon, lookups fall back to the regions that the cache has dropped after an error.
  */
 import {
   compareBytes,
@@ -27,17 +29,20 @@ import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 
-/** The most concurrent requests to the scheduler. */
+/** The maximum number of concurrent requests to the scheduler. */
 const ASKED_MAX = 8
-/** The most keys in one request. */
+/** The maximum number of keys in one request. */
 const BATCH_MAX = 128
-/** The most bytes of keys in one request, unless it has a single key. */
+/** The maximum total size of the keys in one request. A single key may exceed it. */
 const BATCH_BYTES_MAX = 1024 * 1024
 /** The timeout of one request; the caller may try again. */
 const ASK_MS = 5_000
 /** How long lookups wait for the scheduler before dropped regions are used again. */
 const PATIENCE_MS = 500
-/** Greater than any key at which a normal cluster splits. If it is not, the search continues from the region found. */
+/**
+ * The key with which the last region is looked up. It is greater than any normal split key. If a region starts after
+ * it, the search continues from the region that was found.
+ */
 const HIGH_KEY = new Uint8Array(64).fill(0xff)
 
 export type Located = Result.Result<CachedRegion | undefined, KvError>
@@ -46,7 +51,10 @@ const closedAnswer = (): Located => Result.fail(new KvError({ reason: "closed", 
 
 interface Question {
   readonly key: Uint8Array
-  /** True: find the region that contains the keys just below `key`, not the region of `key` itself. */
+  /**
+   * If true, the lookup finds the region that contains the keys just below `key`, instead of the region of `key`
+   * itself.
+   */
   readonly before: boolean
   readonly done: (located: Located) => void
 }
@@ -60,9 +68,9 @@ export interface LocatorOptions {
   readonly clock: Clock.Clock
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   readonly defer: Defer
-  /** Lookups wait for it, because it may change the codec. */
+  /** The detection of the API version. Lookups wait for it, because it may change the codec. */
   readonly search?: VersionSearch | undefined
-  /** Why lookups fail once the version is known. */
+  /** Returns an error if lookups of these keys must fail. It is called once the API version is known. */
   readonly refusal?: RefusalOfLookUps | undefined
 }
 
@@ -70,7 +78,7 @@ export class Locator {
   private readonly options: LocatorOptions
   private waiting: Array<Question> = []
   private readonly asked = new Set<Array<Question>>()
-  /** Ids of the regions in `refresh`. */
+  /** The ids of the regions for which a `refresh` is in progress. */
   private readonly refreshing = new Set<RegionId>()
   private isPatient = false
   /** The number of requests that the scheduler has answered. */
@@ -81,14 +89,14 @@ export class Locator {
     this.options = options
   }
 
-  /** Lookups without a result. */
+  /** The number of lookups that have no result yet. */
   get openQuestions(): number {
     let open = this.waiting.length
     for (const batch of this.asked) open += batch.length
     return open
   }
 
-  /** What open lookups wait for. */
+  /** Describes what open lookups are waiting for, for timeout errors. */
   get waitsFor(): string {
     return this.options.search?.waitsFor() ?? "the scheduler has not named the region yet"
   }
@@ -113,7 +121,10 @@ export class Locator {
     if (!this.isPatient && this.options.cache.canRestore) this.restoreLater()
   }
 
-  /** One timer for all lookups. Their requests stay open, so that the cache gets a late answer. */
+  /**
+   * Restores the dropped regions if the scheduler answers nothing for `PATIENCE_MS`. All lookups share this timer.
+   * Their requests stay open, so that a late response still updates the cache.
+   */
   private restoreLater(): void {
     const { cache, fork } = this.options
     const { answers } = this
@@ -137,8 +148,8 @@ export class Locator {
   }
 
   /**
-   * Asks the scheduler for a region that the cache has already. A new leader is then in the cache. If it fails or too many are
-   * under way, nothing happens, and the caller may ask again.
+   * Asks the scheduler for a region that is already cached, so that the cache learns of a new leader. If the request
+   * fails, or too many refreshes are in progress, nothing happens, and the caller may try again.
    */
   refresh({ id, start }: CachedRegion): void {
     if (this.closed || this.refreshing.has(id) || this.refreshing.size >= ASKED_MAX) return
@@ -148,8 +159,8 @@ export class Locator {
   }
 
   /**
-   * The next bounds of regions inside a range, at most `count`, in the order of a scan. They come from the cache, which an ascending
-   * scan fills with one request. If that fails, there are fewer.
+   * Returns up to `count` region bounds inside a range, in scan order. They come from the cache. For an ascending scan,
+   * missing regions are first fetched with one request. If that fails, fewer bounds are returned.
    */
   boundsIn(range: Range, count: number, reverse: boolean): Effect.Effect<ReadonlyArray<Uint8Array>> {
     const { cache, clock, codec, pd } = this.options
@@ -184,7 +195,8 @@ export class Locator {
       const later: Array<Question> = []
       let bytes = 0
       let at = 0
-      // Not beyond a full batch: a call with keys in many regions would look up all its keys again for each batch.
+      // Stop once the batch is full. Otherwise a call with keys in many regions would check all its keys against the
+      // cache again for each batch.
       for (; at < this.waiting.length && batch.length < BATCH_MAX; at++) {
         const question = this.waiting[at]!
         const hit = this.lookup(question)
@@ -258,21 +270,24 @@ export class Locator {
         const info = yield* pd.region(key, deadlineMs)
         yield* self.take([info])
         if (info === undefined) return
-        // Only if there is no upper bound at all must the search continue up to the last region.
+        // The search has to continue up to the last region only if there is no upper bound.
         if (high.length > 0 || info.region.endKey.length === 0) break
         key = info.region.endKey
       }
       for (key = high; key.length > 0 && self.options.cache.locateBefore(bound) === undefined; ) {
         const info = yield* pd.previousRegion(key, deadlineMs)
         yield* self.take([info])
-        // With API version dual, regions in which no transactional key can be may lie in between.
+        // With API version dual, skip over regions that cannot contain any transactional key.
         if (info === undefined || codec.api !== "DUAL" || roundedRegion(info.region) !== undefined) return
         key = info.region.startKey
       }
     })
   }
 
-  /** Fails for a region that the codec cannot read: asking again would not help. */
+  /**
+   * Adds the regions to the cache. Fails if the codec cannot decode a region's bounds, because asking again would not
+   * help.
+   */
   private take(found: ReadonlyArray<RegionInfo | undefined>): Effect.Effect<void, KvError> {
     const { cache, codec } = this.options
     const isV2 = codec.api === "V2"

@@ -1,14 +1,15 @@
 /**
- * A store that took long to show that it has lost one region is slow, cut off or frozen, and has probably lost its other regions too.
- * The first call to each of them would wait as long, which adds up to minutes for a thousand regions. So they are asked for at
- * another voter first. That one serves the call, or names the leader at once.
+ * Redirects all cached regions of a store that has probably lost their leadership. If it took a long time to learn that
+ * a store no longer leads one region, the store is slow, partitioned or frozen, and has probably lost its other regions
+ * too. The first call to each of those regions would wait just as long, which adds up to minutes for a thousand
+ * regions. So their next requests go to another voter, which either serves them or names the leader at once.
  */
 import type { StoreId } from "@reefkv/wire"
 import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 
-/** A healthy store says much sooner that it does not lead. */
+/** An attempt that took this long counts as slow. A healthy store answers NotLeader much sooner. */
 const slowAttemptMs = 200
-/** Each sweep passes over the whole cache. */
+/** The minimum time between two sweeps, because each sweep goes through the whole cache. */
 const pauseMs = 1_000
 
 export class LostLeaders {
@@ -16,13 +17,16 @@ export class LostLeaders {
   private readonly regionsInUse: () => ReadonlyArray<CachedRegion | undefined>
   private nextSweepMs = Number.NEGATIVE_INFINITY
 
-  /** `regionsInUse`: those of the open calls. They stay as they are, or their calls would be sent again to a store that is only busy. */
+  /**
+   * `regionsInUse` returns the regions of the open calls. Those regions are not redirected, because their calls would
+   * then be sent again although the store may only be busy.
+   */
   constructor(cache: RegionCache, regionsInUse: LostLeaders["regionsInUse"]) {
     this.cache = cache
     this.regionsInUse = regionsInUse
   }
 
-  /** An attempt that began at `sentMs` has found that the store does not lead its region. */
+  /** Reports that an attempt, which began at `sentMs`, found that the store no longer leads its region. */
   onLost(storeId: StoreId, sentMs: number, nowMs: number): void {
     if (nowMs - sentMs < slowAttemptMs || nowMs < this.nextSweepMs) return
     this.nextSweepMs = nowMs + pauseMs

@@ -26,9 +26,12 @@ import type { ContextBase } from "../keyForm/KeyForm.ts"
 
 export interface CachedRegion {
   readonly id: RegionId
-  /** As received from the scheduler or a store, with encoded bounds; a copy that shares no memory with the message. */
+  /**
+   * The region as received from the scheduler or a store, with encoded bounds. It is a copy that shares no memory with
+   * the message.
+   */
   readonly region: metapb.Region
-  /** `[start, end)` in user keys; an empty end is +∞. */
+  /** The start of the range `[start, end)`, in user keys. An empty `end` means no upper bound. */
   readonly start: Uint8Array
   readonly end: Uint8Array
   /** The peer that requests are sent to: the leader, as far as known. */
@@ -46,18 +49,18 @@ export interface CachedRegion {
 export interface RegionCacheOptions {
   readonly codec: KeyCodec
   readonly context: ContextBase
-  /** The most regions; above it, one that was not used recently is dropped. */
+  /** The maximum number of cached regions. Beyond it, a region that was not used recently is evicted. */
   readonly regionsMax: number
 }
 
-/** The most dropped regions that are kept for `restore`. */
+/** The maximum number of dropped regions that are kept for `restore`. */
 const DROPPED_MAX = 4_096
 
 export class RegionCache {
   private readonly options: RegionCacheOptions
-  /** In ascending order of their start keys. */
+  /** The cached regions, sorted by start key. */
   private readonly entries: Array<CachedRegion> = []
-  /** Regions that were dropped after an error, and that the scheduler has not named since. The oldest first. */
+  /** The regions that were dropped after an error and have not been fetched again since, oldest first. */
   private readonly dropped = new Map<RegionId, CachedRegion>()
   private hand = 0
 
@@ -93,7 +96,8 @@ export class RegionCache {
    * peer, or if it is outside the client's keyspace.
    */
   insert(named: metapb.Region, leader: metapb.Peer | undefined): CachedRegion | undefined {
-    // A dual store answers transactional requests with rounded regions. The codec gives the exact ones the same range.
+    // A store with API version dual answers transactional requests with regions whose bounds and ids are rounded. Cache
+    // them under the exact id. The codec decodes the rounded and the exact bounds to the same range.
     const region = isRoundedId(named.id) ? { ...named, id: exactRegionId(named.id) } : named
     const peer = leaderOf(region, leader)
     if (peer === undefined || region.regionEpoch === undefined) return undefined
@@ -144,8 +148,9 @@ export class RegionCache {
   }
 
   /**
-   * Takes the dropped regions back, each with its next voter, unless a newer one overlaps it. For the time without a scheduler:
-   * their peers may have elected a leader meanwhile, or can name newer regions.
+   * Puts the dropped regions back into the cache, each pointing at its next voter, unless a newer region overlaps it.
+   * This is used while the scheduler is unavailable. The peers may have elected a leader meanwhile, or can report newer
+   * regions.
    */
   restore(): void {
     const dropped = [...this.dropped.values()]
@@ -189,7 +194,7 @@ export class RegionCache {
     return true
   }
 
-  /** The region as a read by one of its replicas sees it. `random` is in [0, 1). */
+  /** Returns a copy of the entry that addresses a random replica, for a replica read. `random` is in [0, 1). */
   replicaOf(entry: CachedRegion, random: number): CachedRegion {
     const { peers } = entry.region
     const peer = peers[Math.floor(random * peers.length)] ?? entry.peer
@@ -270,8 +275,8 @@ export class RegionCache {
 }
 
 /**
- * The named leader if it is a peer of the region, otherwise the first voter. If that is wrong, the store answers
- * NotLeader.
+ * Returns the named leader if it is a peer of the region, and otherwise the first voter. If that guess is wrong, the
+ * store answers NotLeader.
  */
 const leaderOf = (region: metapb.Region, leader: metapb.Peer | undefined): metapb.Peer | undefined => {
   const named = leader === undefined ? undefined : findPeer(region, leader.storeId)
@@ -279,7 +284,10 @@ const leaderOf = (region: metapb.Region, leader: metapb.Peer | undefined): metap
   return peer === undefined ? undefined : { ...peer }
 }
 
-/** Negative if `a` is older. The version decides; `confVer` only orders two states of the same region. */
+/**
+ * Compares epochs, and returns a negative number if `a` is older. The version decides. `confVer` only orders two states
+ * of the same region.
+ */
 const compareEpochs = (a: metapb.Region, b: metapb.Region): number => {
   const byVersion = epochOf(a).version - epochOf(b).version
   return byVersion !== 0 || a.id !== b.id ? byVersion : epochOf(a).confVer - epochOf(b).confVer

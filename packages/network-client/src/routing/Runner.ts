@@ -14,7 +14,7 @@ export interface Answer<Reply extends RegionReply> {
   readonly region: CachedRegion
 }
 
-/** Why the client accepts no call at the moment; undefined if it does. */
+/** Returns the error with which the client currently refuses all calls, or undefined if it accepts calls. */
 export type Refusal = () => KvError | undefined
 
 export class Runner {
@@ -38,7 +38,7 @@ export class Runner {
     })
   }
 
-  /** `runUntil` without a fiber. */
+  /** A callback version of `runUntil` that needs no fiber. */
   send<Reply extends RegionReply>(command: Command<Reply>, deadlineMs: number, listener: CallListener<Reply>): void {
     this.dispatcher.start(command, Math.max(1, deadlineMs - this.nowMs()), listener)
   }
@@ -53,7 +53,7 @@ export class Runner {
     return () => this.dispatcher.cancel(call)
   }
 
-  /** For a call with several commands, which share one deadline. */
+  /** Like `run`, but with an absolute deadline, which several commands of one call can share. */
   runUntil<Reply extends RegionReply>(
     command: Command<Reply>,
     deadlineMs: number
@@ -77,7 +77,10 @@ export class Runner {
     if (refusal !== undefined) throw refusal
   }
 
-  /** Runs `start`. Fails with a KvError that it throws, or if the client refuses all calls. */
+  /**
+   * Runs `start`, and converts a KvError that it throws into a failure. Fails without running it if the client refuses
+   * all calls.
+   */
   started<A, R = never>(start: () => Effect.Effect<A, KvError, R>): Effect.Effect<A, KvError, R> {
     return Effect.suspend(() => {
       const refusal = this.refusal()

@@ -14,7 +14,7 @@ import type { Locator } from "./Locator.ts"
 export const mayBeApplied = "the write may have been applied or not, so read before you write again"
 const SHOWN_BYTES_MAX = 64
 
-/** `rawBatchGet` → `batchGet`. */
+/** Returns the command's name as users know it, such as `batchGet` for `rawBatchGet`. */
 const nameOf = ({ name }: Command<RegionReply>): string => name.replace(/^raw(.)/, (_, first) => first.toLowerCase())
 
 const shown = (key: Uint8Array): string =>
@@ -22,7 +22,7 @@ const shown = (key: Uint8Array): string =>
     ? `"${printable(key)}"`
     : `"${printable(key.subarray(0, SHOWN_BYTES_MAX))}…" (${key.length} bytes)`
 
-/** `batchGet of "a"`. */
+/** Describes a call for an error message, as in `batchGet of "a"`. */
 const callText = (command: Command<RegionReply>): string => {
   const where = command.key.length === 0 ? "" : ` ${command.before ? "below" : "of"} ${shown(command.key)}`
   return `${nameOf(command)}${where}`
@@ -48,7 +48,8 @@ export const endAtDeadline = (
   hasAnswered?: (id: StoreId) => boolean
 ): string => {
   const isQueued = call.ticket !== undefined
-  // The store has never answered on this lane. Unary calls have a fiber instead of a lane.
+  // The store counts as silent if it has never answered on this lane. A pending unary call, which has a fiber instead
+  // of a lane, counts too.
   const isSilent = call.fiber !== undefined || (isQueued && call.lane?.heard === 0)
   if (isSilent && call.unreached?.has(call.peer?.storeId ?? 0) !== true) call.noteUnreached()
   if (call.region === undefined && call.trouble === "") call.trouble = locator.waitsFor
@@ -58,7 +59,7 @@ export const endAtDeadline = (
   const unreached = [...(call.unreached?.values() ?? [])]
   const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
   const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
-  // An embedded store has no address that its user could correct.
+  // Leave out the advice about addresses for an embedded store, which has no address to correct.
   const stores =
     call.unreached === undefined || unreached.length === 0
       ? ""
@@ -66,21 +67,21 @@ export const endAtDeadline = (
   return `timed out after ${timeoutText(Math.round(call.timeoutMs))} (${tried}${last})${stores}`
 }
 
-/** Errors that every request to this store would get. */
+/** Returns true for an error that every request to this store would get. */
 export const isRefusalOfAll = (error: GrpcError): boolean => error.code === GrpcCode.unimplemented || isDenial(error)
 
-/** The message was refused for its size, before any of it was read. */
+/** Returns true if the message was refused for its size, before any of it was read. */
 export const isTooLarge = ({ code, message }: GrpcError): boolean =>
   code === GrpcCode.resourceExhausted && isOverLimit(message)
 
-/** Errors that this request would get again. */
+/** Returns true for an error that a retry of this request would get again. */
 export const isRefusal = (error: GrpcError): boolean =>
   isRefusalOfAll(error) || error.code === GrpcCode.invalidArgument || error.code === GrpcCode.failedPrecondition
 
 /**
- * The store has refused to start the call, or the connection could not be established. grpc-js reports the latter, and a connection that was lost
- * later, with the same code; only the text differs. If the text changes in a later version, a write is treated as
- * possibly sent, which is safe.
+ * Returns true if the request was certainly not executed: the store refused to start the call, or no connection was
+ * established. grpc-js uses the same code for a connection that was lost later, so only the text distinguishes the two.
+ * If that text changes in a later version, a write is treated as possibly sent, which is safe.
  */
 export const neverSent = (error: GrpcError | undefined): boolean =>
   error?.notStarted === true ||

@@ -6,18 +6,18 @@ import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 import { actionFor } from "./regionErrors.ts"
 
 export type NextStep =
-  /** Send it again at once. If that was tried too often: wait. */
+  /** Retry at once. After too many immediate retries, use the backoff `otherwise`. */
   | { readonly kind: "at-once"; readonly otherwise: BackoffSchedule }
   | { readonly kind: "wait"; readonly backoff: BackoffSchedule; readonly minimumMs: number }
-  /** It can never succeed. */
+  /** Fail, because the request can never succeed. */
   | { readonly kind: "refuse" }
-  /** A store may have applied it. */
+  /** A store may have applied the request. */
   | { readonly kind: "undetermined" }
 
 const atOnce = (otherwise: BackoffSchedule): NextStep => ({ kind: "at-once", otherwise })
 const wait = (backoff: BackoffSchedule, minimumMs = 0): NextStep => ({ kind: "wait", backoff, minimumMs })
 
-/** `peer` of `region` has answered with `error`. */
+/** Handles `error`, with which `peer` of `region` has answered. */
 export const followRegionError = (
   cache: RegionCache,
   stores: Pick<Stores, "suspect">,
@@ -41,14 +41,14 @@ export const followRegionError = (
       cache.drop(region)
       return atOnce(backoffs.regionMiss)
     case "regions": {
-      // The store sends newer regions that it leads, so use its own peer as their leader.
+      // Assume that the store that sent the newer regions also leads them.
       let newer = false
       for (const current of action.regions) {
         const leader = current.peers.find((candidate) => candidate.storeId === peer.storeId)
         const taken = cache.insert(current, leader)
         if (taken !== undefined && taken !== region) newer = true
       }
-      // The store has an older epoch than the cache, or the same. Wait until the store or the scheduler is up to date.
+      // The store's epoch is not newer than the cache's. Back off until the store or the scheduler has caught up.
       if (!newer) return wait(backoffs.regionMiss)
       cache.drop(region)
       return atOnce(backoffs.regionMiss)

@@ -1,10 +1,10 @@
 /**
- * The part of the clients below their methods: region cache, dispatcher and settings. It works with any scheduler and stores
- * that can be called: on the network (networkClient.ts), in this process (packages/embedded) or simulated (packages/sim). Closing its
- * scope fails all open calls and then closes the connections to the stores.
+ * Builds the routing layer below the clients' methods: the region cache, the dispatcher and the settings. It works with
+ * any scheduler and stores, whether they are on the network (networkClient.ts), in this process (packages/embedded) or
+ * simulated (packages/sim). Closing its scope fails all open calls, and then closes the connections to the stores.
  *
- * Raw and transactional keys are in different regions, or in different forms in the same region. So each kind has a routing of
- * its own; both share the connections.
+ * Raw and transactional keys are in different regions, or are encoded differently in the same region. So each kind of
+ * key has its own routing, and the two routings share the connections.
  */
 
 import type { TokenSource } from "@reefkv/grpc"
@@ -36,12 +36,12 @@ export interface RoutingParts {
   readonly context: ContextBase
   readonly options: Partial<ClientOptions>
   readonly traces?: CallTraces | undefined
-  /** If the stores know this client by a token that can be renewed. */
+  /** Renews the client's access token. It is absent if the client has no renewable token. */
   readonly renewToken?: TokenSource["renew"]
-  /** For the calls of the first routing; see Runner. A closed client refuses all calls by itself. */
+  /** Decides whether the first routing refuses calls; see Runner. A closed client refuses all calls regardless. */
   readonly refusal?: Refusal
   readonly refusalOfLookUps?: RefusalOfLookUps
-  /** If the form of keys is not known yet. */
+  /** The detection of the API version, if the encoding of keys is not known yet. */
   readonly search?: VersionSearch
 }
 
@@ -49,22 +49,29 @@ export interface RoutingParts {
 export interface ClientOptions {
   /** The default timeout of calls. Default 15 000. */
   readonly timeoutMs: number
-  /** If a store does not answer within this time, another peer is tried, within `timeoutMs`. A write that cannot be sent again waits on. Default 5 000. */
+  /**
+   * If a store does not answer within this time, another peer is tried, as long as `timeoutMs` allows. A write that
+   * cannot be retried keeps waiting instead. Default 5 000.
+   */
   readonly attemptTimeoutMs: number
-  /** The most cached regions. Default 65 536. */
+  /** The maximum number of cached regions. Default 65 536. */
   readonly regionsMax: number
-  /** The most open calls; further ones fail. Default 65 536. */
+  /** The maximum number of open calls. Further calls fail. Default 65 536. */
   readonly openCallsMax: number
   /**
-   * The most bytes of changes that one watch keeps for its reader, or one transaction if that is larger. A slower reader gets the
-   * rest from the stores' data. Default 16 MiB, or less in an embedded store with little `memory`.
+   * The maximum size of the changes that one watch buffers for its reader. A single larger transaction is still
+   * buffered whole. If the reader falls further behind, the watch fetches the rest from the stores later. Default 16
+   * MiB, or less in an embedded store with little `memory`.
    */
   readonly watchBytesMax: number
   /** The default of `resendWrites`; see WriteOptions. Default true. */
   readonly resendWrites: boolean
   /** The default isolation of transactions. Default `"snapshot"`. */
   readonly isolation?: Isolation | undefined
-  /** Called when a watch has waited five seconds for a running transaction, at most once a minute. Default: a warning of the process. */
+  /**
+   * Called when a running transaction has delayed a watch for five seconds, at most once a minute. Default: a process
+   * warning.
+   */
   readonly onWatchWarning?: ((message: string) => void) | undefined
 }
 
@@ -103,7 +110,7 @@ export interface Routing {
   readonly pd: PdClient
   readonly codec: KeyCodec
   readonly settings: ClientOptions
-  /** The program has not chosen `settings.timeoutMs`, so large calls may take longer. */
+  /** True if the program has not set `settings.timeoutMs`, so that the timeout may grow for large calls. */
   readonly hasDefaultTimeout: boolean
   readonly cache: RegionCache
   readonly locator: Locator
@@ -112,12 +119,21 @@ export interface Routing {
   readonly runner: Runner
   /** Runs work that no call waits for. It is interrupted when the scope closes. */
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
-  /** A routing for keys of another form, over the same connections. `refusalOfLookUps`: see LocatorOptions. */
+  /**
+   * Creates another routing over the same connections, for keys with a different codec. For `refusalOfLookUps`, see
+   * LocatorOptions.
+   */
   readonly forKeys: (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: RefusalOfLookUps) => Routing
-  /** Ends when `codec` is final. Commands need not wait for it, because they encode their keys when they have a region. */
+  /**
+   * Waits until the API version is known and `codec` is final. Commands need not wait for this, because they encode
+   * their keys only after their region is found.
+   */
   readonly formKnown: (deadlineMs: number) => Effect.Effect<void, KvError>
   readonly renewToken: TokenSource["renew"]
-  /** For the fibers of calls that return promises, so that they are scheduled like all others. */
+  /**
+   * The options for the fibers of promise-based calls, so that those fibers use the same Effect scheduler as all
+   * others.
+   */
   readonly runOptions: Effect.RunOptions
   /** The statistics cover all routings over these connections. */
   readonly stats: () => ClientStats

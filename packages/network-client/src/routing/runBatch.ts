@@ -1,10 +1,10 @@
 /**
  * Runs one call with many keys. The keys are grouped by region, and each group is divided into requests of limited
- * size. If a region has split when its request is sent, the request contains only a part of the keys; the others are
- * sent in the next round. Rounds end when no key is left or at the deadline.
+ * size. If a region has split by the time its request is sent, the request contains only some of the keys, and the
+ * remaining keys are sent in the next round. Rounds continue until no key is left or the deadline is reached.
  *
- * A store can also answer only the first keys of a read, if their values fill a page. The next rounds then have a few
- * requests of about one page each.
+ * A store may also answer only the first keys of a read, if their values fill a page. Each of the following rounds then
+ * sends a few requests of about one page each.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
@@ -16,22 +16,27 @@ import type { Locator } from "./Locator.ts"
 import { type CachedRegion, holds, type RegionCache } from "./RegionCache.ts"
 import type { Runner } from "./Runner.ts"
 
-/** The most concurrent requests of one call. */
+/** The maximum number of concurrent requests of one call. */
 export const BATCH_CONCURRENCY = 32
 /**
- * The most keys of one call that an embedded store works on at a time. It runs all requests that it has in one pass, on
- * the thread of a program, so more keys would hold that program's event loop for longer and save only a few syncs.
+ * The maximum number of keys of one call that an embedded store processes at a time. It runs all pending requests in
+ * one pass on the program's thread, so more keys would block the event loop for longer, and save only a few syncs.
  */
 export const EMBEDDED_ITEMS_MAX = 1_024
-/** The most keys or pairs in one request. */
+/** The maximum number of keys or pairs in one request. */
 const ITEMS_MAX = 512
-/** The most bytes of keys and values in one request. A request becomes one raft entry, whose limit is much higher. */
+/**
+ * The maximum size of the keys and values in one request. A request becomes one Raft entry, whose limit is much higher.
+ */
 export const BYTES_MAX = 64 * 1024
-/** After a rejected response, the next requests have this many times fewer keys. */
+/** After a request was refused, the number of keys per request is divided by this factor. */
 const SHRINK = 8
-/** The most requests of a round after a full page. A store holds their replies until the client has read them. */
+/**
+ * The maximum number of requests in a round that follows a full page. It is small because a store holds their replies
+ * in memory until the client has read them.
+ */
 const PAGES_AT_ONCE = 4
-/** After a round without a full page, the next requests have this many times more keys. */
+/** After a round without a full page, the number of keys per request is multiplied by this factor. */
 const GROW = 4
 
 export interface BatchRunner {
@@ -45,18 +50,21 @@ export interface Batch<Reply extends RegionReply, Item extends KeyItem> {
   readonly items: ReadonlyArray<Item>
   readonly deadlineMs: number
   readonly make: (items: ReadonlyArray<Item>) => BatchCommand<Reply, Item>
-  /** `taken`: the items of the request. Returns the error in the response, if there is one. */
+  /** Handles a reply, and returns the error that it contains, if any. `taken` are the items of its request. */
   readonly onReply: (reply: Reply, region: CachedRegion, taken: ReadonlyArray<Item>) => KvError | undefined
   /**
-   * True: if a request is rejected, its keys are sent again in smaller requests, because the response may have been too
-   * large. The call fails when a request with a single key is rejected.
+   * If true, the keys of a refused request are sent again in smaller requests, because its response may have been too
+   * large. The call fails when a request with a single key is refused.
    */
   readonly shrink: boolean
-  /** For requests with a `PageLimit`. */
+  /**
+   * Returns the `PageCut` of a reply, which says where the store ended the page. It is only needed for requests with a
+   * `PageLimit`.
+   */
   readonly cutOf?: ((reply: Reply) => kvrpcpb.PageCut | undefined) | undefined
   /**
-   * True: an embedded store gets many keys over several event-loop ticks. Only a transaction may ask for that, because
-   * its timestamp orders it. A raw call would be overtaken by later ones.
+   * If true, a large batch is passed to an embedded store over several event-loop ticks. Only a transaction may allow
+   * that, because its timestamp fixes its order. A raw call would be overtaken by later calls.
    */
   readonly mayPace?: boolean
 }
@@ -67,12 +75,12 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
 ): Effect.fn.Return<void, KvError> {
   const { cutOf, deadlineMs, make, onReply, shrink } = batch
   let itemsMax = ITEMS_MAX
-  /** The keys that probably fill a page. Below `ITEMS_MAX` only after a full one. */
+  /** The estimated number of keys that fill a page. It falls below `ITEMS_MAX` only after a full page. */
   let pageItems = ITEMS_MAX
   let rest = batch.items
   while (rest.length > 0) {
     const isPaced = batch.mayPace === true && parts.stores.isEmbedded === true && rest.length > EMBEDDED_ITEMS_MAX
-    // The caller has just gone through all items, and the grouping does that again.
+    // Yield to the event loop, because the caller has just iterated over all items and the grouping does so again.
     if (isPaced) yield* Effect.yieldNow
     const located = yield* locateAll(parts, rest, deadlineMs)
     const groups = located.flatMap((group) => chunks(group, Math.min(itemsMax, pageItems)))
@@ -105,7 +113,8 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
             return Effect.void
           }
         })
-        // An embedded store answers a read within the call, so nothing else would end the event-loop tick.
+        // Yield explicitly, because an embedded store answers a read synchronously, so nothing else would end the
+        // event-loop tick.
         return isPaced ? Effect.andThen(answered, Effect.yieldNow) : answered
       },
       { concurrency, discard: true }

@@ -1,6 +1,6 @@
 /**
- * Lets a scan read several regions at once while they have few entries. One after the other, each would cost a request to the
- * scheduler and one to a store. A scan that finds full pages reads one region at a time.
+ * Lets a scan read several regions concurrently while they have few entries. Read sequentially, each of them would cost
+ * a round trip to the scheduler and another to a store. A scan that finds full pages reads one region at a time.
  */
 import type { PairPage } from "@reefkv/wire/internal"
 import { Effect, Fiber, Option } from "effect"
@@ -9,17 +9,20 @@ import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Locator } from "../routing/Locator.ts"
 
-/** Sparse pages in a row before the first read ahead. */
+/** The number of consecutive sparse pages after which the scan starts to read ahead. */
 const sparsePagesMin = 3
 const regionsMax = 64
-/** A region that the caller may never reach must not hold back the entries before it for longer. */
+/**
+ * How long the entries that were already found wait for a later region. The wait is short because the caller may never
+ * need that region.
+ */
 const patienceMs = 250
 
 export interface ScanPage<Entries = PairPage> {
   readonly entries: Entries
-  /** What is left of the range. */
+  /** The part of the range that remains to be read after this page. */
   readonly rest: Range | undefined
-  /** The store has ended the page because of its bytes. */
+  /** True if the store ended the page because it reached the size limit in bytes. */
   readonly isFull?: boolean
 }
 type ReadPage<Entries> = (range: Range, limit: number) => Effect.Effect<ScanPage<Entries>, KvError>
@@ -29,21 +32,21 @@ interface List<Self> {
   concat(...others: Array<Self>): Self
 }
 
-/** For one scan. */
+/** The read-ahead state of one scan. */
 export class ReadAhead<Entries extends List<Entries>> {
   private readonly locator: Pick<Locator, "boundsIn">
   private readonly reverse: boolean
   private readonly read: ReadPage<Entries>
   private sparsePages = 0
 
-  /** `read` reads from the first region of a range; in reverse, from the last one. */
+  /** `read` reads one page from the first region of a range, or from its last region in a reverse scan. */
   constructor(locator: Pick<Locator, "boundsIn">, reverse: boolean, read: ReadPage<Entries>) {
     this.locator = locator
     this.reverse = reverse
     this.read = read
   }
 
-  /** At most `limit` entries. */
+  /** Reads the next page of the range, with at most `limit` entries. */
   page(range: Range, limit: number): Effect.Effect<ScanPage<Entries>, KvError> {
     const count = Math.min(regionsMax, 2 ** (this.sparsePages - sparsePagesMin + 1))
     const page =
@@ -59,7 +62,10 @@ export class ReadAhead<Entries extends List<Entries>> {
     })
   }
 
-  /** The bounds are only hints: a part that ends before its bound is the last one that counts. */
+  /**
+   * Reads the parts between `bounds` concurrently, and joins them into one page. The bounds are only hints. If the page
+   * of a part ends before that part's bound, the results of all later parts are discarded.
+   */
   private readParts(
     range: Range,
     bounds: ReadonlyArray<Uint8Array>,
@@ -78,7 +84,7 @@ export class ReadAhead<Entries extends List<Entries>> {
       let rest: Range | undefined = range
       for (const [i, fiber] of fibers.entries()) {
         const joined = Fiber.join(fiber)
-        // The scan meets the cause of a failure again when it reaches that part.
+        // Ignore the failure of a later part. The scan gets the error again when it reaches that part.
         const page =
           count === 0
             ? yield* joined
@@ -95,7 +101,7 @@ export class ReadAhead<Entries extends List<Entries>> {
         this.sparsePages = 0
         break
       }
-      // The first part is always taken.
+      // `taken` is never empty, because the first part is always included.
       return { entries: taken[0]!.concat(...taken.slice(1)), rest }
     }).pipe(Effect.scoped)
   }
