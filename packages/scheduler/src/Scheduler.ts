@@ -46,24 +46,36 @@ import { type Coordinator, makeCoordinator } from "./timers/coordinator.ts"
 import { Stalls } from "./timers/Stalls.ts"
 
 export interface SchedulerOptions {
-  /** Overrides the defaults. Changes made with `updateConfig` are persisted, and override this. */
+  /**
+   * Overrides the default settings. Changes made with `updateConfig` are persisted, and take precedence over these
+   * values.
+   */
   readonly config?: Partial<SchedulerConfig>
   readonly member?: MemberInfo
-  /** For the first start; random by default. Rejected if the data directory belongs to another cluster. */
+  /**
+   * The id that the cluster gets at its first start; random by default. The start fails if the data directory belongs
+   * to a cluster with another id.
+   */
   readonly clusterId?: ClusterId
-  /** The cluster `clusterId` exists, and its scheduler's data is lost. Ignored if the directory has data. */
+  /**
+   * Set to recover the existing cluster `clusterId` after its scheduler's data was lost. Ignored if the directory has
+   * data.
+   */
   readonly isRecovery?: boolean
   /** Where the records are written. Default: directly to the engine. */
   readonly log?: CommandLog
   /** An upper limit for `tsoSaveIntervalMs`. */
   readonly tsoWindowMsMax?: number
-  /** A group reports the clocks and the notices of its members itself. */
+  /**
+   * True if this scheduler runs in a scheduler group. It then leaves it to the group to report the clocks and the
+   * notices of the members.
+   */
   readonly isInGroup?: boolean
 }
 
 /**
- * The checks that can refuse `makeScheduler`. They run before the files are opened and perhaps converted, so a refused
- * start changes no byte.
+ * Runs the checks that can make `makeScheduler` refuse to start. They run before the files are opened and perhaps
+ * converted, so a refused start leaves the files unchanged.
  */
 export const admitScheduler = Effect.fnUntraced(function* (peek: Peek, options: SchedulerOptions = {}) {
   const records = yield* peekRecords(peek)
@@ -98,7 +110,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const { base } = loaded
   let { config, overrides } = loaded
 
-  // Memory.
+  // In-memory state.
   const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
   const cluster = new Cluster()
   cluster.bootstrapped = persisted.bootstrapped
@@ -119,7 +131,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
 
   const nowUnixMs = () => clock.currentTimeMillisUnsafe()
   const storedIds = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
-  // A member of a group verifies its records before each term, and its replica does so in the background.
+  // Only a standalone scheduler verifies its records here. A member of a group verifies them before each term as
+  // leader, and its replica verifies them in the background.
   const verifies = options.isInGroup !== true && engine.digests !== undefined
   const ownIds = verifies ? verifiedIds(storedIds, engine, nowUnixMs) : storedIds
   const ids = witnessedIds(ownIds, { cluster, config: () => config, nowMs, nowUnixMs })
@@ -166,8 +179,10 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       // 1. The store has no replicas yet, counts as empty, and becomes a tombstone.
       // 2. The operator adds a replica there and makes it a voter. The region then has a voter on a store that is gone.
       if (isTombstone(store) || (gets === "replica" && isOffline(store))) return `store ${storeId} is being removed`
-      // A store that has stopped counts as alive for longer than an extra store waits for its replicas to move:
-      // 1. A region is on A, B and the extra store X, which leads it and is stopping. The plan transfers the leader to B.
+      // Give up on a store as soon as it announces that it is stopping. After it has stopped, it still counts as alive
+      // for longer than a stopping extra store waits for its replicas to move:
+      // 1. A region is on A, B and the extra store X, which leads it and is stopping. The plan transfers the leader to
+      //    B.
       // 2. B stops too. An operator that waited for B would keep X a voter until X exits, and A alone is no quorum.
       if (store.stats?.isStopping === true) return `store ${storeId} is stopping`
       return livenessOf(store, nowMs(), config) === "alive" ? undefined : `store ${storeId} is silent`

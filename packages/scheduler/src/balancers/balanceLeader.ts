@@ -14,11 +14,18 @@ import { keepsLoadEven } from "./hotRegion.ts"
 /** The maximum number of regions of one source store that a run considers. */
 const triesMax = 32
 
-/** A transfer restarts the region's change feeds. That only adds work to a busy store, unless the source is much busier. */
+/**
+ * True if the target store is too busy to receive a leader, judged by the delay of its timers. A leader transfer
+ * restarts the region's change feeds, which adds work. A busy target is therefore accepted only if the source is at
+ * least twice as busy.
+ */
 const isAsBusy = (targetPauseMs: number, { stats }: StoreInfo): boolean =>
   targetPauseMs >= busyPauseMs && 2 * targetPauseMs > (stats?.health?.pauseMs ?? 0)
 
-/** A leader moves if two stores differ by this many leaders: at least two, more if stores lead many regions. */
+/**
+ * Returns the difference in leader count between two stores at which a leader is transferred. It is at least two, and
+ * grows with the mean number of leaders per store.
+ */
 export const leaderThreshold = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): number => {
   const total = stores.reduce((sum, store) => sum + view.leaderCount(store.meta.id), 0)
   return Math.max(2, Math.ceil((total / stores.length) * view.config.leaderToleranceRatio) + 1)

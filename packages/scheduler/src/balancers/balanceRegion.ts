@@ -54,7 +54,10 @@ export const balanceRegion = (view: ClusterView): Decision => {
   return unrelieved ?? nothing([reason, ...stores.flatMap((store) => whyHeld(view, store) ?? [])].join("; "))
 }
 
-/** For `ctl schedulers`, which must explain why an empty store with a free disk gets no replicas. */
+/**
+ * Returns why the store receives no replicas for now, if the cause is its recent history. `ctl schedulers` shows the
+ * text, to explain why an empty store with free disk space stays empty.
+ */
 const whyHeld = (view: ClusterView, store: StoreInfo): string | undefined => {
   const { id } = store.meta
   if (view.isUnreliable(id)) return `store ${id} is not refilled yet, because it was silent repeatedly`

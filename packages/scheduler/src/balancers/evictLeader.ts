@@ -3,8 +3,9 @@
  * replacement, and from stores with a full disk. A store with a full disk refuses writes that a leader on another store
  * would accept.
  *
- * Leaders also leave the stores that the verdict avoids (health/Verdict.ts). Every request to their regions is slow
- * until then. Those transfers therefore start in large batches, and `leaderScheduleLimit` stops them only if it is 0.
+ * Also transfers leaders away from stores that the health check has found slow or cut off (health/Verdict.ts). Every
+ * request to a region is slow while such a store leads it. These transfers therefore start in large batches, and
+ * `leaderScheduleLimit` stops them only if it is 0.
  */
 import type { StoreId } from "@reefkv/wire"
 import type { ClusterView, OperatorKind } from "../cluster/ClusterView.ts"
@@ -18,7 +19,7 @@ import { planTransfer } from "../operators/plans.ts"
 /** The maximum number of regions of one store that a run considers. */
 const triesMax = 32
 
-/** The maximum number of concurrent transfers from avoided stores. */
+/** The maximum number of concurrent leader transfers away from stores that are slow or cut off. */
 const urgentTransfersMax = 256
 
 export const storesToEvict = (config: SchedulerConfig, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreId> => [

@@ -12,7 +12,10 @@ import { sampleRegions, whyNotMovable } from "./movable.ts"
 
 export const freeSpaceDesc = "free-space"
 
-/** What the balancer does for the store, as the status shows it. `view` must come from `withoutRandomness`. */
+/**
+ * Returns what the balancer does to free space on the store, or why it cannot, for the cluster status. `view` must come
+ * from `withoutRandomness`.
+ */
 export const reliefOf = (view: ClusterView, store: StoreInfo): Relief => {
   const { config } = view
   if (regionCountOf(view.regionsOf(store.meta.id)) === 0) return "no-replicas"
@@ -36,8 +39,8 @@ const canEvict = (view: ClusterView, region: RegionInfo): boolean =>
   region.meta.peers.some(({ storeId }) => whyNotLeaderOf(view, region, storeId) === undefined)
 
 /**
- * Plans a move off `source`. Without a plan, the obstacles say what keeps the replicas on the store. A store without
- * replicas has no obstacles.
+ * Plans to move one replica off `source`. If no move is possible, the result lists the obstacles that keep the replicas
+ * on the store. The result for a store without replicas lists no obstacles.
  */
 export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
   const storeId = source.meta.id
@@ -57,7 +60,8 @@ export const freeSpace = (view: ClusterView, source: StoreInfo): Decision => {
         unmovable = hindered({ reason: `region ${id} ${refusal}`, obstacles: [obstacle] })
         continue
       }
-      // The region takes no writes while this store leads it, and the leader is not evicted during a move.
+      // Let the leader be evicted before the replica moves. The region accepts no writes while a store with a full disk
+      // leads it, and no eviction can start while a move is running.
       if (set === leaders && isDiskFull(source) && canEvict(view, region)) {
         unmovable = hindered({ reason: `the leader of region ${id} moves first`, obstacles: ["queue"] })
         continue

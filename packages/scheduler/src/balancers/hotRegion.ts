@@ -1,16 +1,15 @@
 /**
- * Spreads the load of hot regions (cluster/load.ts) over the stores. Load leaves only a store that is short of CPU
- * time, and goes only to a store that has some to spare (cluster/cpu.ts). The first of these that is possible makes the
- * plan:
+ * Spreads the load of hot regions (cluster/load.ts) over the stores. Load moves only from a store that is short of CPU
+ * time to a store with spare CPU time (cluster/cpu.ts). The balancer plans the first of these actions that is possible:
  *
- * 1. Transfer a hot leader to a quieter store, with its replica if that store has none.
- * 2. Split a hot region whose store has more than its share of the load, and that is too hot for any other store. Its
- *    leader reports the key at which the traffic divides, and none for a single hot key.
+ * 1. Transfer a hot leader to a store with less load. If that store has no replica, move the replica too.
+ * 2. Split a hot region if its store has more than its share of the load and the region is too hot for any other store.
+ *    The region's leader reports the key that divides the traffic, unless the traffic is on a single key.
  * 3. Move a follower of a region with many writes to a store that has fewer writes.
  *
  * The load does not oscillate: after a move the target has clearly less load than the source had, so moving back would
- * be no improvement. The other balancers move a hot region only if the load stays as even (`keepsLoadEven`). After an
- * operator of this balancer, the region is left alone for a while.
+ * be no improvement. The other balancers move a hot region only if that does not make the load less even
+ * (`keepsLoadEven`). After an operator of this balancer has ended, its region is not moved again for `restMs`.
  */
 import { keyInRange, pdpb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
@@ -30,15 +29,18 @@ export const hotRegionName = "balance-hot-region"
 const improvement = 0.8
 /** A store with more than this multiple of the mean load has more than its share. */
 const shareMax = 1.25
-/** Both parts of a split must still be hot. */
+/** A region is split only at this multiple of the load of a hot region, so that both parts are still hot. */
 const splitLoadFactor = 2
 /**
- * Each further region makes the batches of its stores smaller. So a region with less than this share of a store's mean
- * load is not split.
+ * A region with less than this share of the mean load per store is not split. Splits have a cost: each further region
+ * makes the batches of its stores smaller.
  */
 const splitShareMin = 0.6
 const restMs = 20_000
-/** A split that its leader refuses must not reserve the region for long. */
+/**
+ * The timeout of a split operator. It is short because the operator blocks other operators on the region, and the
+ * region's leader may refuse to split.
+ */
 const splitTimeoutMs = 10_000
 /** The maximum number of regions of one store that a run considers, the hottest first. */
 const triesMax = 32
@@ -46,8 +48,8 @@ const triesMax = 32
 const words = (desc: string): PlanWords => ({ desc, kind: "hot", priority: Priority.low })
 
 /**
- * For the other balancers: false if moving a hot region's leader (`leader`) or replica to the new store would make the
- * load less even.
+ * Returns false if the region is hot and moving its leader or its replica from `from` to `to` would make the load less
+ * even. The other balancers call this before they plan a move.
  */
 export const keepsLoadEven = (
   view: ClusterView,
@@ -97,7 +99,10 @@ export const balanceHotRegion = (view: ClusterView): Decision => {
 const isFree = (view: ClusterView, region: RegionInfo): boolean =>
   !view.hasOperator(region.meta.id) && !region.meta.peers.some(isInJoint) && isHealthy(region)
 
-/** `from` leads the region. `leading`: the stores that may receive leaders, the quietest first. */
+/**
+ * Tries to plan one kind of action for a hot region. `from` is the store that leads the region. `leading` lists the
+ * stores that may receive leaders, ascending by load.
+ */
 type Rule = (
   view: ClusterView,
   region: RegionInfo,
@@ -105,7 +110,10 @@ type Rule = (
   leading: ReadonlyArray<StoreId>
 ) => Decision | undefined
 
-/** Those of `targets` that can relieve the store `from`. There are none if it needs no relief. */
+/**
+ * Returns the stores in `targets` that have enough spare CPU time to take load from the store `from`. Returns an empty
+ * list if `from` is not short of CPU time.
+ */
 const relieving = (view: ClusterView, from: StoreId, targets: ReadonlyArray<StoreId>): ReadonlyArray<StoreId> => {
   const source = view.store(from)
   if (!needsRelief(source, view.config)) return []
@@ -139,7 +147,8 @@ const split: Rule = (view, region, from, leading) => {
   if (view.leaderLoad(from) <= shareMax * mean || quieter(view, region, from, leading).length > 0) return undefined
   if (loadOf(region) < splitShareMin * mean) return undefined
   if (!relieving(view, from, leading).some((to) => view.leaderLoad(to) < mean)) return undefined
-  // Pause only after a failed split, because a successful split has changed the range.
+  // Back off only after a split that timed out. After a successful split the region has a new range, and may be split
+  // again at once.
   if (view.sinceOperatorMs(id, "hot", "timeout") < restMs) return undefined
   return planFor(region, {
     ...words("split-hot-region"),

@@ -9,7 +9,10 @@ import { balanceHotRegion, hotRegionName } from "./hotRegion.ts"
 export const balancers: ReadonlyArray<{
   readonly name: string
   readonly schedule: (view: ClusterView) => Decision
-  /** For a balancer that must notice a change sooner than `scheduleIntervalMaxMs`. */
+  /**
+   * The longest pause between two runs. Set for a balancer that must notice a change sooner than
+   * `scheduleIntervalMaxMs`.
+   */
   readonly pauseMsMax?: number
   /** How many plans one run may start. Default: one. */
   readonly plansMax?: number

@@ -1,4 +1,7 @@
-/** A pending replica needs no operator, because its leader sends it the data. This checker only says that the region waits for it. */
+/**
+ * Reports that a region waits for a replica to catch up. This checker starts no operator, because the region's leader
+ * sends the data to the replica by itself.
+ */
 import type { metapb } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
@@ -11,14 +14,15 @@ export const snapshotHindrance = (region: RegionInfo, peer: Pick<metapb.Peer, "i
   const catchUp = catchUpOf(region, peer.id)
   if (catchUp === undefined) return { reason: `${name} has no snapshot yet`, obstacles: ["snapshot"] }
   const reason = `${name} is behind: ${describeCatchUp(catchUp)}`
-  // While the writes outrun the transfer, the bytes that a retry sends do not count as progress.
+  // Report no progress while new writes arrive faster than the data is transferred: the replica is not catching up,
+  // even though retries keep sending bytes.
   if (catchUp.slowerThanWrites) return { reason, obstacles: ["slow-link"] }
   return { reason, obstacles: [catchUp.failures > 0 ? "transfer" : "snapshot"], progressMs: catchUp.progressMs }
 }
 
 /**
- * Undefined if no replica is behind. If several are, the one that has gone longest without progress counts. A replica
- * on a silent store is ignored: it is replaced when that store is down.
+ * Reports the lagging replica that has made no progress for the longest time. Returns undefined if no replica lags. A
+ * replica on a store without heartbeats is ignored, because it will be replaced once that store counts as down.
  */
 export const checkCatchUp = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   if (region.pendingPeers.length === 0 && region.catchUps === undefined) return undefined

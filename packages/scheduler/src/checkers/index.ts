@@ -15,8 +15,8 @@ export const checkers: ReadonlyArray<{
 ]
 
 /**
- * Returns the first plan that a checker makes. Without one, returns the reason why the first wanted change has no plan.
- * A region without a reported leader, or with a running operator, gets no plan.
+ * Returns the first plan that a checker makes. If no checker makes a plan, returns the reason from the first checker
+ * that wants a change but cannot plan it. A region without a reported leader, or with a running operator, gets no plan.
  */
 export const checkRegion = (view: ClusterView, region: RegionInfo): Decision => {
   if (!region.reported || region.leader === undefined) return nothing("its leader has not reported")

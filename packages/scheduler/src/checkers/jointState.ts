@@ -1,4 +1,7 @@
-/** Ends a joint state that has no operator: the operator timed out, or the scheduler restarted in between. */
+/**
+ * Makes a region leave joint consensus when no operator is left to do so. That happens if the operator timed out, or if
+ * the scheduler restarted during the membership change.
+ */
 import { metapb } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { findLeaderHindrance, whyNotLeaderOf } from "../cluster/filters.ts"

@@ -1,7 +1,7 @@
 /**
- * Moves a replica that shares a zone or a host with another one, if a store is farther from the others
- * (cluster/locations.ts). Each move lowers the region's crowding, so the moves end. Only a region whose replicas are
- * all healthy is changed.
+ * Moves a replica that shares a zone or a host with another replica of its region, if some store is better isolated
+ * from the region's other replicas. Each move lowers the region's `crowding` score (cluster/locations.ts), so replicas
+ * cannot move forever. A region is changed only if all its replicas are healthy.
  */
 
 import { findPeer, isLearner } from "@reefkv/wire"
@@ -18,13 +18,16 @@ import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
 const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
 
 /**
- * An extra store loses its replicas within seconds whenever its heartbeats stop. A permanent store keeps them until it
- * counts as down.
+ * False for an extra store that has repeatedly missed heartbeats, which makes it a bad target. An extra store loses its
+ * replicas within seconds whenever its heartbeats stop, whereas a permanent store keeps them until it counts as down.
  */
 const keepsReplicas = (view: ClusterView, { meta }: StoreInfo): boolean =>
   !(isExtra(meta) && view.isUnreliable(meta.id))
 
-/** Undefined if no running store is a better place for a replica, and `isolationLevel` is satisfied. */
+/**
+ * Plans a move to a better location, or reports what prevents the move. Returns undefined if no running store is a
+ * better location for a replica and `isolationLevel` is satisfied.
+ */
 export const improveLocation = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   const crowded = region.meta.peers
     .map((peer) => {
@@ -45,7 +48,7 @@ export const improveLocation = (view: ClusterView, region: RegionInfo): Decision
       return wanting({ change: "placement" }, planReplace(view, region, storeId, target, words))
     }
     if (role === "learner") continue
-    // A learner in a better place becomes the voter.
+    // If a learner is in a better location than this voter, swap their roles.
     const voters = new Map([...others].filter(([, other]) => other === "voter"))
     const amongVoters = (id: number): number => crowding(view, voters, id, "voter")
     const heir = [...others.keys()].find((id) => !voters.has(id) && amongVoters(id) < amongVoters(storeId))

@@ -1,10 +1,11 @@
 /**
- * Merges a small, quiet region into a neighbour. Three rules keep merges and splits from alternating:
+ * Merges a small region with little load into a neighbour. Three rules keep merges and splits from alternating:
  *
- * - Together the two are no larger than the regions that a split by size makes, on any of their stores.
- * - Together they have less than half the load of a hot region. A split by load needs twice the load of a hot region.
- * - Neither was split within `splitMergeIntervalMs`. After a start, the scheduler does not know the time of the last
- *   split, so it waits for the whole interval.
+ * - The merged region is no larger than the regions that a split by size makes, on any store that will hold it.
+ * - The merged region has less than half the load of a hot region. A split by load needs twice the load of a hot
+ *   region.
+ * - Neither region was split within `splitMergeIntervalMs`. After a start, the scheduler does not know the time of the
+ *   last split, so it waits for the whole interval.
  *
  * Source: PD `MergeChecker`.
  */
@@ -24,14 +25,14 @@ import { fitIntoOneRegion, isSmall } from "./mergeSizes.ts"
 export const isMergeEnabled = (config: SchedulerConfig): boolean =>
   config.mergeScheduleLimit > 0 && config.maxMergeRegionBytes > 0 && config.maxMergeRegionKeys > 0
 
-/** Why no region is merged now. */
+/** Returns why no merge may start now in the whole cluster, or undefined if merges may start. */
 export const whyNotMerging = (view: ClusterView): string | undefined => {
   if (!isMergeEnabled(view.config)) return "merges are turned off"
   if (view.runningCount("merge") >= view.config.mergeScheduleLimit) return "merge-schedule-limit is reached"
   return whyNoMerges(view)
 }
 
-/** The reason for a region that is too large, which most regions are. */
+/** The reason that `checkMerge` gives for a region that is too large to merge. This is the most common result. */
 export const notSmall = "no region is small enough"
 
 export const checkMerge = (view: ClusterView, source: RegionInfo): Decision => {

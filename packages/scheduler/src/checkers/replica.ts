@@ -30,9 +30,14 @@ import { restoreShare } from "./share.ts"
 export type ReplicaTrouble = "down" | "damaged" | "offline" | "away"
 
 /**
- * `down`: the store has sent no heartbeat for `maxStoreDownMs`; or the leader has received nothing from the replica for
- * this time, and the store is not alive either. On a live store such a replica only lags, and a new one would lag too.
- * `damaged`: the store reports corrupt data. `offline`: the store is being removed. `away`: see `isAway`.
+ * Returns why the replica must be replaced, or undefined if it need not be.
+ *
+ * - `down`: the store has sent no heartbeat for `maxStoreDownMs`. Also reported if the leader has received nothing from
+ *   the replica for that long and the store is not alive. On a live store such a replica only lags, and a replacement
+ *   would lag too.
+ * - `damaged`: the store reports corrupt data.
+ * - `offline`: the store is being removed.
+ * - `away`: see `isAway`.
  */
 export const replicaTrouble = (
   view: ClusterView,
@@ -54,8 +59,9 @@ export const replicaTrouble = (
 }
 
 /**
- * A node may leave a cluster that has no other store for its replicas. Its regions then keep one replica on each
- * remaining store.
+ * Returns how many replicas the region should have, normally `maxReplicas`. While a node with one of the replicas is
+ * being removed, the number is capped at the number of remaining stores. This lets a node leave a cluster that has no
+ * other store for its replicas.
  */
 const replicasWanted = (view: ClusterView, region: RegionInfo): number => {
   const { maxReplicas } = view.config
@@ -73,15 +79,16 @@ export const checkReplica = (view: ClusterView, region: RegionInfo): Decision =>
   const decision = decide(view, region)
   const { wanted } = decision
   if (wanted === undefined) return decision
-  // Whatever the region waits for also holds up the removal.
+  // If a replica is on a store that is being removed, report the change as part of that removal. Whatever blocks this
+  // region also blocks the removal.
   const leaving = region.meta.peers.find(({ storeId }) => {
     const store = view.store(storeId)
     return store !== undefined && isOffline(store)
   })
   if (leaving !== undefined) return wanting({ change: "removal", storeId: leaving.storeId }, decision)
   if (decision._tag === "Plan" || decision.obstacles?.includes("no-store") !== true) return decision
-  // With one replica on each store, nothing more can be done. Silent or missing stores are reported as separate
-  // problems.
+  // Do not report the lack of a target store if every store already has a replica, because nothing more can be done.
+  // Silent or missing stores are reported as separate problems.
   const isComplete =
     wanted.change === "replacement" ||
     (wanted.change === "missing" && view.stores.filter(isUp).length < view.config.maxReplicas)
@@ -129,7 +136,7 @@ const decide = (view: ClusterView, region: RegionInfo): Decision => {
 
 const makeUp: PlanWords = { desc: "make-up-replica", kind: "replica", priority: Priority.normal }
 
-/** A learner that can become a voter, at once or after its snapshot. */
+/** True if the peer is a learner that can become a voter, at once or after it has received its snapshot. */
 const isUsable = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
   const store = view.store(peer.storeId)
   return (
@@ -142,8 +149,9 @@ const isUsable = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boo
 }
 
 /**
- * Plans the next odd number of voters. Uses existing learners first, then new ones, and promotes them together when all
- * have their data. If there are not enough stores for this, the region keeps its present voters.
+ * Plans to raise the number of voters to the next odd number. Uses existing learners first and then adds new learners,
+ * and promotes them together when all have their data. If there are not enough stores, the region keeps its present
+ * voters.
  */
 const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision => {
   const missing = voters % 2 === 0 ? 1 : 2
@@ -186,7 +194,8 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     return hindered(snapshotHindrance(region, learner))
   }
   const targetWithin = (reach: Reach) => replacementTargets(view, region, peer.storeId, reach)[0]?.meta.id
-  // In a scale-in the other extra nodes are likely to be stopped next.
+  // Prefer a permanent store to replace an extra store that is away: in a scale-in, the other extra nodes are likely to
+  // be stopped next.
   const target: StoreId | undefined =
     learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin("repair")
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
@@ -210,8 +219,8 @@ const isFollowing = (region: RegionInfo, { id }: metapb.Peer): boolean =>
   downSecondsOf(region, id) === undefined && !isPending(region, id)
 
 /**
- * True if all other voters are following the leader. They must be intact, except that damaged ones count if the leader
- * is intact: a replica with damaged rows votes again when its region needs it.
+ * True if all voters other than `peer` are following the leader and are intact. A damaged voter is accepted too if the
+ * leader is intact, because a replica with damaged rows resumes voting when its region needs the vote.
  */
 const othersCanVote = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): boolean => {
   const others = region.meta.peers.filter((one) => one.id !== peer.id && isVoter(one))
@@ -223,8 +232,12 @@ const othersCanVote = (view: ClusterView, region: RegionInfo, peer: metapb.Peer)
 }
 
 /**
- * The replicas to remove first: down, damaged or offline ones; then those without data or on a silent store; then those that
- * are closest to the others in `roles`; then those on the fullest stores. The leader is the last of equally close ones.
+ * Sorts the replicas into the order in which they should be removed:
+ *
+ * 1. Replicas that are down, damaged or offline.
+ * 2. Replicas without data, or on a store that sends no heartbeats.
+ * 3. Replicas whose location is closest to the other replicas in `roles`. In a tie, the leader comes last.
+ * 4. Replicas on the fullest stores.
  */
 const worstFirst = (
   view: ClusterView,
@@ -288,7 +301,7 @@ const shrink = (
   )
 }
 
-/** The region has its voters, and more learners than needed. */
+/** Removes the worst learner of a region that has all its voters and more learners than it needs. */
 const removeLearner = (view: ClusterView, region: RegionInfo): Decision => {
   const { peers } = region.meta
   const learner = worstFirst(view, region, peers.filter(isLearner))[0]

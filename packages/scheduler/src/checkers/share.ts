@@ -1,4 +1,7 @@
-/** Moves a replica back to a permanent store, after an extra one had to take more than its share (cluster/extras.ts). */
+/**
+ * Moves a replica back to a permanent store when extra stores hold more than their allowed share of a region's replicas
+ * (cluster/extras.ts).
+ */
 import { findPeer } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { exceedsShare, isExtra, isExtraAt } from "../cluster/extras.ts"
@@ -11,7 +14,10 @@ import { type PlanWords, planReplace } from "../operators/plans.ts"
 
 const words: PlanWords = { desc: "move-to-permanent-store", kind: "replica", priority: Priority.high }
 
-/** Undefined if the extra stores are within their share, or if every running permanent store already has a replica. */
+/**
+ * Plans the move, or reports what prevents it. Returns undefined if the extra stores are within their share, or if
+ * every running permanent store already has a replica.
+ */
 export const restoreShare = (view: ClusterView, region: RegionInfo): Decision | undefined => {
   if (!isHealthy(region)) return undefined
   let waiting: Decision | undefined

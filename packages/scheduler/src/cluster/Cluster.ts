@@ -16,12 +16,15 @@ export interface RegionChanges {
   readonly deleted: ReadonlyArray<RegionId>
 }
 
-/** Called with each region that is put, and those that were removed because it overlaps them. Must not throw or wait. */
+/**
+ * Called with each region that is added or updated, and with the regions that were removed because they overlap it. The
+ * callback must not throw or block.
+ */
 export type RegionObserver = (region: RegionInfo, evicted: ReadonlyArray<RegionInfo>) => void
 
 export class Cluster {
   bootstrapped = false
-  /** See state/MergeGate.ts. */
+  /** True if a merge was ever ordered in this cluster. See state/MergeGate.ts. */
   hasMerged = false
   readonly regions = new Regions()
   readonly verdict = new Verdict()
@@ -31,7 +34,7 @@ export class Cluster {
   private readonly changed = new Set<RegionId>()
   private readonly observers = new Set<RegionObserver>()
 
-  /** Ascending by id, with tombstones. */
+  /** All stores including tombstones, ascending by id. */
   get stores(): ReadonlyArray<StoreInfo> {
     return this.sorted
   }
@@ -57,7 +60,10 @@ export class Cluster {
     return evicted
   }
 
-  /** Adds a region that is already on disk. Records can overlap after a crash in a long write. Then the older ones are deleted. */
+  /**
+   * Adds a region that was read from disk. Stored regions can overlap after a crash during a long write. In that case
+   * the region with the older version is deleted.
+   */
   loadRegion(meta: metapb.Region): void {
     if (
       this.regions.tree.overlaps(meta.startKey, meta.endKey).some((other) => versionOf(other.meta) > versionOf(meta))

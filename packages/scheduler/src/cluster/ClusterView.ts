@@ -12,7 +12,10 @@ import { regionCountOf, type StoreRegions } from "./Regions.ts"
 import { isDiskFull, isUp, livenessOf, type StoreInfo } from "./StoreInfo.ts"
 import { type SpaceChange, type SpaceFacts, spaceFactsOf, spaceSettleMs } from "./spaceFacts.ts"
 
-/** The limit that the operator counts for: leader balance, region balance, repair, merge, load. Requests (`admin`) have no limit. */
+/**
+ * Selects the concurrency limit that an operator counts against: leader balancing, region balancing, replica repair,
+ * merges or hot regions. Operators of the kind `admin`, such as those that a user requests, have no limit.
+ */
 export type OperatorKind = "leader" | "region" | "replica" | "merge" | "hot" | "admin"
 
 /** The changes on one store that unfinished steps will still make. */
@@ -30,7 +33,10 @@ export interface Influence {
 export interface RunningOperators {
   has(regionId: RegionId): boolean
   descOf(regionId: RegionId): string | undefined
-  /** Monotonic milliseconds when the region's last operator of this kind ended, in this state if one is given. */
+  /**
+   * Returns when the region's last operator of this kind ended, in monotonic milliseconds. If `state` is given, only
+   * operators that ended in that state count.
+   */
   endedMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number | undefined
   count(kind: OperatorKind): number
   /** The changes that unfinished steps will still make, by store. */
@@ -43,17 +49,23 @@ export interface ClusterView {
   readonly config: SchedulerConfig
   /** Monotonic milliseconds. */
   readonly nowMs: number
-  /** Ascending by id, with tombstones. */
+  /** All stores including tombstones, ascending by id. */
   readonly stores: ReadonlyArray<StoreInfo>
   store(id: StoreId): StoreInfo | undefined
   livenessOf(store: StoreInfo): Liveness
-  /** The stores that should lead nothing, because they are slow or cut off, or were so lately. */
+  /** The stores that should lead no region, because they are slow or cut off, or recently were. */
   readonly avoidedIds: ReadonlyArray<StoreId>
-  /** The store is not measured yet, or shows a fault that is not confirmed yet. */
+  /** True if the store's health has not been measured yet, or if the store shows a fault that is not confirmed yet. */
   isSuspected(storeId: StoreId): boolean
-  /** How late the store's timers have been in the last seconds. 0 unless a store has lately started or fallen silent. */
+  /**
+   * Returns how late the store's timers have fired in the last seconds, as a measure of how busy it is. Returns 0
+   * unless some store in the cluster has recently started or stopped sending heartbeats.
+   */
   recoveryPauseMs(storeId: StoreId): number
-  /** For stores whose replicas had to leave: see Evacuations.ts. */
+  /**
+   * Returns the recent peak of the store's disk usage, as a ratio. This method and `isUnreliable` keep a store from
+   * being refilled right after its replicas had to be moved away (Evacuations.ts).
+   */
   recentPeakOf(store: StoreInfo): number
   isUnreliable(storeId: StoreId): boolean
   region(id: RegionId): RegionInfo | undefined
@@ -68,19 +80,22 @@ export interface ClusterView {
   /** The load of the store's leaders, and the writes of all its replicas, after all running operators are done. */
   leaderLoad(storeId: StoreId): number
   writeLoad(storeId: StoreId): number
-  /** For the estimates of space.ts. */
+  /** Returns the figures from which space.ts estimates disk usage. */
   space(): SpaceFacts
-  /** The hottest first. */
+  /** Returns the hot regions, descending by load. */
   hotRegions(): ReadonlyArray<RegionInfo>
   /** The regions directly before and after `region`, without a gap. */
   neighboursOf(region: RegionInfo): ReadonlyArray<RegionInfo>
-  /** True if a merge was ever ordered, so that all stores can merge. */
+  /** True if a merge was ever ordered. In that case all stores are known to support merges. */
   readonly hasMerged: boolean
-  /** Also true for the target of a merge. */
+  /** True if an operator is running on the region, or if the region is the target of a running merge. */
   hasOperator(regionId: RegionId): boolean
   /** The purpose of the region's running operator. */
   operatorOf(regionId: RegionId): string | undefined
-  /** Infinite if the history has no such operator. */
+  /**
+   * Returns the time since the region's last operator of this kind ended (see `endedMs`), or Infinity if the history
+   * has no such operator.
+   */
   sinceOperatorMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number
   runningCount(kind: OperatorKind): number
   /** A whole number in `[0, bound)`. */
@@ -89,7 +104,10 @@ export interface ClusterView {
 
 const noInfluence: Influence = { leaders: 0, regions: 0, regionScore: 0, arriving: 0, leaderLoad: 0, writeLoad: 0 }
 
-/** A slow leader is better than none, so no store is avoided if no other one may lead. */
+/**
+ * Returns the stores that should lead no region. Returns an empty list if no other store may lead, because a slow
+ * leader is better than no leader.
+ */
 const avoidedIdsOf = ({ stores, verdict }: Cluster, config: SchedulerConfig, nowMs: number): ReadonlyArray<StoreId> => {
   const mayLead = (store: StoreInfo) =>
     !verdict.avoids(store.meta.id) &&
@@ -100,7 +118,10 @@ const avoidedIdsOf = ({ stores, verdict }: Cluster, config: SchedulerConfig, now
   return verdict.avoidedIds.length > 0 && stores.some(mayLead) ? verdict.avoidedIds : []
 }
 
-/** For an inspection that starts no operator. It must not consume random numbers, or it would change later plans. */
+/**
+ * Returns a view whose `random` always yields 0, for inspections that start no operator. An inspection must not consume
+ * random numbers, because that would change later plans.
+ */
 export const withoutRandomness = (view: ClusterView): ClusterView => ({ ...view, random: () => 0 })
 
 export const makeView = (options: {
@@ -108,7 +129,7 @@ export const makeView = (options: {
   readonly config: SchedulerConfig
   readonly operators: RunningOperators
   readonly nowMs: number
-  /** In `[0, 1)`. */
+  /** Returns a random number in `[0, 1)`. */
   readonly nextDouble: () => number
 }): ClusterView => {
   const { cluster, config, nowMs, operators } = options
