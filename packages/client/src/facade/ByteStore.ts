@@ -1,5 +1,5 @@
 /**
- * The interface for most programs: promises, async iteration, `await using`. It names no type of Effect, so that the
+ * The promise-based interface of a store, which most programs use. It mentions no type of Effect, so that the
  * declarations of the published package need no other package.
  */
 import type {
@@ -23,19 +23,28 @@ import type {
 } from "@reefkv/network-client/internal/types"
 import type { SignalOptions } from "./endedBy.ts"
 
-/** Reading starts with the iteration, and each iteration starts anew. Leaving the loop stops it. */
+/**
+ * The entries of a key range. Reading starts when you iterate, and each iteration starts from the beginning. Leaving
+ * the loop stops the reading.
+ */
 export interface Scan extends AsyncIterable<Entry> {
-  /** Keys and values as text. */
+  /** Yields the keys and values as strings. */
   strings(): AsyncIterable<readonly [key: string, value: string]>
-  /** The entries in the arrays in which they arrive. For many entries that is faster than one by one. */
+  /** Yields the entries in batches, as they arrive. For many entries, that is faster than iterating one by one. */
   pages(): AsyncIterable<ReadonlyArray<Entry>>
   /** Reads all entries into an array. */
   toArray(): Promise<Array<Entry>>
 }
 
-/** Yields changes until you leave the loop or abort the option `signal`. Each iteration begins at `ready`. */
+/**
+ * Yields changes until you leave the loop or abort the option `signal`. Each iteration begins at the revision of
+ * `ready`.
+ */
 export interface Watch extends AsyncIterable<Change> {
-  /** The revision after which it watches. Changes that are committed after a call of `watch` are never missed. */
+  /**
+   * Resolves with the revision after which the watch begins. Changes that are committed after the call of `watch` are
+   * never missed.
+   */
   readonly ready: Promise<bigint>
 }
 
@@ -51,11 +60,11 @@ export interface KvSnapshot {
   /** One value or undefined for each key, in the order of the keys. */
   getMany(keys: Iterable<Bytes>): Promise<Array<Uint8Array | undefined>>
   scan(options?: TxnScanOptions): Scan
-  /** The timestamp of the data, for `snapshot({ timestamp })` of this or another client. */
+  /** Returns the snapshot's timestamp. Any client can pass it to `snapshot({ timestamp })` to read the same data. */
   timestamp(): Promise<bigint>
   /**
-   * The clock offset: how many milliseconds the database's time is ahead of a system clock that was set back. Ask after
-   * `timestamp`. Only the result of `snapshot` has it.
+   * Returns the clock offset: how many milliseconds the database's time is ahead of a system clock that was set back.
+   * Call it after `timestamp`. Only the result of `snapshot` has this method.
    */
   leadMs?(): Promise<number>
   /**
@@ -70,21 +79,30 @@ export interface KvSnapshot {
  */
 export interface CommitLimit {
   readonly timestamp: bigint
-  /** Checks the condition again. Returns a later timestamp if the condition still holds, and the old one otherwise. */
+  /**
+   * Checks the condition again. Returns a later timestamp if the condition still holds, and otherwise the old
+   * timestamp.
+   */
   renew(): Promise<bigint>
 }
 
-/** Reads see the writes of the transaction itself. All methods fail after its end. */
+/** A running transaction. Its reads see its own writes. All methods fail after the transaction has ended. */
 export interface KvTransaction extends KvSnapshot {
   /** The isolation with which the transaction runs. */
   readonly isolation?: Isolation
-  /** Aborted on timeout, or if the client is closed while the function runs. Its reason is the error of the call. */
+  /**
+   * This signal is aborted if the transaction times out, or if the client is closed while the transaction's function
+   * runs. Its reason is the error with which the transaction fails.
+   */
   readonly signal: AbortSignal
-  /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
+  /**
+   * Extends the transaction's default timeout for a large write. It has no effect if the call or the client has set
+   * `timeoutMs`.
+   */
   allowTimeFor(keys: number, bytes: number): void
-  /** Writes happen at the end of the transaction, all or none. */
+  /** Sets the value of a key. All writes are applied together when the transaction commits. */
   put(key: Bytes, value: Bytes): void
-  /** A put of a new key: if the key exists, the transaction fails with the reason `exists`. */
+  /** Works like `put` for a new key. If the key exists, the transaction fails with the reason `exists`. */
   insert(key: Bytes, value: Bytes): void
   delete(key: Bytes): void
   /**
@@ -94,7 +112,10 @@ export interface KvTransaction extends KvSnapshot {
   getForUpdate(key: Bytes): Promise<Uint8Array | undefined>
   /** Locks several keys, like `getForUpdate`. Read their values afterwards. */
   lock(keys: Iterable<Bytes>): Promise<void>
-  /** The transaction commits only up to the timestamp of the limit. If that has passed and cannot be renewed, it runs again. */
+  /**
+   * Lets the transaction commit only up to the limit's timestamp. If that timestamp has passed and the limit cannot be
+   * renewed, the transaction is retried.
+   */
   limitCommit(limit: CommitLimit): void
 }
 
@@ -103,13 +124,16 @@ export interface KvTransaction extends KvSnapshot {
  * are returned as `Uint8Array`, or as text by the methods that say so. Every rejection is a KvError.
  */
 export interface ByteStore extends AsyncDisposable {
-  /** The value, or undefined if the key does not exist. */
+  /** Returns the value, or undefined if the key does not exist. */
   get(key: Bytes, options?: CallOptions): Promise<Uint8Array | undefined>
-  /** The value as text. */
+  /** Returns the value as a string, or undefined if the key does not exist. */
   getString(key: Bytes, options?: CallOptions): Promise<string | undefined>
-  /** One value or undefined for each key, in the order of the keys. Not a snapshot. */
+  /**
+   * Returns a value or undefined for each key, in the order of the keys. The values are not read from a single
+   * snapshot.
+   */
   getMany(keys: Iterable<Bytes>, options?: CallOptions): Promise<Array<Uint8Array | undefined>>
-  /** When this resolves, the value is durable and every later read returns it. */
+  /** Sets the value of a key. When the promise resolves, the value is durable and every later read returns it. */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<void>
   /** Puts many entries at once: fast, but not atomic. */
   putMany(entries: Iterable<readonly [Bytes, Bytes]>, options?: PutOptions): Promise<void>
@@ -121,21 +145,26 @@ export interface ByteStore extends AsyncDisposable {
   scan(options?: ScanOptions): Scan
   /** Writes `value` if the current value is `expected`; undefined means that the key must not exist. */
   compareAndSwap(key: Bytes, expected: Bytes | undefined, value: Bytes, options?: PutOptions): Promise<Swapped>
-  /** Seconds until the value expires: Infinity if it does not expire, undefined if there is none. */
+  /**
+   * Returns the seconds until the value expires. Returns Infinity if it does not expire, and undefined if the key does
+   * not exist.
+   */
   getTtl(key: Bytes, options?: CallOptions): Promise<number | undefined>
   checksum(range?: KeyRangeOptions, options?: CallOptions): Promise<RangeChecksum>
   /**
-   * Runs `body` and writes what it has put and deleted, all or nothing. After a conflict with another transaction it runs `body`
-   * again, so `body` should have no other effects. If `body` throws, nothing is written.
+   * Runs `body` and commits all of its writes, or none. After a conflict with another transaction, `body` runs again,
+   * so it should have no side effects. If `body` throws, nothing is written.
    *
-   * Transactions have keys of their own: they do not see what `put` has written, and `get` does not see what they write.
+   * Transactions use a separate key space. They do not see what this store's `put` has written, and its `get` does not
+   * see what they write.
    */
   transaction<A>(body: (txn: KvTransaction) => A | Promise<A>, options?: TransactionOptions): Promise<A>
-  /** The transactional data of this moment, or of an earlier timestamp. */
+  /** Returns a read-only view of the transactional data as of now, or as of an earlier timestamp. */
   snapshot(options?: SnapshotOptions): KvSnapshot
   /**
-   * Every change that transactions commit in the range, once and in the order of their commits. It goes on after the loss of a
-   * connection, a leader or a store; after a restart, pass the last `revision` as `since`. It does not show what `put` writes.
+   * Yields every change that transactions commit in the range, once and in commit order. The watch continues after the
+   * loss of a connection, a leader or a store. To resume after a restart of your program, pass the last `revision` as
+   * `since`. Writes of this store's `put`, which bypass transactions, are not reported.
    */
   watch(options?: WatchOptions & SignalOptions): Watch
   /**
@@ -147,8 +176,8 @@ export interface ByteStore extends AsyncDisposable {
    */
   collectGarbage(options: GarbageOptions): Promise<bigint>
   /**
-   * Waits up to 5 seconds for running transactions and up to 30 seconds for other writes (6 if its cluster is down), and closes the connections or
-   * files. Calls that are still open fail. Can be called several times.
+   * Waits up to 5 seconds for running transactions, and up to 30 seconds for other writes, or 6 seconds if the cluster
+   * is down. Then closes the connections or files. Calls that are still open fail. `close` can be called several times.
    */
   close(): Promise<void>
 }

@@ -1,22 +1,26 @@
 /**
- * Limits the calls that return within one event-loop tick. An embedded store answers a read within the call, so a loop of awaited
- * reads would never run out of microtasks. No timer or socket would get its turn, and no transaction could commit.
+ * Limits how many calls may return within one event-loop tick. An embedded store answers a read synchronously, so a
+ * loop of awaited reads would run in microtasks forever. It would starve timers and sockets, and no transaction could
+ * commit.
  *
- * A call beyond the budget takes effect at once, like any other. Only its promise waits for the next tick. The budget is a count and
- * not a time, so that a test does not depend on the machine's load.
+ * A call beyond the budget still takes effect at once. Only its promise waits for the next tick. The budget is a count
+ * and not a time, so that a test does not depend on the machine's load.
  */
 import { callingTransaction } from "@reefkv/network-client/internal"
 
-/** The budget while other calls are open. A commit needs a few ticks. */
+/** The budget per tick while other calls are open. It is small, because a commit needs several ticks to complete. */
 export const callsPerLoopTick = 256
-/** The budget while only timers and sockets can be waiting. More frequent ticks would make a loop of reads measurably slower. */
+/**
+ * The budget per tick while no other call is open, so that only timers and sockets can be waiting. A smaller budget
+ * would make a loop of reads measurably slower.
+ */
 export const callsPerQuietLoopTick = 4_096
 /** This many rows of a result count as one more call. */
 const rowsPerCall = 16
 
 type Transaction = NonNullable<ReturnType<typeof callingTransaction>>
 
-/** A function of its own, so that the calls within the budget allocate no closure. */
+/** Delays the result of `call`. This is a separate function, so that calls within the budget allocate no closure. */
 const notBefore = <A>(delay: Promise<void>, call: Promise<A>): Promise<A> => call.finally(() => delay)
 
 export class CallBudget {
@@ -33,20 +37,22 @@ export class CallBudget {
     this.hasOpenCalls = hasOpenCalls
   }
 
-  /** Counts a call. If it returns a promise, the call must not end before that. */
+  /** Counts a call. If the budget is used up, returns a promise that the call must await before it returns. */
   onCall(): Promise<void> | undefined {
-    // The count is reset only once half of the budget is used, so most ticks need no callback.
+    // Schedule the reset of the count only once half of the budget is used, so that most ticks need no callback.
     if (++this.calls < callsPerLoopTick / 2) return undefined
     this.nextTick ??= this.resetInNextTick()
     if (this.calls <= callsPerLoopTick) return undefined
-    // No call overtakes a delayed one.
+    // Use the larger budget only while no call is delayed, so that no call overtakes a delayed call.
     if (this.calls <= callsPerQuietLoopTick && this.delayed.size === 0 && !this.hasOpenCalls()) return undefined
     this.delayedCalls++
     this.delayed.add(callingTransaction())
     return this.nextTick
   }
 
-  /** Counts a call that has begun, and returns the promise for its caller. */
+  /**
+   * Counts a call that has already begun. Returns its promise, delayed until the next tick if the budget is used up.
+   */
   limited<A>(call: Promise<A>): Promise<A> {
     const delay = this.onCall()
     return delay === undefined ? call : notBefore(delay, call)
@@ -54,7 +60,7 @@ export class CallBudget {
 
   onRows(count: number): void {
     this.calls += Math.floor(count / rowsPerCall)
-    // Otherwise a large result would delay a call that comes in a much later tick.
+    // Schedule the reset here too. Otherwise the count of a large result would delay a call in a much later tick.
     if (this.calls >= callsPerLoopTick / 2) this.nextTick ??= this.resetInNextTick()
   }
 
@@ -68,7 +74,7 @@ export class CallBudget {
     return Math.max(1, callsPerLoopTick / Math.max(1, this.delayedCalls))
   }
 
-  /** True if a delayed call comes from the function of this transaction, or from a transaction that it has started. */
+  /** Returns true if a delayed call comes from this transaction's function, or from a transaction nested in it. */
   delaysCallOf(transaction: Transaction | undefined): boolean {
     if (transaction === undefined) return false
     for (const caller of this.delayed) if (caller === transaction || caller?.nesting.isWithin(transaction)) return true

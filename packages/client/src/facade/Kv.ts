@@ -1,4 +1,4 @@
-/** Makes the promise interface from the clients. */
+/** Builds the promise-based `ByteStore` on top of the Effect clients. */
 
 import {
   type Clients,
@@ -23,12 +23,15 @@ import { watchOf } from "./Watch.ts"
 
 /** A byte store with its clients, for programs that use Effect. */
 export interface Kv extends ByteStore {
-  /** They are closed together with this one. */
+  /** The underlying clients `client` and `txnClient` are closed together with this store. */
   readonly client: RawClientService
   readonly txnClient: TxnClientService
 }
 
-/** Opens clients in a scope that lasts until `close`. Of their background work, only second phases keep the process alive. */
+/**
+ * Opens clients in a scope that lasts until `close`. Their background work does not keep the process alive, except for
+ * the second phases of two-phase commits.
+ */
 export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Scope>) => {
   const scope = Scope.makeUnsafe()
   const close = () => run(Scope.close(scope, Exit.void))
@@ -42,7 +45,7 @@ export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Sc
   }
 }
 
-/** `close` is called at most once. */
+/** Wraps the clients in a `Kv`. The callback `close` is called at most once. */
 export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   const { raw: client, txn: txnClient } = clients
   const isEmbedded = "embedded" in clients
@@ -53,7 +56,10 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     closing ??= hold(close())
     return closing
   }
-  /** Otherwise they would say that the scheduler or an engine is closed. */
+  /**
+   * Throws a clear error after `close`. Without this check, `watch` and `snapshot` would report that the scheduler or
+   * an engine is closed.
+   */
   const checkOpen = (): void => {
     if (closing !== undefined) throw new KvError({ reason: "closed", message: "the client is closed" })
   }
@@ -100,7 +106,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     deleteRange: async (range, options) => {
       checkOptions("deleteRange", range, names.range)
       for (const [bound, value] of Object.entries(range)) {
-        // A variable that was never set must not delete everything.
+        // Refuse an undefined bound, so that a variable that was never set does not delete everything.
         if (value === undefined) throw invalidArgument(`deleteRange: ${bound} is undefined`)
       }
       check("deleteRange", options, names.write)
@@ -131,13 +137,16 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   }
 }
 
-/** What each call begins with. */
+/** Returns the checks of the caller and of the options, which run at the start of each call. */
 const checksWith = (checkCaller: () => void) => ({
   check: (call: string, options: unknown, known: ReadonlyArray<string>): void => {
     checkCaller()
     if (options !== undefined) checkOptions(call, options, known)
   },
-  /** The same for frequent calls, which are no async functions: wrong options give a rejection instead of an exception. */
+  /**
+   * Like `check`, but returns a rejected promise for wrong options instead of throwing. Used by the frequent calls,
+   * which are not async functions.
+   */
   refused: (call: string, options: unknown, known: ReadonlyArray<string>): Promise<never> | undefined => {
     checkCaller()
     const error = options === undefined ? undefined : wrongOptions(call, options, known)

@@ -23,7 +23,7 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
 export const iterate = <A>(stream: Stream.Stream<A, KvError>): AsyncIterator<A> => {
   const iterator = Stream.toAsyncIterableWith(stream, localProcess.context)[Symbol.asyncIterator]()
   const stop = iterator.return?.bind(iterator)
-  // Effect's iterator gives the same item to calls that overlap, so each call waits for the one before it.
+  // Run the calls one at a time, because Effect's iterator would return the same item to overlapping calls.
   let last: Promise<unknown> | undefined
   const next = (): Promise<IteratorResult<A>> => {
     const pull = () => iterator.next()

@@ -14,8 +14,8 @@ import { type Fields, isFields } from "./withDefaults.ts"
 const placeholder: unique symbol = Symbol("surplus field")
 
 /**
- * The top-level fields that a schema declares. Null if it may read others too, as a record or a `preprocess` does. Such a
- * schema must never get a placeholder.
+ * Returns the top-level fields that a schema declares. Returns null if the schema may read other fields too, as a
+ * record or a `preprocess` does. Such a schema must never get a placeholder.
  */
 export const declaredNamesOf: (schema: Schema) => ReadonlySet<string> | null = memoized((schema) => {
   if (mayReadWholeInput(schema)) return null
@@ -32,15 +32,18 @@ export const declaredNamesOf: (schema: Schema) => ReadonlySet<string> | null = m
 export interface Separated {
   /** The input with a placeholder for each surplus value. */
   readonly value: unknown
-  /** The program's own values, not copies. */
+  /** The surplus fields with the program's original values, which are not copied. */
   readonly surplus?: Fields
 }
 
-/** An object that a read has returned stays whole, because its undeclared fields are stored data. */
+/**
+ * Replaces the surplus values of an input by placeholders. An object that a read has returned is left as it is, because
+ * its undeclared fields are stored data.
+ */
 export const separateSurplus = (schema: Schema, value: unknown): Separated => {
   const names = declaredNamesOf(schema)
   if (names === null || typeof value !== "object" || value === null || baseOf(value) !== undefined) return { value }
-  // If a getter or a proxy throws, the validation reports that.
+  // If a getter or a proxy throws, leave the value as it is. The validation then reports the error.
   return orElse(() => separated(names, value as Fields), { value })
 }
 
@@ -48,7 +51,7 @@ const separated = (names: ReadonlySet<string>, value: Fields): Separated => {
   if (Object.getPrototypeOf(value) !== Object.prototype) return { value }
   let parts: { readonly value: Fields; readonly surplus: Fields } | undefined
   for (const name in value) {
-    // An assignment to `__proto__` would set the prototype.
+    // Skip `__proto__`, because assigning it would set the prototype.
     if (names.has(name) || name === "__proto__") continue
     parts ??= { value: { ...value }, surplus: {} }
     if (parts.value[name] === undefined) continue
@@ -58,17 +61,23 @@ const separated = (names: ReadonlySet<string>, value: Fields): Separated => {
   return parts ?? { value }
 }
 
-/** Replaces the placeholders again, in a shallow copy. */
+/** Returns a shallow copy in which the surplus values are back in place of their placeholders. */
 export const withSurplus = (value: unknown, surplus: Fields | undefined): unknown =>
   surplus === undefined ? value : { ...(value as Fields), ...surplus }
 
-/** For a `put` over a row: a surplus field that the row has too keeps its stored value, so it counts as unchanged. */
+/**
+ * Replaces each placeholder by the stored row's value of that field, if the row has one. In a `put` over an existing
+ * row, such a surplus field then counts as unchanged.
+ */
 export const withStoredSurplus = (value: unknown, stored: unknown): unknown => {
   if (!isFields(value) || !isFields(stored)) return value
   const kept = Object.entries(stored).filter(([name, part]) => value[name] === placeholder && part !== undefined)
   return kept.length === 0 ? value : { ...value, ...Object.fromEntries(kept) }
 }
 
-/** False if the output has a surplus field after all. An option of the parser can cause that, and no outline shows it. */
+/**
+ * Returns whether the schema has really stripped all surplus fields. An option of the parser can keep them, which the
+ * schema's outline does not show.
+ */
 export const isStrippedFrom = (output: unknown, surplus: Fields): boolean =>
   Object.keys(surplus).every((name) => !Object.hasOwn(Object(output), name))

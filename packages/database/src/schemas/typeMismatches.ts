@@ -1,7 +1,7 @@
 /**
- * Finds the required fields of a value that are missing or have the wrong basic type, by the output type that the schema
- * states. This is much less than a validation, on purpose: a stored value is output, which a schema need not accept as
- * input, and programs work with rows that fail a refinement.
+ * Finds the required fields of a value that are missing or have the wrong basic type, according to the output type that
+ * the schema declares. This is deliberately much weaker than a validation. A stored value is an output, which a schema
+ * need not accept as input, and programs do work with rows that fail a refinement.
  */
 import { expandsBeyond } from "@reefkv/format/internal"
 import { isEqual } from "./compare.ts"
@@ -13,11 +13,14 @@ import type { Path } from "./validated.ts"
 export interface TypeMismatch {
   readonly path: Path
   readonly expected: ReadonlyArray<BasicType>
-  /** Undefined for a function or a symbol. */
+  /** The value's actual type. Undefined for a function or a symbol. */
   readonly found: BasicType | undefined
 }
 
-/** A value that is too large to visit has none. It cannot be stored, which its encoding reports. */
+/**
+ * Returns the mismatches of a value. A value that is too large to traverse has none, because its encoding will refuse
+ * it anyway.
+ */
 export const typeMismatchesIn = (schema: Schema, value: unknown): ReadonlyArray<TypeMismatch> =>
   expandsBeyond(value) ? [] : mismatchesAt(statedOutputsOf(schema)(), value, [], new Set())
 
@@ -27,10 +30,10 @@ const mismatchesAt = (
   path: Path,
   parents: Set<unknown>
 ): ReadonlyArray<TypeMismatch> => {
-  // The encoding reports a cycle.
+  // Stop at a cycle, which the encoding reports later.
   if (parents.has(value) || outputs.some(({ type }) => type === "unknown")) return []
   if (outputs.some(isOverwritten)) {
-    // The function may return another type, but only a failed conversion gives these two.
+    // An `overwrite` may return another type, so report only NaN and invalid dates, which indicate a failed conversion.
     const stated = outputs.filter((one) => !isOverwritten(one))
     return mismatchesAt(stated, value, path, parents).filter(({ found }) => found === "NaN" || found === "invalid date")
   }
@@ -45,7 +48,7 @@ const mismatchesAt = (
   }
   if (!isObject) return []
   parents.add(value)
-  // One member of a union must fit. Otherwise the closest member is reported.
+  // It suffices if one member of a union fits. Otherwise the mismatches of the closest member are reported.
   let fewest: ReadonlyArray<TypeMismatch> | undefined
   for (const candidate of withMatchingTags(candidates, value)) {
     const mismatches = partsOf(candidate, value).flatMap(([step, inner, part]) =>
@@ -56,7 +59,8 @@ const mismatchesAt = (
   }
   parents.delete(value)
   if (fewest === undefined || fewest.length === 0) return []
-  // An unchecked default may lack required fields too.
+  // Accept a value that equals the default, because a default that the library does not validate may lack required
+  // fields.
   return outputs.some((one) => one.type === "default" && isEqual(one.make?.(), value)) ? [] : fewest
 }
 
@@ -65,11 +69,14 @@ const isOverwritten = ({ type }: Output): boolean => type === "overwritten"
 const excuses = (output: Output, found: BasicType | undefined): boolean =>
   output.type === "not required" ? output.absent === found : isDefaultOf(output, found)
 
-/** Zod does not check a default, so `z.number().default(NaN)` has NaN as an output. */
+/**
+ * Returns whether the output is a default of the found type. Zod does not validate a default, so
+ * `z.number().default(NaN)` has NaN as an output.
+ */
 const isDefaultOf = (output: Output, found: BasicType | undefined): boolean =>
   output.type === "default" && (found === "undefined" || (output.make && basicTypeOf(output.make())) === found)
 
-/** The members of a union whose literal fields the value has, or all members if there is no such member. */
+/** Returns the members of a union whose literal fields match the value, or all members if none matches. */
 const withMatchingTags = (members: ReadonlyArray<Output>, value: object): ReadonlyArray<Output> => {
   if (members.length === 1) return members
   const isOtherTag = ([name, outputs]: readonly [string, Outputs]): boolean =>
@@ -84,7 +91,7 @@ const partsOf = (output: Output, value: object): ReadonlyArray<Child> => {
   if (!("rest" in output)) return []
   if (output.type === "object") {
     const { fields, rest } = output
-    // No key of a record is required.
+    // Skip undefined values of other keys, because no key of a record is required.
     const others = Object.entries(value).filter(([name, part]) => part !== undefined && !fields.has(name))
     return [
       ...Array.from(fields, ([name, outputs]): Child => [name, outputs, Reflect.get(value, name)]),

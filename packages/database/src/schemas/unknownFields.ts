@@ -1,4 +1,7 @@
-/** Tells the fields of a stored value that its schema does not know from those that the schema declares or computes. */
+/**
+ * Distinguishes the fields of a stored value that its schema does not know from the fields that the schema declares or
+ * computes.
+ */
 
 import type { Base } from "./bases.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
@@ -10,7 +13,10 @@ import { outputOf } from "./runs.ts"
 import type { Steps } from "./steps.ts"
 import { isFields } from "./withDefaults.ts"
 
-/** The fields that the outline lacks, at any depth. With `names`, only those that have one of them. */
+/**
+ * Returns the fields of a value that the outline lacks, at any depth. If `names` is given, only fields with one of
+ * these names are returned.
+ */
 export const unknownFieldsIn = (outline: Outline, value: unknown, names?: ReadonlySet<string>): Array<Leaf> =>
   (isOpen(outline) ? [] : childrenOf(outline, value)).flatMap(([key, part, inner]) => {
     if (inner !== undefined) return unknownFieldsIn(inner, part, names)
@@ -31,13 +37,17 @@ const undeclaredIn = memoized(({ outline, stored }: Base) => new Set(unknownFiel
 
 const verified = new WeakMap<Base, ReadonlySet<Leaf>>()
 
-/** Runs the schema only if it can compute fields, or if it is of another library. */
+/**
+ * Returns whether the base has this leaf as a field that its schema neither declares nor computes. The schema is run
+ * only if it can compute fields, or if it is from an unsupported library.
+ */
 export function* hasUnknownField(base: Base, leaf: Leaf): Steps<boolean> {
   const { outline, source, stored } = base
   const declared = inputOutlineOf(source.schema)
   if (declared !== undefined) {
     if (!undeclaredIn(base).has(leaf)) return false
-    // A part of a row cannot be run through the schema of the row.
+    // Trust the outline if the schema computes no fields, or if the base is a nested object, which cannot be run
+    // through the row's schema.
     if (outline !== declared || transformsOf(declared) !== "containers") return true
   }
   let unknown = verified.get(base)

@@ -1,6 +1,7 @@
 /**
- * The parts of a base that this schema does not know: further fields, and values such as a new member of an enum. A write holds them back
- * from the schema, which would remove or refuse them, and puts them into its output. A sample stands in for an unknown value.
+ * Preserves the parts of a stored value that this schema does not know: additional fields, and values such as a new
+ * member of an enum. The schema would remove or refuse such parts, so a write takes them out of the input, and puts
+ * them back into the output. An unknown value is replaced by a valid sample while the schema runs.
  */
 
 import type { CollectionErrorDetails } from "../common/errors.ts"
@@ -13,30 +14,33 @@ import { inDoubt, type Path } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 interface Split {
-  /** For the schema. */
+  /** The input for the schema, without the unknown parts. */
   readonly input: unknown
   readonly hasSample: boolean
-  /** Adds the unknown parts to what the schema has made of `input`. */
+  /** Puts the unknown parts back into the schema's output for `input`. */
   readonly restore: (output: unknown) => unknown
 }
 
 export interface Splitting {
-  /** Chooses the samples. Without it, unknown values stay in the input. */
+  /** Selects which samples are used. If it is undefined, unknown values stay in the input. */
   readonly attempt: number | undefined
-  /** An object also gets the unknown fields that the program has left out. */
+  /** If true, an object also keeps the stored unknown fields that the program has left out. */
   readonly inherits: boolean
   /** The name of the `Source` that is written to. */
   readonly target: string | undefined
-  /** The fields that the schema adds to its output. They are no input, but they are not unknown. */
+  /** The fields that the schema adds to its output. They are not inputs, but do not count as unknown. */
   readonly computed: ReadonlySet<string>
-  /** A transform gets the part, or one around it. */
+  /** True if a transform receives this part or an enclosing part. */
   readonly isMade: boolean
-  /** These fields of the row reach the schema whole. */
+  /** The top-level fields that reach the schema unchanged, with their unknown parts. */
   readonly passed: ReadonlySet<unknown> | undefined
   readonly details: CollectionErrorDetails
 }
 
-/** Undefined if the part has nothing to hold back or to restore. */
+/**
+ * Splits a value into the schema's input and a function that restores the unknown parts. Returns undefined if there is
+ * nothing to take out or to restore.
+ */
 export const split = (pair: Pair, outer: Splitting, path: Path = []): Split | undefined => {
   const { base, given, outline } = pair
   if (isOpen(outline)) return undefined
@@ -69,14 +73,16 @@ const splitFields = (
   const isNamed = (name: string) => Object.hasOwn(given, name)
   const isSpread = (name: string) => printOf(given[name]) === printOf(partAt(base.stored, name))
   const isLoose = variants.some((variant) => variant.isLoose === true)
-  // A loose schema passes on what the program gives. That must not turn a stored date into its text.
+  // A loose schema keeps unknown fields as the program gives them. Restore the stored value anyway if the given value
+  // differs only by a JSON round trip, so that a stored date does not become a string.
   const isPassed = (name: string) =>
     isLoose && given[name] !== undefined && (isEqual(given[name], partAt(base.stored, name)) || !isSpread(name))
   const unknown = childrenOf(base.outline, base.stored)
     .flatMap(([key, , inner]) => (inner === undefined ? [String(key)] : []))
     .filter((name) => fieldIn(variants, name) === undefined && !isPassed(name))
   if (unknown.length + parts.size === 0) return undefined
-  // The further fields of one variant of a union have no meaning in another.
+  // Keep unknown fields only if the union member is unchanged, because the fields of one member have no meaning in
+  // another.
   const isOfVariant = isFields(base.stored) && variantsOf(outline, base.stored).some((one) => variants.includes(one))
   const kept = (isOfVariant && base.source.name === how.target ? unknown : []).filter((name) => {
     if (how.computed.has(name)) return false
@@ -108,7 +114,7 @@ const splitElements = (pair: Pair, given: Container, parts: Parts, how: Splittin
     if (!isContainer(output)) return output
     const [outputs, distinct] = [partsOf(output), [...new Set(inputs)]]
     if (given instanceof Set && distinct.length < inputs.length) {
-      // A sample has equalled a real element, so the schema has seen one for both.
+      // A sample happens to equal a real element, so the Set has given the schema one element for both.
       return new Set(inputs.map((input, i) => restored(outputs[distinct.indexOf(input)], i)))
     }
     if (inputs.every((input, i) => isEqual(input, restored(input, i)))) return output

@@ -1,4 +1,6 @@
-/** Makes of a stored value what the definition of today promises: first its migrations, then the defaults of its schema. */
+/**
+ * Converts a stored value to the current definition: it applies the migrations first, and then the schema's defaults.
+ */
 
 import { textOf } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
@@ -34,7 +36,7 @@ export type Migrations = ReadonlyArray<Migration | ReversibleMigration>
 
 export interface Versioned {
   readonly schema: Schema
-  /** The version of a value is the number of migrations that it has behind it. */
+  /** The migrations in order. The version of a value is the number of migrations that have been applied to it. */
   readonly migrations: Migrations
 }
 
@@ -52,11 +54,17 @@ export const migrationProblem = (given: unknown): string | undefined => {
     : "renames must map field names to field names"
 }
 
-/** The oldest version in which values can be written: the one after the last migration that has no way back. */
+/**
+ * Returns the oldest version in which values can be written, which is the version after the last irreversible
+ * migration.
+ */
 export const oldestVersionOf = (migrations: Migrations): number =>
   migrations.findLastIndex((one) => typeof one === "function") + 1
 
-/** The name of a field of the newest version in an older one. Undefined unless the migrations say that it has the same value there. */
+/**
+ * Returns the name that a field of the newest version has in an older version. Returns undefined unless the migrations
+ * declare, by `keeps` or `renames`, that its value is unchanged.
+ */
 export const olderNameOf = (migrations: Migrations, field: string, version: number): string | undefined =>
   migrations.slice(version).reduceRight<string | undefined>((name, migration) => {
     if (name === undefined || typeof migration === "function") return undefined
@@ -64,7 +72,10 @@ export const olderNameOf = (migrations: Migrations, field: string, version: numb
     return keeps.includes(name) ? name : Object.keys(renames).find((old) => renames[old] === name)
   }, field)
 
-/** May change `stored`. Returns a promise only if the schema is asynchronous. */
+/**
+ * Applies the migrations and defaults to a stored value, possibly in place. Returns a promise only if the schema is
+ * asynchronous.
+ */
 export const upgraded = (
   { migrations, schema }: Versioned,
   stored: unknown,
@@ -81,7 +92,7 @@ export const upgraded = (
   )
 }
 
-/** Takes a value from one version to another, in either direction. May change `given`. */
+/** Migrates a value from one version to another, in either direction. May change `given` in place. */
 export const migrated = (
   migrations: Migrations,
   given: unknown,
@@ -98,7 +109,7 @@ export const migrated = (
     try {
       if (step === undefined) throw new TypeError("it is missing")
       value = step(value as never)
-      // The refusal replaces a rejection, which would end the process as an unhandled one.
+      // Handle a possible rejection of the returned promise, because an unhandled rejection would end the process.
       if (value instanceof Promise) void Promise.allSettled([value])
       if (value === undefined || value instanceof Promise) throw new TypeError("it must return the new value at once")
     } catch (cause) {

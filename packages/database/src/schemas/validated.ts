@@ -16,12 +16,13 @@ import { CollectionError, type CollectionErrorDetails, tooLong } from "../common
 import { isUnchecked } from "./parts.ts"
 import { declaredNamesOf } from "./surplus.ts"
 
-/** The error has all of them in `issues`. */
+/** The most issues that an error message lists. The error's `issues` has all of them. */
 const issuesShownMax = 10
 
 /**
- * Returns what `use` makes of the output of the schema. Unless the schema is asynchronous, `use` is called before this function
- * returns: the program may change the value afterwards. `wait` gets the result of an asynchronous schema; see `inTime`.
+ * Validates a value, and returns the result of calling `use` with the schema's output. Unless the schema is
+ * asynchronous, `use` is called before this function returns, because the program may change the value afterwards.
+ * `wait` can apply a timeout to an asynchronous schema; see `inTime`.
  */
 export const validated = async <Output, A>(
   schema: StandardSchemaV1<unknown, Output>,
@@ -33,7 +34,10 @@ export const validated = async <Output, A>(
 
 export type Wait = <A>(checking: Promise<A>) => Promise<A>
 
-/** Works like `validated`, but returns a promise only if the schema is asynchronous. Otherwise it throws its errors. */
+/**
+ * Works like `validated`, but returns a promise only if the schema is asynchronous. With a synchronous schema, errors
+ * are thrown synchronously.
+ */
 export const validatedNow = <Output, A>(
   schema: StandardSchemaV1<unknown, Output>,
   value: unknown,
@@ -58,17 +62,21 @@ export const validatedNow = <Output, A>(
   )
 }
 
-/** A schema takes a promise for an empty object. If no field is required, its defaults would replace the row. */
+/**
+ * Throws if the value is a promise. A schema would treat a promise as an empty object, so if no field is required, the
+ * defaults would overwrite the row.
+ */
 export const refusePromise = (value: unknown, problem: string, details: CollectionErrorDetails): void => {
   if (!(value instanceof Promise)) return
-  // The refusal replaces a rejection, which would end the process as an unhandled one.
+  // Handle a possible rejection of the promise, because an unhandled rejection would end the process.
   void Promise.allSettled([value])
   throw new CollectionError("invalid-value", problem, details)
 }
 
 const onThrown = (error: unknown, value: unknown, details: CollectionErrorDetails): never => {
   if (!(error instanceof RangeError && /call stack/i.test(error.message))) throw error
-  // A recursive schema overflows the stack at a cycle, and can do so below the limit of the depth.
+  // The schema has overflowed the stack. Copy the value to report a cycle if it has one. A recursive schema can also
+  // overflow on a value within the depth limit.
   refusing(details, () => new Copier().copy(value))
   throw new CollectionError("invalid-value", "it is nested too deeply for its schema", details)
 }
@@ -84,16 +92,19 @@ const outputOf = <Output>(result: StandardSchemaV1.Result<Output>, details: Coll
   throw new CollectionError("invalid-value", where.join("; "), { ...details, issues })
 }
 
-/** An asynchronous schema may never answer. A transaction that only waits for it gives it the time limit, and ends with `close`. */
+/**
+ * Waits for an asynchronous schema, which might never answer. The wait runs in an otherwise empty transaction, so that
+ * it gets the transaction's timeout, and ends when the database is closed.
+ */
 export const inTime = <A>(transaction: (body: () => Promise<A>) => Promise<A>, checking: Promise<A>): Promise<A> => {
-  // The transaction may begin later, and reports the rejection then.
+  // Mark a rejection as handled for now. The transaction may begin later, and reports the rejection then.
   checking.catch(() => {})
   return transaction(() => checking)
 }
 
 export type Path = ReadonlyArray<unknown>
 
-/** The refusal of a write whose meaning is in doubt. `problem` continues a sentence that begins with the path. */
+/** Creates the error for an ambiguous write. `problem` continues a sentence that begins with the path. */
 export const inDoubt = (path: Path, problem: string, details: CollectionErrorDetails, prefix = ""): CollectionError => {
   const field = shownPath(path)
   const more = field === "" ? details : { ...details, field }
@@ -103,7 +114,7 @@ export const inDoubt = (path: Path, problem: string, details: CollectionErrorDet
 export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>
   Array.from(path, (part) => (typeof part === "object" ? part.key : part))
 
-/** Throws CollectionError if the value would not be read back as it is. */
+/** Encodes a value. Throws CollectionError if the value is too large, or would not be read back unchanged. */
 export const encoded = (value: unknown, details: CollectionErrorDetails, limits: Limits = valueLimits): Uint8Array => {
   const bytes = refusing(details, () => encodeExactly(value, limits))
   checkSize(bytes, details, limits)
@@ -124,7 +135,7 @@ const refusing = <A>(details: CollectionErrorDetails, encode: () => A): A => {
   try {
     return encode()
   } catch (error) {
-    // A getter or a proxy can throw anything.
+    // Convert any error, because a getter or a proxy in the value can throw anything.
     const problem = error instanceof Unstorable ? error.message : `it cannot be stored: ${textOf(error)}`
     throw new CollectionError("invalid-value", problem, details)
   }

@@ -1,30 +1,41 @@
-/** Where a schema can make a value that its input lacks. A part that cannot be read counts as a transform. */
+/**
+ * Finds the places where a schema can supply a value that its input lacks: its defaults and transforms. A part whose
+ * structure cannot be read counts as a transform.
+ */
 import { eachElement } from "@reefkv/format/internal"
 import { partOf } from "./libraries.ts"
 import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
 import { isUnchecked, mayHaveDefaults } from "./parts.ts"
 
-/** The step for each value of a record or a map. */
+/** The path step that stands for every value of a record or a map. */
 export const eachValue = "*"
 
 export interface ValueSource {
   readonly steps: ReadonlyArray<string>
-  /** Returns what the absent field gets, which can be undefined or a promise. A transform has no such function. */
+  /**
+   * Returns the default of the absent field, which can be undefined or a promise. `make` is undefined if the source is
+   * a transform.
+   */
   readonly make: (() => unknown) | undefined
-  /** It is in a member of a union, a tuple or a record, so it applies only to some rows. */
+  /** True if the source is inside a member of a union, a tuple or a record, so that it applies only to some rows. */
   readonly isConditional: boolean
 }
 
-/** A recursive schema has no end. What is beyond these bounds counts as a transform. */
+/**
+ * Bounds on the traversal, because a recursive schema is infinite. Anything beyond these bounds counts as a transform.
+ */
 const partsMax = 4_000
 const depthMax = 24
 
-/** Parents come before their fields. */
+/** Returns the schema's defaults and transforms. The source of a parent comes before the sources of its fields. */
 export const valueSourcesOf: (schema: Schema) => ReadonlyArray<ValueSource> = memoized((schema) => {
   const sources: Array<ValueSource> = []
   const parents: Array<Part> = []
   let count = 0
-  /** A read skips a part without defaults, unless it runs a parent as a whole; see withDefaults.ts. */
+  /**
+   * Returns whether a read never runs this part. A read skips a part without defaults, unless it runs a parent as a
+   * whole; see withDefaults.ts.
+   */
   const isSkipped = (part: Part) =>
     !mayHaveDefaults(part) && parents.every(({ element, fields, output }) => element ?? fields ?? output === "input")
   const visit = (lazy: LazyPart | undefined, steps: ReadonlyArray<string>, isConditional: boolean): void => {

@@ -1,6 +1,6 @@
 /**
- * Gives a stored value the defaults that its schema has gained since. Only absent fields are taken from the schema: the others are
- * its output already, and a transform must not change them again.
+ * Adds to a stored value the defaults that its schema has gained since the value was written. Only absent fields are
+ * taken from the schema. The stored fields are already its output, and must not be transformed again.
  */
 
 import { copyOf, eachElement, kindOf } from "@reefkv/format/internal"
@@ -13,24 +13,28 @@ export type Fields = Record<string, unknown>
 export const isFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && (value.constructor === Object || kindOf(value) === "Object")
 
-/** The parts that a value has gained, with their paths. All elements of an array have one path. */
+/** The parts that were added to a value, with their paths. All elements of an array share one path. */
 export type Added = Array<readonly [path: ReadonlyArray<string>, part: unknown]>
 
-/** A path as a list from its end, so that a step copies nothing. */
+/** A path as a linked list that starts at the last step, so that adding a step copies nothing. */
 type Trail = { readonly step: string; readonly parent: Trail } | undefined
 
 const stepsTo = (trail: Trail): Array<string> => (trail === undefined ? [] : [...stepsTo(trail.parent), trail.step])
 
 /**
- * Changes the value in place and returns it; a promise of it only if the schema is asynchronous. A complete value runs no
- * transform. With `computes`, the transforms of objects run anyway, for the fields that they add.
+ * Adds the defaults in place, and returns the value. Returns a promise only if the schema is asynchronous. No transform
+ * runs for a value that lacks nothing. With `computes`, the transforms of objects run anyway, to get the fields that
+ * they add.
  */
 export const withDefaults = (schema: Schema, row: unknown, added?: Added, computes = false): unknown => {
   if (isCompleteCheckOf(schema)(row)) return row
   return filled(schema, row, added, computes)
 }
 
-/** It is a function of its own, because a call allocates the variables of its closures before its first line. */
+/**
+ * The slow path of `withDefaults`. It is a separate function because the variables that its closures capture are
+ * allocated on entry, which would slow down the fast path.
+ */
 const filled = (schema: Schema, row: unknown, added: Added | undefined, computes: boolean): unknown => {
   const pending: Array<unknown> = []
   let needsWhole = false
@@ -66,7 +70,10 @@ const always: Check = () => true
 
 const isCompleteCheckOf = memoized((schema: Schema) => (isUnchecked(schema) ? always : completeCheckOf(partOf(schema))))
 
-/** True if `withDefaults` certainly has nothing to add, as for nearly all rows. The check allocates nothing. */
+/**
+ * Returns a check that is true if `withDefaults` certainly has nothing to add, as for nearly all rows. The check
+ * allocates nothing.
+ */
 const completeCheckOf = memoized((part: Part): Check => {
   if (!mayHaveDefaults(part)) return always
   const { element, fields = [], inner = [], items, rest } = part
@@ -91,7 +98,7 @@ const completeCheckOf = memoized((part: Part): Check => {
   }
 })
 
-/** Prepared at its first use, because a part can contain itself. */
+/** Returns a check that is prepared on first use, because a part can contain itself. */
 const lazyCheckOf = (part: LazyPart): Check => {
   let check: Check | undefined
   return (value) => {
@@ -100,7 +107,10 @@ const lazyCheckOf = (part: LazyPart): Check => {
   }
 }
 
-/** Only the library can choose the member of a union, or tell what a transform makes of a default. */
+/**
+ * Returns whether the part must be run as a whole to get its defaults. Only the library can choose the member of a
+ * union, or apply a transform to a default.
+ */
 const runsAsWhole = ({ fields, isIndivisible, isMade, isOpaque, keys, members }: Part): boolean =>
   isIndivisible || isOpaque || (isMade && fields === undefined) || (members ?? keys) !== undefined
 
@@ -108,7 +118,7 @@ const defaultedFieldsOf = memoized(({ fields = [] }: Part) =>
   fields.filter(({ make, part }) => make && mayHaveDefaults(part()))
 )
 
-/** The objects in a value, each with its part of the schema. */
+/** Returns the objects directly inside a value, each with its part of the schema. */
 const childrenOf = ({ element, fields, items, rest }: Part, value: object) => {
   const children: Array<readonly [step: string, part: LazyPart, child: object]> = []
   const add = (step: string, part: LazyPart | undefined, child: unknown): void => {
@@ -126,11 +136,17 @@ const childrenOf = ({ element, fields, items, rest }: Part, value: object) => {
 const requiredKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "object", "array"])
 const isRequired = ({ isOptional, part }: Field): boolean => isOptional !== true && requiredKinds.has(part().kind)
 
-/** A suspended schema of Effect has no `make`, and its default looks like any transform. */
+/**
+ * Returns whether a field may have a default. Any transform counts as well if `make` is missing, because the default of
+ * a suspended Effect schema cannot be distinguished from a transform.
+ */
 const hasDefault = ({ make, part }: Field): boolean =>
   make === undefined ? part().input?.[0]?.().isMade === true : part().isDefault || make() !== undefined
 
-/** Whether a field rules out this member of a union, by another tag or by its absence. */
+/**
+ * Returns whether the value cannot belong to this member of a union, because it has another tag or lacks a required
+ * field.
+ */
 const isOtherMember = ({ fields = [], input, isMade }: Part, value: Fields): boolean =>
   (!isMade && input?.some((inner) => isOtherMember(inner(), value))) ||
   fields.some((field) => {
@@ -139,17 +155,24 @@ const isOtherMember = ({ fields = [], input, isMade }: Part, value: Fields): boo
     return value[field.name] === undefined ? isRequired(field) : literals?.includes(value[field.name]) === false
   })
 
-/** Whether the value has just the fields that the part takes, so that it may never have passed through its transform. */
+/**
+ * Returns whether the value has only the part's input fields, which suggests that it has never passed through the
+ * part's transform.
+ */
 const isLikeInput = ({ fields, input, members }: Part, value: Fields): boolean =>
   fields === undefined
     ? (input ?? members ?? []).some((inner) => isLikeInput(inner(), value))
     : !isOtherMember({ fields }, value) && Object.keys(value).every((key) => fields.some(({ name }) => name === key))
 
-/** Whether a run of the part can add to the value. `isOutput`: no transform follows, which could have removed a required field. */
+/**
+ * Returns whether running the part can add anything to the value. `isOutput` is true if no later transform could have
+ * removed a required field.
+ */
 const isIncomplete = (part: Part, value: object, computes: boolean, isOutput: boolean): boolean => {
   const { fields = [], inner = part.input ?? [], isMade, keys, members = [] } = part
   if (part.isOpaque || (computes && isMade)) return true
-  // Programs rely on the fields that such a transform adds to old rows, except with zod 4, where only a default leads here.
+  // Run the transform for a value that still looks like its input, because programs rely on the fields that the
+  // transform adds to old rows. Zod 4 is the exception: its parts get here only because of a default.
   const hidesOutput = isMade && part.fields === undefined && part.isDefault === undefined
   if (hidesOutput && isFields(value) && isLikeInput(part, value)) return true
   const isAbsent = (name: unknown) => isFields(value) && value[String(name)] === undefined
@@ -166,7 +189,7 @@ const isIncomplete = (part: Part, value: object, computes: boolean, isOutput: bo
   )
 }
 
-/** Gives `value` the fields of `other` that it lacks, at any depth, and returns it. */
+/** Copies the fields of `other` that `value` lacks into `value`, at any depth, and returns `value`. */
 export const withAbsent = (value: unknown, other: unknown): unknown => {
   addAbsent(value, other)
   return value
@@ -181,7 +204,8 @@ const addAbsent = (value: unknown, output: unknown, added?: Added, parent?: Trai
   } else if (isFields(value) && isFields(output)) {
     for (const name of Object.keys(output)) {
       if (value[name] !== undefined) addAbsent(value[name], output[name], added, { step: name, parent })
-      // A schema can return the same default each time, and the program may change what it reads.
+      // Copy the default, because a schema can return the same object each time, and the program may change what it
+      // reads.
       else if (output[name] !== undefined) {
         value[name] = copyOf(output[name])
         added?.push([[...stepsTo(parent), name], value[name]])
