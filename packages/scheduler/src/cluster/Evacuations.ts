@@ -1,11 +1,11 @@
 /**
- * Remembers the stores whose replicas had to leave, so that the balancers do not refill a store that must soon be emptied
- * again. The causes are a disk that was low on space, and a silent store.
+ * Remembers the stores whose replicas had to be moved away, so that the balancers do not refill a store that must soon
+ * be emptied again. There are two causes: the disk was low on space, or the store stopped sending heartbeats.
  *
- * A store is held, which means not refilled, for twice the longest pause between two occurrences of the cause. So a
- * cause that returns at a fixed interval stops moving replicas after the first cycles, and each further refill needs a
- * pause of twice the length. Only a cause that returns less often than `holdMsMax` moves replicas each time. A hold
- * never delays a repair.
+ * Such a store is put on hold, which means that it is not refilled. The hold lasts twice the longest pause between two
+ * occurrences of the cause. A cause that recurs at a fixed interval therefore stops moving replicas after the first
+ * cycles: each further refill needs a pause twice as long as before. Only a cause that recurs less often than
+ * `holdMsMax` moves replicas each time. A hold never delays a repair.
  *
  * PD averages the free space over a fixed ten minutes (`avgAvailable` in pd `pkg/core/store_stats.go`), which does not
  * cover longer cycles.
@@ -22,26 +22,36 @@ export const causes = ["space", "silence"] as const
 export type Cause = (typeof causes)[number]
 
 /**
- * `freeRefills`: how often a store is refilled without a hold. So a store that returns from a crash or a repair is
- * refilled at once, unless that keeps happening.
+ * The bounds of the hold time for each cause. `freeRefills` is the number of evacuations after which a store is still
+ * refilled without a hold. It lets a store that returns from a crash or a repair be refilled at once, unless that keeps
+ * happening.
  */
 const rules = {
   space: { freeRefills: 0, holdMsMin: 20 * minute, holdMsMax: 48 * hour },
   silence: { freeRefills: 2, holdMsMin: minute, holdMsMax: 6 * hour }
 } as const
 
-/** The minimum hold for a disk that is still within the margin below the limit, and so has hardly recovered. */
+/**
+ * The minimum hold time for a store whose disk has hardly recovered: its usage is still within `marginRatio` of
+ * `lowSpaceRatio`.
+ */
 const nearLimitHoldMsMin = 6 * hour
-/** Readings of a disk are rounded up to this many steps, which is also the maximum number of peaks per store. */
+/**
+ * The used ratio of a disk is rounded up to a multiple of `1 / peakSteps`. This also bounds the number of peaks that
+ * are kept per store.
+ */
 const peakSteps = 200
 
-/** All times are monotonic milliseconds. */
+/** The history of one cause on one store. All times are monotonic milliseconds. */
 export interface Evacuation {
   readonly storeId: StoreId
   readonly cause: Cause
-  /** The number of occurrences in which replicas have left. */
+  /** The number of occurrences of the cause that made replicas move away. */
   count: number
-  /** `evacuated`: the cause is present, and `count` includes this occurrence. */
+  /**
+   * Whether the cause is present now. `evacuated` means that it is present and that `count` already includes this
+   * occurrence.
+   */
   state: "absent" | "present" | "evacuated"
   /** When the cause was last present. */
   seenMs: number
@@ -58,7 +68,7 @@ const holdMsOf = ({ cause, count, longestPauseMs }: Evacuation): number => {
 const peakSince = ({ peaks }: Evacuation, sinceMs: number): number =>
   peaks.find(({ atMs }) => atMs > sinceMs)?.ratio ?? 0
 
-/** A store that was stopped on purpose is not unreliable. */
+/** True if the store shows the cause now. Missing heartbeats do not count if the store was stopped on purpose. */
 const isPresent = (cause: Cause, store: StoreInfo, config: SchedulerConfig, nowMs: number): boolean =>
   cause === "space"
     ? usedRatioOf(store) > config.lowSpaceRatio
@@ -82,8 +92,9 @@ const observe = (one: Evacuation, store: StoreInfo, config: SchedulerConfig, now
 }
 
 /**
- * True if the evacuation can be forgotten. A disk that came near the limit also keeps the entry, because a store that
- * has given just enough replicas away stays below the limit in later cycles.
+ * True if the entry can be deleted, because the cause has long been absent. The entry is also kept if the disk came
+ * near `lowSpaceRatio` in that time: a store that has shed just enough replicas stays below the limit in later cycles,
+ * although the cause persists.
  */
 const isOver = (one: Evacuation, config: SchedulerConfig, nowMs: number): boolean => {
   const sinceMs = nowMs - 2 * rules[one.cause].holdMsMax
@@ -91,10 +102,13 @@ const isOver = (one: Evacuation, config: SchedulerConfig, nowMs: number): boolea
 }
 
 export class Evacuations {
-  /** At most one for each store and cause. They outlive the store's record, because an extra store returns with its id. */
+  /**
+   * At most one entry for each store and cause. Entries outlive the store's record, because an extra store can rejoin
+   * with the same id.
+   */
   all: ReadonlyArray<Evacuation> = []
 
-  /** Call it when an operator starts that removes a replica from the store for this cause. */
+  /** Records an evacuation. Call it when an operator starts that removes a replica from the store for this cause. */
   onReplicaLeaving(store: StoreInfo, cause: Cause, config: SchedulerConfig, nowMs: number): void {
     if (!isPresent(cause, store, config, nowMs)) return
     const storeId = store.meta.id
@@ -108,18 +122,21 @@ export class Evacuations {
     one.state = "evacuated"
   }
 
-  /** Call it more often than the stores send heartbeats. */
+  /** Updates the entries from the stores' current state. Call it more often than the stores send heartbeats. */
   update(storeOf: (id: StoreId) => StoreInfo | undefined, config: SchedulerConfig, nowMs: number): void {
     for (const one of this.all) {
       const store = storeOf(one.storeId)
       if (store?.stats === undefined) continue
-      // The last report of a silent store says nothing about its disk now.
+      // Skip the disk usage of a store that sends no heartbeats, because its last report is out of date.
       if (one.cause === "silence" || livenessOf(store, nowMs, config) === "alive") observe(one, store, config, nowMs)
     }
     this.all = this.all.filter((one) => !isOver(one, config, nowMs))
   }
 
-  /** The highest used ratio of the disk within the store's hold; 0 if no replica had to leave it for lack of space. */
+  /**
+   * Returns the highest used ratio of the store's disk, looking back as far as the store's hold time. Returns 0 if no
+   * replica had to leave the store for lack of space.
+   */
   recentPeakOf(store: StoreInfo, config: SchedulerConfig, nowMs: number): number {
     const one = this.find(store.meta.id, "space")
     if (one === undefined) return 0
@@ -127,7 +144,7 @@ export class Evacuations {
     return peakSince(one, nowMs - Math.max(holdMsOf(one), isNearLimit ? nearLimitHoldMsMin : 0))
   }
 
-  /** True if the store keeps falling silent, and the hold after its last silence has not ended yet. */
+  /** True if the store has repeatedly stopped sending heartbeats, and is still on hold after the last time. */
   isUnreliable(storeId: StoreId, nowMs: number): boolean {
     const one = this.find(storeId, "silence")
     return one !== undefined && nowMs - one.seenMs < holdMsOf(one)

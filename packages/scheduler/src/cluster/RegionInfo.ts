@@ -1,6 +1,6 @@
 /**
- * One region as its leader last reported it. Immutable: each heartbeat makes a new value, and all fields are of one
- * heartbeat.
+ * One region as its leader last reported it. Immutable: each heartbeat makes a new value, so all fields describe the
+ * same heartbeat.
  */
 
 import { compareEnds, metapb, type pdpb } from "@reefkv/wire"
@@ -10,7 +10,7 @@ import { type RegionLoad, unknownLoad } from "./load.ts"
 
 export interface RegionInfo extends RegionLoad, RegionFigures {
   readonly meta: metapb.Region
-  /** Undefined until the first heartbeat after a restart. */
+  /** The region's leader. Undefined from the scheduler's restart until the region's first heartbeat. */
   readonly leader: metapb.Peer | undefined
   readonly downPeers: ReadonlyArray<pdpb.PeerStats>
   readonly pendingPeers: ReadonlyArray<metapb.Peer>
@@ -18,13 +18,19 @@ export interface RegionInfo extends RegionLoad, RegionFigures {
   readonly catchUps?: ReadonlyArray<CatchUp> | undefined
   /** The key that divides the region's traffic, if the region is busy and there is such a key. */
   readonly loadSplitKey: Uint8Array | undefined
-  /** Monotonic milliseconds of its first heartbeat, or of the first after its last split or failed merge. */
+  /**
+   * When the region last split or failed to merge, taken as the time of the next heartbeat, in monotonic milliseconds.
+   * If neither has happened, the time of the region's first heartbeat.
+   */
   readonly splitMs: number
   /** True if a heartbeat was accepted since the scheduler started. */
   readonly reported: boolean
 }
 
-/** A region without a heartbeat since the start: loaded from disk, or from the bootstrap. */
+/**
+ * Makes the RegionInfo of a region that has sent no heartbeat since the scheduler started. Such a region was loaded
+ * from disk, or created by the bootstrap.
+ */
 export const unreportedRegion = (meta: metapb.Region): RegionInfo => ({
   meta,
   leader: undefined,
@@ -61,7 +67,10 @@ export const isPending = (region: RegionInfo, peerId: number): boolean =>
 export const downSecondsOf = (region: RegionInfo, peerId: number): number | undefined =>
   region.downPeers.find((stats) => stats.peer?.id === peerId)?.downSeconds
 
-/** Balance counts smaller regions as this size. Otherwise it would never spread few and small regions. */
+/**
+ * Balancing counts smaller regions as having this size. Without that minimum, a few small regions would never be spread
+ * over the stores.
+ */
 const regionScoreFloorBytes = 1024 * 1024
 export const regionScoreOf = (region: RegionInfo): number => Math.max(region.approximateBytes, regionScoreFloorBytes)
 

@@ -26,7 +26,10 @@ export class RegionTree {
     return region !== undefined && keyBeforeEnd(key, region.meta.endKey) ? region : undefined
   }
 
-  /** The region before the one that contains `key`. Undefined in a gap, or after one. */
+  /**
+   * Returns the region directly before the region that contains `key`. Returns undefined if either of the two is not
+   * known.
+   */
   findPrevious(key: Uint8Array): RegionInfo | undefined {
     const current = this.find(key)
     if (current === undefined) return undefined
@@ -56,7 +59,7 @@ export class RegionTree {
     return found
   }
 
-  /** Adds the region. Removes and returns all regions that overlap it, also an older value of the same region. */
+  /** Adds the region. Removes and returns all regions that overlap it, including an older value of the same region. */
   put(region: RegionInfo): Array<RegionInfo> {
     const { startKey, endKey } = region.meta
     if (endKey.length > 0 && Buffer.compare(startKey, endKey) >= 0) {
@@ -68,7 +71,7 @@ export class RegionTree {
     return evicted
   }
 
-  /** Removes this value. False if the array does not contain it. */
+  /** Removes exactly this object. Returns false if the tree does not contain it. */
   remove(region: RegionInfo): boolean {
     const at = this.firstAfter(region.meta.startKey) - 1
     if (this.regions[at] !== region) return false

@@ -1,6 +1,7 @@
 /**
- * All known regions, indexed by id, by key and by store. A region that a newer one overlaps is removed from all three
- * indexes: a lookup by its id then returns undefined, not the region that has its range now.
+ * All known regions, indexed by id, by key and by store. When a newer region overlaps an older region, the older region
+ * is removed from all three indexes. A lookup by its id then returns undefined, not the region that has taken over its
+ * range.
  */
 import { isLearner, type metapb, type RegionId, type StoreId } from "@reefkv/wire"
 import { loadOf } from "./load.ts"
@@ -51,7 +52,10 @@ export interface StoreRegions {
   regionBytes: number
   /** Sum of `regionScoreOf`. */
   regionScore: number
-  /** The load of the regions that it leads, and the writes of all its replicas: see load.ts. */
+  /**
+   * `leaderLoad` sums the load of the regions that the store leads, and `writeLoad` the writes of all its replicas. See
+   * load.ts.
+   */
   leaderLoad: number
   writeLoad: number
 }
@@ -97,7 +101,7 @@ export class Regions {
   all(): IterableIterator<RegionInfo> {
     return this.byId.values()
   }
-  /** For a recently merged region: its target, as it was right after the merge. */
+  /** Returns the region into which region `id` was recently merged, as it was right after the merge. */
   heirOf(id: RegionId): metapb.Region | undefined {
     return this.heirs.get(id)
   }
@@ -108,7 +112,7 @@ export class Regions {
   /** Replaces the region's older value. Removes and returns all other regions that overlap it. */
   put(region: RegionInfo): Array<RegionInfo> {
     const old = this.byId.get(region.meta.id)
-    // Usually the range is unchanged. Then the old value is one of the replaced ones.
+    // Usually the range is unchanged, and `replaced` then includes the region's old value.
     const replaced = this.tree.put(region)
     if (old !== undefined) {
       if (!replaced.includes(old) && !this.tree.remove(old)) {

@@ -1,6 +1,6 @@
 /**
- * One store: its persisted record and its last heartbeat. Two states follow from them. `metapb.StoreState` (Up, Offline,
- * Tombstone) changes by request. `Liveness` depends on the time since the last heartbeat.
+ * One store: its persisted record and its last heartbeat. A store has two independent states. `metapb.StoreState` (Up,
+ * Offline, Tombstone) changes by request. `Liveness` depends on the time since the last heartbeat.
  */
 
 import { metapb, type PeerId, type pdpb, type RegionId } from "@reefkv/wire"
@@ -10,19 +10,28 @@ import type { Liveness } from "../contract/SchedulerService.ts"
 export interface StoreInfo {
   readonly meta: metapb.Store
   readonly stats: pdpb.StoreStats | undefined
-  /** Monotonic milliseconds of the last heartbeat or PutStore. Without one, the time when the scheduler started. */
+  /**
+   * The time of the last heartbeat or PutStore, in monotonic milliseconds. Until either arrives, the time when the
+   * scheduler started.
+   */
   readonly heardMs: number
   /** Milliseconds without a heartbeat before the scheduler started; 0 after the first heartbeat. See `silentBefore`. */
   readonly silentBeforeMs: number
   /** The corrupt replicas in the store's last heartbeat, by region. */
   readonly damage: ReadonlyMap<RegionId, DamageReport>
-  /** Unix milliseconds of the last heartbeat; after a restart, the persisted time. 0 before the first. */
+  /**
+   * The time of the last heartbeat in Unix milliseconds, or 0 if the store never sent a heartbeat. After the
+   * scheduler's restart it begins with the persisted time.
+   */
   readonly heardUnixMs: number
-  /** The process that runs the store, and the last mark of its directory. Absent for stores that send none, such as TiKV. */
+  /**
+   * Identifies the process that runs the store, and holds the last mark of its data directory. Absent for stores that
+   * do not report this, such as TiKV.
+   */
   readonly run?: metapb.StoreRun | undefined
-  /** How far its clock was ahead of the scheduler's in its last heartbeats. */
+  /** How many milliseconds the store's clock was ahead of the scheduler's clock in each of the last heartbeats. */
   readonly clockReadings?: ReadonlyArray<number>
-  /** The CPU readings of its last heartbeats, the newest last. Absent for stores that send none. */
+  /** The CPU readings of the store's last heartbeats, the newest last. Absent for stores that send no CPU readings. */
   readonly cpuReadings?: ReadonlyArray<metapb.CpuReport> | undefined
 }
 
@@ -31,7 +40,10 @@ const clockReadingsKept = 4
 export const clockReadingsAfter = (before: StoreInfo, { health }: pdpb.StoreStats, nowUnixMs: number) =>
   health === undefined ? [] : [...(before.clockReadings ?? []), health.clockMs - nowUnixMs].slice(-clockReadingsKept)
 
-/** A delayed heartbeat makes the clock seem behind, so the largest reading is the best one. */
+/**
+ * Estimates how far the store's clock is ahead of the scheduler's, once there are enough readings. The largest reading
+ * is the most accurate, because a delayed heartbeat makes the clock seem behind.
+ */
 export const clockAheadMs = ({ clockReadings = [] }: StoreInfo): number | undefined =>
   clockReadings.length < clockReadingsKept ? undefined : Math.max(...clockReadings)
 
@@ -39,9 +51,14 @@ export const clockAheadMs = ({ clockReadings = [] }: StoreInfo): number | undefi
 export interface DamageReport {
   /** The region's peer on the store at the time of the report; 0 if there was none. */
   readonly peerId: PeerId
-  /** Number of consecutive heartbeats that reported the region while it had this peer there. */
+  /**
+   * The number of consecutive heartbeats that reported the region as corrupt while `peerId` was its peer on the store.
+   */
   readonly heartbeats: number
-  /** Absent if the replica is halted, or if its store runs 0.8 or older. */
+  /**
+   * The store's details about a damaged replica that still runs. Absent if the replica is halted, or if its store runs
+   * 0.8 or older.
+   */
   readonly voter?: pdpb.DamagedVoter | undefined
 }
 export const noDamage: StoreInfo["damage"] = new Map()
@@ -72,13 +89,14 @@ export const isOffline = (store: StoreInfo): boolean => store.meta.state === met
 export const isTombstone = (store: StoreInfo): boolean => store.meta.state === metapb.StoreState.Tombstone
 
 /**
- * For `disconnected` and `unhealthy`, only the time that this scheduler itself has waited counts, on the monotonic
- * clock. For `down`, the silence before the scheduler's start is added.
+ * Classifies the store by the time since its last heartbeat. For `disconnected` and `unhealthy`, only the time since
+ * this scheduler started counts, on the monotonic clock. For `down`, the time without heartbeats before the start is
+ * added. This has three consequences:
  *
  * - After the scheduler was off for an hour, each store has `storeUnhealthyMs` to send a heartbeat before it can be
  *   down.
- * - A jump of the wall clock can at worst make an unhealthy store down too early. It never affects a store that sends
- *   heartbeats.
+ * - A jump of the wall clock can at worst make an unhealthy store count as down too early. It never affects a store
+ *   that sends heartbeats.
  * - A scheduler that restarts more often than `storeUnhealthyMs` never counts a store as down, and replaces no
  *   replicas.
  */
@@ -95,22 +113,26 @@ export const livenessOf = (store: StoreInfo, nowMs: number, config: SchedulerCon
 const heartbeatLateMsMax = 2_500
 
 /**
- * `storeDisconnectedMs` has to allow for any heartbeat interval. Most stores report their interval, so their timeout
- * can be shorter.
+ * Returns the heartbeat timeout after which the store counts as disconnected. `storeDisconnectedMs` must be long enough
+ * for any heartbeat interval. Most stores report their interval, and get a shorter timeout that fits it.
  */
 const disconnectedAfterMs = ({ run }: StoreInfo, { storeDisconnectedMs }: SchedulerConfig): number =>
   run === undefined ? storeDisconnectedMs : Math.min(storeDisconnectedMs, run.heartbeatIntervalMs + heartbeatLateMsMax)
 
-/** True if the store's directory was put back to an older copy after the peer got its id. The peer does not run. */
+/**
+ * True if the peer id was allocated before the store's directory was rolled back to an older copy. The store does not
+ * run such a peer.
+ */
 export const isForgottenPeer = (store: StoreInfo, peerId: PeerId): boolean => peerId < (store.run?.forgottenBelow ?? 0)
 
 /** True if the store reports a corrupt replica of the region: it must not receive a replica or leader of this region. */
 export const saysDamaged = (store: StoreInfo, regionId: RegionId): boolean => store.damage.has(regionId)
 
 /**
- * True if this peer is forgotten or corrupt. A peer counts as corrupt only after two consecutive heartbeats have
- * reported it. The first heartbeat may have been sent before this peer existed, and report the peer that it has
- * replaced: a healthy replica must not be removed for that.
+ * True if the peer is corrupt, or was lost in a rollback of its store's directory (`isForgottenPeer`). A peer counts as
+ * corrupt only after two consecutive heartbeats have reported it. The first heartbeat may have been sent before this
+ * peer existed, and refer to its predecessor on the store. A healthy replica must not be removed because of such a
+ * report.
  */
 export const isDamagedPeer = (store: StoreInfo, regionId: RegionId, peerId: PeerId): boolean => {
   if (isForgottenPeer(store, peerId)) return true
@@ -128,5 +150,8 @@ export const snapshotsOf = (store: StoreInfo): number =>
 export const usedRatioOf = (store: StoreInfo): number =>
   store.stats === undefined || store.stats.capacity === 0 ? 0 : 1 - store.stats.available / store.stats.capacity
 
-/** The store refuses writes to the regions that it leads. It reports its free space without the reserve, so that is 0. */
+/**
+ * True if the store's disk is full, so that it refuses writes to the regions that it leads. A store subtracts its
+ * reserved space from the free space that it reports, so it then reports 0 bytes.
+ */
 export const isDiskFull = (store: StoreInfo): boolean => usedRatioOf(store) === 1

@@ -6,10 +6,13 @@ export interface CatchUp extends Omit<pdpb.CatchUp, "idleMs"> {
   readonly progressMs: number
 }
 
-/** A longer reason is truncated, because it is kept in memory and shown in the status. */
+/**
+ * The maximum length of a failure's text. Longer texts are truncated, because they are kept in memory and shown in the
+ * status.
+ */
 const failureLengthMax = 500
 
-/** Undefined if the heartbeat has no reports. */
+/** Returns the heartbeat's reports about peers that catch up, or undefined if it has none. */
 export const catchUpsIn = (
   { catchUps }: pdpb.RegionHeartbeatRequest,
   nowMs: number

@@ -1,10 +1,11 @@
 /**
- * Judges the CPU readings of stores. More regions and more leaders make smaller batches, so each request costs more CPU time.
- * Spreading load therefore pays only if one store cannot work faster, and another store has CPU time to spare.
+ * Decides from CPU readings whether load should move between stores. Spreading load over more regions and leaders makes
+ * batches smaller, so each request costs more CPU time. It therefore pays only if one store is limited by its CPU time
+ * and another store has CPU time to spare.
  *
- * No rule needs to know which stores share a machine or a quota, because such stores report the same spare time. Stores
- * that share a thread report equal thread usage. A store that reports no readings, such as TiKV, is judged only by its
- * keys per second.
+ * No rule needs to know which stores share a machine or a CPU quota, because such stores report the same spare time.
+ * Stores that share a thread report equal thread usage. A store that reports no readings, such as TiKV, is judged only
+ * by its keys per second.
  */
 import type { metapb, pdpb } from "@reefkv/wire"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
@@ -28,7 +29,7 @@ const targetSpareShareMin = 0.8
 export const cpuReadingsAfter = (before: StoreInfo, { cpu }: pdpb.StoreStats): StoreInfo["cpuReadings"] =>
   cpu === undefined ? undefined : [...(before.cpuReadings ?? []), cpu].slice(-readingsKept)
 
-/** Undefined if the store is judged only by its keys per second. */
+/** Returns the store's recent CPU readings, or undefined if the store is judged only by its keys per second. */
 const readingsOf = (store: StoreInfo | undefined, config: SchedulerConfig): StoreInfo["cpuReadings"] => {
   if (config.hotRegionCpuRatio === 0) return undefined
   // Before its first heartbeat, it is not known whether a store sends readings.

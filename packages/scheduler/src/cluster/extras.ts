@@ -1,6 +1,7 @@
 /**
- * An extra node is not in its own list of peers when it joins, so it may be stopped permanently at any time. The other
- * stores are permanent, and keep a majority of each region (docs/decisions/0044-extra-nodes.md).
+ * The rules for extra stores. A node is extra if it joins the cluster with a list of peers that does not include
+ * itself. Such a node may be stopped for good at any time. All other stores are permanent, and keep a majority of each
+ * region's voters (docs/decisions/0044-extra-nodes.md).
  */
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
 import type { Liveness } from "../contract/SchedulerService.ts"
@@ -13,8 +14,8 @@ import { isUp, type StoreInfo } from "./StoreInfo.ts"
 const { Permanent, Sharing } = metapb.Tenure
 
 /**
- * Long enough for the leader of the schedulers to remove the node from their group. The leader can do that only while
- * the store's record exists.
+ * How long the record of an extra store is kept after the store has left. The delay lets the leader of the scheduler
+ * group remove the node from the group, which it can do only while the store's record exists.
  */
 export const forgetAfterMs = 30_000
 
@@ -29,7 +30,10 @@ export const isExtraAt = (view: ClusterView, storeId: StoreId): boolean => {
 export const isAway = (store: metapb.Store, stats: StoreInfo["stats"], liveness: Liveness): boolean =>
   isExtra(store) && (liveness !== "alive" || stats?.isStopping === true)
 
-/** A permanent store never becomes an extra one: it may have joined an earlier release, to hold a full share of the data. */
+/**
+ * Returns whether a store that registers is permanent or extra. A permanent store never becomes extra, because it may
+ * have joined under an earlier release in order to hold a full share of the data.
+ */
 export const tenureAtStart = (store: metapb.Store, before: StoreInfo | undefined): metapb.Tenure =>
   before === undefined || isExtra(before.meta) ? store.tenure : Permanent
 
@@ -45,11 +49,11 @@ export const exceedsShare = (view: ClusterView, others: Roles, storeId: StoreId)
 }
 
 /**
- * True if the store is an extra one, and one of its replicas is moving, or could move to a permanent store. A move ends only when
- * the new replica is a full voter. A change of the region's or the scheduler's leader ends the operator before that, and until
- * the next operator the region still needs the extra store's vote.
+ * True if the store is extra, and one of its replicas is moving or could move to a permanent store. A move is complete
+ * only when the new replica is a full voter. If the leader of the region or of the scheduler group changes, the
+ * operator ends before that, and the region still needs the extra store's vote until the next operator has run.
  *
- * Until `haveAllReported`, the records of the regions may lack a replica that the store has.
+ * While `haveAllReported` is false, the scheduler's region records may lack a replica that the store has.
  */
 export const canHandOver = (view: ClusterView, store: metapb.Store, haveAllReported: boolean): boolean => {
   if (!isExtra(store) || view.config.haltScheduling) return false
@@ -65,12 +69,12 @@ export const canHandOver = (view: ClusterView, store: metapb.Store, haveAllRepor
   })
 }
 
-/** True if nothing depends on the store any more. */
+/** True for an extra store that is stopping or sends no heartbeats, and that has no replicas left. */
 export const hasLeft = (view: ClusterView, store: StoreInfo): boolean =>
   isUp(store) &&
   isAway(store.meta, store.stats, view.livenessOf(store)) &&
   regionCountOf(view.regionsOf(store.meta.id)) === 0
 
-/** The stores whose state can be a problem. */
+/** Returns the stores to check for problems: all except the extra stores that have left. */
 export const presentStores = (view: ClusterView): ReadonlyArray<StoreInfo> =>
   view.stores.filter((store) => !hasLeft(view, store))

@@ -77,8 +77,9 @@ const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Pe
   const store = view.store(storeId)
   if (store !== undefined && (saysDamaged(store, region.meta.id) || isForgottenPeer(store, peer.id)))
     return "has a damaged replica of the region"
-  // The target store may have stopped together with the previous scheduler. The leader's extra store may be stopping,
-  // and then cannot wait until the target counts as disconnected.
+  // Do not transfer a leader from an extra store to a store that has sent no heartbeat yet. The target may have stopped
+  // together with the previous scheduler. If the extra store is stopping, it cannot wait until the target counts as
+  // disconnected.
   if (store?.stats === undefined && region.leader !== undefined && isExtraAt(view, region.leader.storeId))
     return "has sent no heartbeat since the scheduler started"
   return whyNotLeaderTarget(view, storeId)
@@ -89,13 +90,16 @@ const whyNotLeaderAfterPlan = (view: ClusterView, region: RegionInfo, storeId: S
   return peer === undefined ? whyNotLeaderTarget(view, storeId) : whyNotLeaderWith(view, region, peer)
 }
 
-/** Which stores may lead after a plan: those with a replica that is up to date, and live stores that get a new replica. */
+/**
+ * Returns a predicate for the stores that may lead the region after a plan has run: stores with an up-to-date replica,
+ * and live stores that get a new replica.
+ */
 export const mayLead =
   (view: ClusterView, region: RegionInfo) =>
   (storeId: StoreId): boolean =>
     whyNotLeaderAfterPlan(view, region, storeId) === undefined
 
-/** For each of the stores, the reason why it may not lead the region. */
+/** Explains why none of the given stores may lead the region, with one reason per store. */
 export const findLeaderHindrance = (
   view: ClusterView,
   region: RegionInfo,
@@ -111,7 +115,10 @@ export const findLeaderHindrance = (
 export const isHealthy = (region: RegionInfo): boolean =>
   region.downPeers.length === 0 && region.pendingPeers.length === 0
 
-/** Names a store of the region that does not run, or is being removed. */
+/**
+ * Returns a text that names one of the region's stores that is not running or is being removed, or undefined if there
+ * is no such store.
+ */
 export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | undefined => {
   for (const { storeId } of region.meta.peers) {
     const store = view.store(storeId)
@@ -122,19 +129,23 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
 }
 
 /**
- * Which extra stores may receive a replica (extras.ts). `permanent`: none. `share`: those within their share. `repair`:
- * also the others, if no permanent store is left that could take it. The scheduler waits for a permanent store that is
- * silent but not down yet.
+ * Says which extra stores (extras.ts) may receive a replica.
+ *
+ * - `permanent`: no extra store.
+ * - `share`: an extra store, provided that the extra stores stay within their share of the region's replicas.
+ * - `repair`: any extra store, if no permanent store is left that could take the replica. A permanent store without
+ *   heartbeats still counts until it is down, so the scheduler waits for it.
  */
 export type Reach = "permanent" | "share" | "repair"
 
 /**
- * The stores that may receive a replica of the region beside the `others`: those with ample space first, and then the
- * emptiest. Only the stores that are farthest from the other replicas qualify. If all of them are busy, the result is
- * empty, because a replica in a worse place would have to move again.
+ * Returns the stores that may receive a replica of the region in addition to the replicas in `others`. Stores with
+ * ample disk space come first, and within each group the emptiest store comes first. Only the stores that are best
+ * isolated from the other replicas qualify. If all of these are busy, the result is empty, because a replica in a worse
+ * location would have to move again.
  *
- * A store that still reports a damaged replica of the region is excluded, also after that replica was removed: the new one would
- * count as damaged.
+ * A store that still reports a damaged replica of the region is excluded, even after that replica was removed, because
+ * the new replica would count as damaged too.
  */
 export const replicaTargets = (
   view: ClusterView,
@@ -165,12 +176,12 @@ export const replicaTargets = (
     view,
     possible.filter((store, at) => crowded[at] === least && whyNotReplicaTarget(view, store) === undefined)
   )
-  // A small disk has the lowest score even when it is nearly full.
+  // The score alone is not enough: a store with a small disk has the lowest score even when its disk is nearly full.
   const roomy = able.filter((store) => hasSpaceFor(view, store, region) && !view.isUnreliable(store.meta.id))
   return [...roomy, ...able.filter((store) => !roomy.includes(store))]
 }
 
-/** The stores that may take over the region's replica from this one. */
+/** Returns the stores that may take over the region's replica from the store `storeId`. */
 export const replacementTargets = (
   view: ClusterView,
   region: RegionInfo,
@@ -180,26 +191,37 @@ export const replacementTargets = (
 ): ReadonlyArray<StoreInfo> =>
   replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId), reach)
 
-/** For the balancers, which must not bring the replicas of a region closer together. */
+/**
+ * Returns the replacement targets that are at least as well isolated from the region's other replicas as `storeId` is.
+ * The balancers use it, because they must not bring replicas closer together.
+ */
 export const targetsAsFarApart = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
   replacementTargets(view, region, storeId).filter(({ meta }) =>
     staysApart(view, rolesWithout(region), storeId, meta.id)
   )
 
-/** For an optional move, whose target must also be likely to keep the replica. */
+/**
+ * Returns the targets for an optional move, such as balancing. A target must also be likely to keep the replica: it
+ * needs enough disk space, and must not have missed heartbeats repeatedly.
+ */
 export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
   targetsAsFarApart(view, region, storeId).filter(
     (store) => hasSpaceFor(view, store, region) && !view.isUnreliable(store.meta.id)
   )
 
-/** Ascending by region score. The order of equal stores is random, or the first store would always be chosen. */
+/**
+ * Sorts the stores ascending by region score. Ties are broken randomly, so that the first store is not always chosen.
+ */
 export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreInfo> => {
   const offset = stores.length === 0 ? 0 : view.random(stores.length)
   const rotated = [...stores.slice(offset), ...stores.slice(0, offset)]
   return rotated.sort((a, b) => view.regionScore(a.meta.id) - view.regionScore(b.meta.id))
 }
 
-/** For each store, the reason why it cannot receive a replica of the region. `needs`: what a balancer asks of a target in addition. */
+/**
+ * Explains why no store can receive a replica of the region, with one reason per store. `needs` holds a balancer's
+ * additional requirements for a target.
+ */
 export const findTargetHindrance = (
   view: ClusterView,
   region: RegionInfo,
@@ -210,7 +232,7 @@ export const findTargetHindrance = (
   const refusalOf = (store: StoreInfo): Refusal | undefined => {
     const { id } = store.meta
     const own = refusalOfReplica(view, store)
-    // A store that is busy and also ruled out is not worth waiting for.
+    // Report that a store is busy only if no lasting reason rules it out. Waiting would not help in that case.
     if (own !== undefined && own.obstacle !== "queue") return own
     const shared = whyNotIsolated(view, others, id)
     if (shared !== undefined) return { why: shared, obstacle: "isolation" }
@@ -221,7 +243,7 @@ export const findTargetHindrance = (
     }
     if (needs?.hasRoom(store) !== false) return own
     if (store.stats?.isInMemory === true) return { why: "keeps its data in memory", obstacle: "space" }
-    // Waiting helps only if the store has room without its recent peak.
+    // Waiting helps only if the store's recent peak of disk usage is the sole reason that it lacks space.
     return needs.hasRoom(store, 0)
       ? { why: "was low on space recently", obstacle: "recent-shortage" }
       : { why: "has too little disk space", obstacle: "space" }

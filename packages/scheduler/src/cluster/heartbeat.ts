@@ -15,7 +15,7 @@ import type { Regions } from "./Regions.ts"
 
 export type HeartbeatVerdict =
   | { readonly _tag: "Accepted"; readonly region: RegionInfo; readonly previous: RegionInfo | undefined }
-  /** Invalid, whatever its epoch. */
+  /** The heartbeat is invalid, regardless of its epoch. */
   | { readonly _tag: "Malformed"; readonly reason: string }
   | { readonly _tag: "Stale"; readonly reason: string }
 
@@ -118,7 +118,8 @@ const historyOf = (
   if (previous?.reported !== true || !covers(meta, previous.meta)) return { ...unknownLoad, splitMs: nowMs }
   const { loadSeconds, readLoad, writeLoad } = previous
   const hasFailedMerge = versionOf(meta) > versionOf(previous.meta) && covers(previous.meta, meta)
-  // A leader's first heartbeat includes the keys that it counted as a follower.
+  // Ignore the load in a new leader's first heartbeat, because it includes the keys that the peer counted as a
+  // follower.
   const isSameLeader = heartbeat.leader?.id === previous.leader?.id && heartbeat.term === previous.term
   return {
     ...(isSameLeader ? loadAfter(previous, heartbeat, secondsOf(heartbeat)) : { loadSeconds, readLoad, writeLoad }),
@@ -126,7 +127,10 @@ const historyOf = (
   }
 }
 
-/** A heartbeat that follows the last one within the same second has too few keys for a rate. */
+/**
+ * Computes the keys read and written per second. Keeps the previous rates if the heartbeat covers less than a second,
+ * which is too short to measure a rate.
+ */
 const ratesOf = (heartbeat: pdpb.RegionHeartbeatRequest, previous: RegionInfo | undefined) => {
   const { keysRead, keysWritten } = heartbeat
   const intervalSeconds = secondsOf(heartbeat)

@@ -6,7 +6,7 @@ import type { pdpb } from "@reefkv/wire"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 
 export interface RegionLoad {
-  /** Whole numbers, so that the sums per store stay exact. */
+  /** Both loads are whole numbers, so that the sums per store stay exact. */
   readonly readLoad: number
   readonly writeLoad: number
   /** The time over which the loads are averaged; 0 if the loads are not known. */
@@ -17,7 +17,10 @@ export const unknownLoad: RegionLoad = { readLoad: 0, writeLoad: 0, loadSeconds:
 
 /** In the average, all earlier heartbeats together count as at most this many seconds. */
 const loadSecondsMax = 6
-/** Intervals are whole seconds, so a shorter time gives no usable rate. A short burst must not move a region either. */
+/**
+ * A region's load counts as known once it has been measured for this long. Heartbeats report whole seconds, so a
+ * shorter time gives no usable rate. The minimum also keeps a short burst from moving a region.
+ */
 const loadSecondsMin = 3
 
 export const loadAfter = (before: RegionLoad, heartbeat: pdpb.RegionHeartbeatRequest, seconds: number): RegionLoad => {

@@ -1,9 +1,10 @@
 /**
- * Where stores are, by their labels. `locationLabels` names the levels from the largest to the smallest, such as zone and host.
- * Two stores share a failure domain of a level if they agree in its label and in all before it. Case is ignored, as in PD.
+ * Derives the failure domains of stores from their labels. `locationLabels` names the levels from the largest to the
+ * smallest, such as zone and host. Two stores share a failure domain at a level if they have the same labels for that
+ * level and for all larger levels. Case is ignored, as in PD.
  *
- * Stores that lack one of these labels share one failure domain, because they may fail together. Without `locationLabels` the only level
- * is `host`, and a store without this label is a host of its own.
+ * Stores that lack a level's label share one failure domain, because they may fail together. Without `locationLabels`
+ * the only level is `host`, and a store without that label counts as a host of its own.
  */
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
@@ -24,20 +25,23 @@ const levelsOf = ({ locationLabels }: SchedulerConfig): ReadonlyArray<string> =>
 
 export const isSameKey = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase()
 
-/** Empty if the store has no such label. */
+/** Returns the value of the store's label, or an empty string if the store has no such label. */
 export const labelOf = (store: metapb.Store, key: string): string =>
   store.labels.find((label) => isSameKey(label.key, key))?.value ?? ""
 
 /**
- * The patrol asks for the failure domains of all replicas of all regions. A cache entry is freed together with its
- * store record.
+ * Caches the failure domains of each store, because the periodic check of all regions asks for them for every replica.
+ * An entry is freed together with its store record.
  */
 const known = new WeakMap<
   metapb.Store,
   { readonly levels: ReadonlyArray<string>; readonly domains: ReadonlyArray<string> }
 >()
 
-/** The store's failure domain on each level, such as `zone=a` and `zone=a,host=h1`. Empty if it shares none. */
+/**
+ * Returns the store's failure domain at each level, such as `zone=a` and `zone=a,host=h1`. The list is empty if the
+ * store is unknown or counts as a host of its own.
+ */
 export const failureDomainsOf = (topology: Topology, storeId: StoreId): ReadonlyArray<string> => {
   const store = topology.store(storeId)?.meta
   if (store === undefined) return []
@@ -64,9 +68,9 @@ export const rolesWithout = (region: RegionInfo, leaving?: StoreId): Map<StoreId
 const base = 16
 
 /**
- * How close a replica on the store is to the `others`: 0 if it shares no failure domain with them, and lower is better.
- * A shared domain of a larger level weighs more than all shared domains of smaller levels. Domains that voters share
- * with each other weigh most, because only voters make a majority.
+ * Scores how close a replica on the store would be to the replicas in `others`. Lower is better, and 0 means that it
+ * shares no failure domain with them. A shared domain of a larger level weighs more than all shared domains of smaller
+ * levels. Domains that voters share with each other weigh most, because only voters count for a majority.
  */
 export const crowding = (topology: Topology, others: Roles, storeId: StoreId, role: Role): number => {
   const domains = failureDomainsOf(topology, storeId)

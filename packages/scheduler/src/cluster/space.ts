@@ -1,16 +1,17 @@
 /**
- * How full the stores' disks are once the moves that are under way have taken effect, and which moves that allows.
+ * Estimates how full the stores' disks will be once the running moves have taken effect, and decides which further
+ * moves are allowed.
  *
- * The model is PD's region score (`regionScoreV2` in pd `pkg/core/store.go`): sizes decide while there is space, free space
- * decides beyond `lowSpaceRatio`, and a move is judged by the scores that it would leave. PD blends the two into one curve. Here
- * they are separate rules, so that disks with ample space play no part in the balance:
+ * The model is PD's region score (`regionScoreV2` in pd `pkg/core/store.go`): region sizes decide while there is space,
+ * free space decides beyond `lowSpaceRatio`, and a move is judged by the scores after it. PD blends sizes and free
+ * space into one curve. Here they are separate rules, so that disks with ample space do not affect the balance:
  *
- * - A store above `lowSpaceRatio` gives replicas away, to stores that stay below it.
+ * - A store above `lowSpaceRatio` sheds replicas to stores that stay below that limit.
  * - Any other optional move must leave its target a margin below `lowSpaceRatio`.
  *
- * So no optional move turns its target into a store that gives replicas away, and a store that has given just enough away gets
- * none back. Other files can still move a disk across the limit and back, so a store that had to give replicas away is
- * judged by its recent peak (Evacuations.ts).
+ * As a result, no optional move forces its target to shed replicas, and a store that has shed just enough replicas gets
+ * none back. Other programs' files can still push a disk across the limit and back. A store that had to shed replicas
+ * is therefore judged by its recent peak of disk usage (Evacuations.ts).
  */
 import type { ClusterView } from "./ClusterView.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
@@ -21,12 +22,16 @@ import type { Hindrance } from "./wanted.ts"
 /** A replica may take this many times the estimated space, for example because its rows compress badly. */
 const estimateErrorMax = 2
 
-/** What the balancer does for a store that is low on space. `settling`: the moves so far, or the engine, are about to free enough. */
+/**
+ * What the balancer does for a store that is low on space. `settling` means that no more moves are needed, because
+ * earlier moves or the storage engine are about to free enough space.
+ */
 export type Relief = "moving" | "settling" | "no-replicas" | Hindrance
 
 /**
- * Stores do not name their disks, and containers hide which machine they are on. So all stores that report nearly the same figures
- * count as being on one disk. For separate disks that only delays some moves by `spaceSettleMs`.
+ * True if the two stores report nearly the same capacity and free space, and so are assumed to share a disk. This is a
+ * guess, because stores do not identify their disks, and containers hide which machine they are on. A wrong guess only
+ * delays some moves by `spaceSettleMs`.
  */
 const mayShareDisk = ({ stats: a }: StoreInfo, { stats: b }: StoreInfo): boolean =>
   a !== undefined &&
@@ -35,7 +40,10 @@ const mayShareDisk = ({ stats: a }: StoreInfo, { stats: b }: StoreInfo): boolean
   a.isInMemory === b.isInMemory &&
   Math.abs(a.available - b.available) <= marginRatio * a.capacity
 
-/** The bytes by which moves change the store's disk, and that its last report may not show. */
+/**
+ * Estimates the bytes that running and recent moves add to the store's disk or remove from it. The store's last report
+ * may not show these bytes yet.
+ */
 const unsettledBytes = (view: ClusterView, store: StoreInfo, direction: keyof SpaceChange): number => {
   const { amplification, changes } = view.space()
   let bytes = 0
@@ -53,8 +61,8 @@ const leastUsedRatio = (view: ClusterView, store: StoreInfo): number => {
 }
 
 /**
- * The used share of the disk with a replica of the region and all others that arrive. Space that is about to be freed
- * does not count as free.
+ * Estimates the used ratio of the disk after the store has received a replica of the region and all other replicas that
+ * are on their way. Space that is about to be freed does not count as free.
  */
 const mostUsedRatio = (view: ClusterView, store: StoreInfo, region: RegionInfo, peakRatio: number): number => {
   const replicaBytes = estimateErrorMax * view.space().amplification * region.approximateBytes
@@ -70,20 +78,21 @@ export const needsSpace = (view: ClusterView, store: StoreInfo): boolean =>
   isLowOnSpace(store, view.config.lowSpaceRatio) &&
   leastUsedRatio(view, store) > view.config.lowSpaceRatio
 
-/** True if the store keeps its margin with a replica of the region. */
+/** True if the store's disk would stay a margin below `lowSpaceRatio` after receiving a replica of the region. */
 export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionInfo): boolean => {
   // A scheduler that has just started has no disk reports yet, so this store's disk may be full.
   if (!hasDisk(store)) return store.stats !== undefined
-  // A small cluster on a large disk that other files have nearly filled must still be balanced.
+  // Limit the margin to the mean size of a store. A small cluster must still be balanced on a large disk that other
+  // files have nearly filled.
   const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
   return mostUsedRatio(view, store, region, view.recentPeakOf(store)) <= view.config.lowSpaceRatio - margin
 }
 
 /**
- * True if `target` may take the region's replica from `source`, which needs space. The target must stay emptier than
- * the source by the margin, which also rules out a store on the same disk. An in-memory store is never a target,
- * because the size that it reports is nominal. A source with a full disk may exit, so it also gives replicas to a
- * target that may have to give them away again.
+ * True if `target` may take the region's replica from `source`, which is low on space. The target must stay emptier
+ * than the source by `marginRatio`, which also rules out a store on the same disk. An in-memory store is never a
+ * target, because the size that it reports is nominal. If the source's disk is full, the target's recent peak of disk
+ * usage is ignored: the source may exit, which is worse than having to move the replica again.
  */
 export const canRelieve = (
   view: ClusterView,

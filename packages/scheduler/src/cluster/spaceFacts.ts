@@ -9,7 +9,10 @@ import { isTombstone, type StoreInfo } from "./StoreInfo.ts"
 const amplificationMax = 4
 /** The margin below `lowSpaceRatio`, as a share of a disk. */
 export const marginRatio = 0.05
-/** A move counts for this long after its end, because a store deletes a replica in the background and reports its disk later. */
+/**
+ * How long a finished move still counts in the estimates of disk usage. A store deletes a replica in the background,
+ * and reports the freed space only later.
+ */
 export const spaceSettleMs = 120_000
 
 /** The sizes of the regions that running and recent operators add to a store, and remove from it. */

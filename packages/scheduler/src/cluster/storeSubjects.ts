@@ -11,7 +11,7 @@ export const storeSubjects = (
     .filter((store) => !isTombstone(store))
     .map((store) => {
       const isSilent = livenessOf(store) !== "alive"
-      // After a restart, the last heartbeat still comes from the previous process.
+      // Ignore the last heartbeat if the store has restarted since, because it describes the previous process.
       const stats = store.stats?.run === undefined || store.stats.run.id === store.run?.id ? store.stats : undefined
       const ageMs = stats === undefined && !isSilent ? undefined : nowMs - store.heardMs
       return { id: store.meta.id, report: stats?.health, ageMs, isSilent }

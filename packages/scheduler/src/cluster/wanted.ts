@@ -1,4 +1,7 @@
-/** The changes that the scheduler wants, and what can hold them up. Checkers and balancers return both with their reasons. */
+/**
+ * The kinds of change that the scheduler wants to make, and the obstacles that can block them. Checkers and balancers
+ * return both as part of their decisions.
+ */
 import type { RegionId, StoreId } from "@reefkv/wire"
 
 export type Change =
@@ -34,7 +37,7 @@ export type Obstacle =
   | "transfer"
   /** The region is written faster than a replica receives it. */
   | "slow-link"
-  /** A step was sent to the region's leader, and has not taken effect. */
+  /** An operator step was sent to the region's leader, and has not taken effect. */
   | "step"
   | "no-store"
   | "silent"
@@ -44,7 +47,7 @@ export type Obstacle =
   | "isolation"
   | "extra"
   | "damage"
-  /** No store that keeps a voter may lead. */
+  /** None of the stores that keep a voter of the region may lead it. */
   | "leader"
   /** Replicas of the region are down, pending or missing. */
   | "unwell"
@@ -57,9 +60,9 @@ export type Obstacle =
   | "leader-limit"
 
 export interface Hindrance {
-  /** As `ctl schedulers` shows it. */
+  /** Why the change is blocked, in the words that `ctl schedulers` shows. */
   readonly reason: string
-  /** What the status adds to the reason. */
+  /** Further details, which the cluster status appends to `reason`. */
   readonly detail?: string | undefined
   readonly obstacles: ReadonlyArray<Obstacle>
   /** The last progress of the work that the change waits for, in monotonic milliseconds, if that is known. */
@@ -70,7 +73,7 @@ export const halted: Hindrance = { reason: "scheduling is halted", obstacles: ["
 
 /** A wanted change that makes no progress. */
 export interface Stall extends Wanted, Hindrance {
-  /** Undefined for a change of a whole store. */
+  /** The affected region. Undefined if the change concerns a whole store. */
   readonly regionId?: RegionId | undefined
   /** How the last operator for the change ended, if it failed. */
   readonly failure?: string | undefined

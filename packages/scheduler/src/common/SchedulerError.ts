@@ -1,13 +1,13 @@
 /**
- * An error answer of the scheduler. Stores decide by `reason`. `type` is the pdpb error type in `header.error` of the PD
- * port. `message` says what was expected, what was found and what to do.
+ * An error response of the scheduler. Stores decide how to react by its `reason`. `type` is the pdpb error type that
+ * the PD port sends in `header.error`. `message` says what was expected, what was found and what to do.
  */
 import { pdpb } from "@reefkv/wire"
 import { Data, Schema } from "effect"
 
 /**
- * `unavailable`: the scheduler could not process the request, retry. `stale`: the epoch or range is older than the known
- * one. `refused`: any other rejection.
+ * Why a request failed. `unavailable`: the scheduler could not process the request, and the caller should retry.
+ * `stale`: the request's epoch or range is older than what the scheduler knows. `refused`: any other rejection.
  */
 export const SchedulerErrorReason = /* @__PURE__ */ Schema.Literals([
   "unavailable",
