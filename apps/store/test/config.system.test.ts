@@ -84,7 +84,7 @@ test(
       )
     const [info, error] = [start("info"), start("error")]
     for (const store of [info, error]) await store.waitForLine(/listening on 127\.0\.0\.1:\d+$/)
-    await info.waitForLine(/^\d{4}-\d\d-\d\dT[\d:.]+Z INFO +store \d+ started with \d+ regions$/)
+    await info.waitForLine(/^\d{4}-\d\d-\d\dT[\d:.]+Z INFO +store \d+ started with (1 region|0 regions)$/)
     expect(await error.stop()).toMatchObject({ code: 0, stderr: "" })
   },
   testTimeoutMs

@@ -14,8 +14,10 @@
  *
  * If a voter is removed and no learner can replace it, a second voter is demoted in the same change.
  */
+
 import type { RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { counted } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { isWithinShare, standIn } from "./extraSeats.ts"
 import { helloIntervalMs, type Member } from "./GroupLinks.ts"
@@ -237,7 +239,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     // Do not grow the group while voters are leaving, because the learners are needed to replace them.
     if (voters().some(({ id }) => emptiedSince.has(id))) return
     yield* changeRoles(ready.slice(0, wanted))
-    yield* Effect.logInfo(`the group of schedulers has ${before + wanted} voters`)
+    yield* Effect.logInfo(`the group of schedulers has ${counted(before + wanted, "voter")}`)
   })
 
   return { hasSeatFor, remove, prepareHeir, tend: Effect.all([replace, release, relocate, promote], { discard: true }) }

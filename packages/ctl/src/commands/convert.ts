@@ -1,10 +1,12 @@
 /** `convert <source> <target>`: copies a stopped data directory to another engine. */
+
 import { resolve } from "node:path"
 import type { Conversion, Step } from "@reefkv/client/internal/convert"
 import { runtimeProblem } from "@reefkv/engine"
 import { expandHome } from "@reefkv/process"
 import { engineFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
@@ -41,7 +43,7 @@ const showingSteps = Effect.acquireRelease(
 const describe = (source: string, target: string, engine: string, { copied }: Conversion): ReadonlyArray<string> => [
   ...copied.map(
     ({ entries, groups, part, rows }) =>
-      `${part === "" ? "Copied" : `${part}: copied`} and verified ${rows} rows, and ${entries} log entries of ${groups} Raft groups.`
+      `${part === "" ? "Copied" : `${part}: copied`} and verified ${counted(rows, "row")}, and ${counted(entries, "log entry", "log entries")} of ${counted(groups, "Raft group")}.`
   ),
   `${target} is ready. Start it with the engine ${engine}.`,
   `${source} is retired. Delete it when the copy runs well.`

@@ -83,7 +83,8 @@ const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
       ].filter((mark) => mark !== "")
       return marks.length === 0 ? `${store_id}` : `${store_id}(${marks.join(",")})`
     }),
-    mib: region.approximate_size,
+    // As in PD, the API reports at least 1 MiB for a region whose size is known.
+    mib: region.approximate_size === 1 && region.approximate_keys === 0 ? 0 : region.approximate_size,
     keys: region.approximate_keys
   }
 }

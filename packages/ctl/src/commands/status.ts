@@ -82,9 +82,11 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
       ? "no disk reported"
       : `${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`
   ]
+  // An empty region reports one byte, because 0 means that its size is unknown.
+  const bytes = regions.keys === 0 && regions.bytes <= regions.count ? 0 : regions.bytes
   const regionParts = [
     `${regions.count}`,
-    `about ${plural(regions.keys, "key")} in ${bytesText(regions.bytes)} (estimated)`,
+    `about ${plural(regions.keys, "key")} in ${bytesText(bytes)} (estimated)`,
     `${plural(regions.replicas_wanted, "replica")} of each wanted`,
     ...(regions.operators === 0 ? [] : [`${regions.operators} being changed`])
   ]
@@ -98,7 +100,7 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
     ...(paused.length === 0 ? [] : [`paused    ${terminalLine(paused.join(", "))}, until \`ctl resume NAME\``]),
     ...backupLines(health.backups ?? []),
     ...queueLines(queues),
-    ...(is_on_one_machine === true ? ["machines  1, so the cluster stops with it"] : [])
+    ...(is_on_one_machine === true ? ["machines  1, so the cluster stops if that machine fails"] : [])
   ].join("\n")
 }
 
@@ -143,6 +145,6 @@ export const status = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage, the continuous backup and the queues of a directory. The exit code is 0 if nothing has failed (warnings about the cluster's layout do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them, and the queues that are stuck. With --data, show the damage, the continuous backup and the queues of a directory. The exit code is 0 if nothing has failed (warnings that the cluster depends on one machine do not count), 1 after a failure or with fewer stores than max-replicas, and 3 if the cluster does not answer"
   )
 )

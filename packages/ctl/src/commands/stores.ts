@@ -1,6 +1,7 @@
 /** `stores`, `store <id>`, `remove-store <id>`, `keep-store <id>`, `label <id> <key=value…>`. */
 
 import { plural } from "@reefkv/backup/internal/data"
+import { counted } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -187,7 +188,7 @@ export const removeStore = Command.make(
         const orLost = store.state_name === "Up" ? "" : ". If the new store needs the address of this one, add --lost"
         const orNode = node === undefined ? "" : `. To continue with fewer replicas, run \`ctl remove-node ${node}\``
         return yield* new CtlError({
-          message: `${needed} replicas need ${needed} other stores: add one first${orLost}${orNode}`
+          message: `${counted(needed, "replica needs", "replicas need")} ${counted(needed, "other store")}: add one first${orLost}${orNode}`
         })
       }
       yield* api.removeStore(id)

@@ -13,7 +13,9 @@
  *
  * A replica on an unknown store is not replaced, because that store may be about to register.
  */
+
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { isAway } from "../cluster/extras.ts"
 import { findTargetHindrance, type Reach, replacementTargets, replicaTargets } from "../cluster/filters.ts"
@@ -169,7 +171,10 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
     added.push(next)
   }
   if (learners.length + added.length < missing) {
-    return hindered(findTargetHindrance(view, region), `${voters} voters until ${missing} more can be added at once`)
+    return hindered(
+      findTargetHindrance(view, region),
+      `${counted(voters, "voter")} until ${missing} more can be added at once`
+    )
   }
   const late = learners.find((peer) => isPending(region, peer.id))
   if (late !== undefined && added.length === 0) {

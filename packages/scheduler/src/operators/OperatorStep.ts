@@ -2,7 +2,9 @@
  * One step of an operator: a change that the region's leader is asked to make. The functions here tell whether a step is
  * done, whether it may be sent, by how much it raises conf_ver, and its pdpb message. They use the region as last reported.
  */
+
 import { eraftpb, findPeer, isLearner, metapb, pdpb, type StoreId } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { covers, isInJoint, isPending, isVoter, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
 import type { OperatorStep, ReplicaId } from "../contract/OperatorStep.ts"
 
@@ -26,7 +28,7 @@ export const describeStep = (step: OperatorStep): string => {
     case "leaveJoint":
       return "leave joint state"
     case "split":
-      return step.keys.length > 0 ? `split at ${step.keys.length} keys` : "split"
+      return step.keys.length > 0 ? `split at ${counted(step.keys.length, "key")}` : "split"
     case "merge":
       return `merge into region ${step.target.id}`
   }

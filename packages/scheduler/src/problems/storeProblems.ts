@@ -1,4 +1,5 @@
 /** The texts and advice for stores that are silent or unknown, share an address, or are too few. */
+import { counted } from "@reefkv/wire/internal"
 import { duration, listOf } from "../common/words.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { problem } from "./problem.ts"
@@ -63,7 +64,7 @@ export function* findTooFewStores({ config, staying }: Survey): Iterable<Problem
     const more = config.maxReplicas - staying.length
     yield problem(
       "too-few-stores",
-      `${config.maxReplicas} replicas need ${config.maxReplicas} stores, and there ${staying.length === 1 ? "is 1" : `are ${staying.length}`}`,
+      `${counted(config.maxReplicas, "replica needs", "replicas need")} ${counted(config.maxReplicas, "store")}, and there ${staying.length === 1 ? "is 1" : `are ${staying.length}`}`,
       `Start ${more} more ${more === 1 ? "store" : "stores"}, or lower max-replicas.`
     )
   }

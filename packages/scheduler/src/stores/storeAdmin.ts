@@ -2,7 +2,9 @@
  * Bootstrap, and the states of a store: Up, Offline (being removed: its replicas move to other stores), Tombstone
  * (removed). A change is on disk before it is visible.
  */
+
 import { findPeer, isMarkBehind, metapb, pdpb, type StoreId } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { cpuReadingsAfter } from "../cluster/cpu.ts"
 import { canHandOver, forgetAfterMs, hasLeft, isExtra, tenureAtStart } from "../cluster/extras.ts"
@@ -238,7 +240,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (others < needed && ((others === 0 && isOfNode) || regionCountOf(cluster.regions.onStore(storeId)) > 0)) {
       return yield* schedulerError(
         "refused",
-        `removing store ${storeId} would leave ${others} stores for ${maxReplicas} replicas: add a store or lower max-replicas first`
+        `removing store ${storeId} would leave ${counted(others, "store")} for ${counted(maxReplicas, "replica")}: add a store or lower max-replicas first`
       )
     }
     yield* setState(store, StoreState.Offline)

@@ -3,8 +3,10 @@
  * cluster, as those of any program. It is connected at the first request, because it needs a running store, and because most
  * schedulers never need it.
  */
+
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { type ApiVersion, keyText, makeKeyCodec, parseKeyText, textOf } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect, Exit, Schema, Scope, Semaphore } from "effect"
 import type { KeyReply, KeyRequest } from "../contract/dashboard.ts"
 import { HttpRefusal, refuse } from "../port/Routes.ts"
@@ -171,7 +173,7 @@ const whatHappened = (op: KeyRequest["op"], storeId: number, entries: number, st
         ? `Store ${storeId} has no value for it${snapshot}.`
         : `Store ${storeId} read the value${snapshot}.`
     case "scan":
-      return `${entries} keys were read${snapshot}, region by region.`
+      return `${counted(entries, "key was", "keys were")} read${snapshot}, region by region.`
     default: {
       const done = `${op === "put" ? "wrote the value" : "deleted the key"}, and a majority of its replicas has that in the log`
       return startTs === undefined

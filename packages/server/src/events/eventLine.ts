@@ -2,10 +2,12 @@
  * Each event as one line for people, with its level: for the log, the playground and the dashboard. `info` is for changes of
  * the cluster, `debug` for frequent events and for single steps of a change.
  */
+
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { TransactionStep } from "@reefkv/storage"
 import { boundText, metapb, requestKeyText } from "@reefkv/wire"
+import { counted, shortSizeText } from "@reefkv/wire/internal"
 
 export type EventLevel = "debug" | "info" | "warning" | "error"
 
@@ -15,6 +17,8 @@ export interface EventLine {
 }
 
 const keyCharsMax = 28
+/** The regions of the largest split by size. A client can ask for thousands. */
+const idsMax = 11
 
 const short = (text: string): string => (text.length <= keyCharsMax ? text : `${text.slice(0, keyCharsMax - 1)}…`)
 const shortBound = (key: Uint8Array): string => short(boundText(key))
@@ -24,14 +28,38 @@ const stateName = (state: metapb.StoreState): string =>
   Object.entries(metapb.StoreState).find(([, value]) => value === state)?.[0] ?? String(state)
 const listed = (words: ReadonlyArray<string | number>): string =>
   words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`
+const idsText = (ids: ReadonlyArray<number>): string =>
+  listed(ids.length <= idsMax ? ids : [...ids.slice(0, idsMax - 1), `${ids.length - idsMax + 1} more`])
+const splitKeysText = (keys: ReadonlyArray<Uint8Array>): string =>
+  listed(keys.length <= 2 ? keys.map(shortBound) : [shortBound(keys[0]!), `${keys.length - 1} more keys`])
+
+const causeText = (cause: Extract<StoreEvent, { type: "SplitAsked" }>["cause"]): string => {
+  switch (cause.type) {
+    case "client":
+      return "has a request from a client"
+    case "scheduler":
+      return "has a request from the scheduler"
+    case "size":
+      return `is ${cause.measured > cause.limit ? "" : "almost "}too large (${shortSizeText(cause.measured)}, limit ${shortSizeText(cause.limit)})`
+    case "keys":
+      return `has ${cause.measured > cause.limit ? "" : "almost "}too many keys (${cause.measured}, limit ${cause.limit})`
+  }
+}
+
+/** A store only sees that the scheduler asks for a split, so the line of the operator says why. */
+const operatorCauses: Readonly<Record<string, string>> = {
+  "split-hot-region": ", because of the region's load",
+  "split-region": ", because a client asked for it"
+}
+
 const line = (level: EventLevel, text: string): EventLine => ({ level, text })
 
 export const storeEventLine = (event: StoreEvent): EventLine => {
   switch (event.type) {
     case "StoreStarted":
-      return line("info", `store ${event.storeId} started with ${event.regions} regions`)
+      return line("info", `store ${event.storeId} started with ${counted(event.regions, "region")}`)
     case "StoreStopping":
-      return line("info", `store ${event.storeId} is stopping and transfers ${event.leaders} leaders`)
+      return line("info", `store ${event.storeId} is stopping while it leads ${counted(event.leaders, "region")}`)
     case "DiskFull":
       return line("error", `store ${event.storeId} refuses writes: its disk has ${event.availableBytes} bytes left`)
     case "DiskHasRoom":
@@ -44,14 +72,14 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
     case "SplitAsked":
       return line(
         "info",
-        `region ${event.regionId} asks for ids to split at ${listed(event.splitKeys.map(shortBound))}`
+        `region ${event.regionId} ${causeText(event.cause)}, and asks for ids to split at ${splitKeysText(event.splitKeys)}`
       )
     case "SplitRefused":
       return line("info", `region ${event.regionId} does not split: ${event.reason}`)
     case "SplitApplied":
       return line(
         "info",
-        `region ${event.regionId} split into ${listed(event.regions.map(({ id }) => id))} at ${listed(event.regions.slice(1).map(({ startKey }) => shortBound(startKey)))}`
+        `region ${event.regionId} split into ${idsText(event.regions.map(({ id }) => id))} at ${splitKeysText(event.regions.slice(1).map(({ startKey }) => startKey))}`
       )
     case "MergeRefused":
       return line("info", `region ${event.regionId} does not merge into ${event.targetId}: ${event.reason}`)
@@ -129,12 +157,12 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
     case "SplitChecked":
       return line(
         "debug",
-        `region ${event.regionId} was measured: ${event.keys} keys, ${event.bytes} bytes, ${event.splitKeys} split keys`
+        `region ${event.regionId} was measured: ${counted(event.keys, "key")}, ${counted(event.bytes, "byte")}, ${counted(event.splitKeys, "split key")}`
       )
     case "SplitProposed":
       return line(
         "debug",
-        `region ${event.regionId} proposes its split (log index ${event.index}); new: ${event.newRegionIds.join(", ")}`
+        `region ${event.regionId} proposes its split (log index ${event.index}); new: ${idsText(event.newRegionIds)}`
       )
     case "ConfChangeProposed":
       return line("debug", `region ${event.regionId} proposes: ${event.summary} (log index ${event.index})`)
@@ -168,7 +196,10 @@ export const schedulerEventLine = (event: SchedulerEvent): EventLine => {
         ? line("info", `store ${event.storeId}: the fault ${event.from} has ended`)
         : line("warning", `store ${event.storeId} has a fault: ${event.to}`)
     case "OperatorStarted":
-      return line("info", `operator ${event.desc} for region ${event.regionId}: ${event.steps.join(", ")}`)
+      return line(
+        "info",
+        `operator ${event.desc} for region ${event.regionId}: ${event.steps.join(", ")}${operatorCauses[event.desc] ?? ""}`
+      )
     case "OperatorEnded":
       return line(
         "info",
@@ -177,7 +208,7 @@ export const schedulerEventLine = (event: SchedulerEvent): EventLine => {
     case "SchedulingStarted":
       return line(
         "info",
-        `scheduling starts: ${event.regionsReported} of ${event.regionsKnown} known regions have reported`
+        `scheduling starts: ${event.regionsReported} of ${counted(event.regionsKnown, "known region")} ${event.regionsReported === 1 ? "has" : "have"} reported`
       )
     case "RegionHeartbeatRefused":
       return line("debug", `a heartbeat of region ${event.regionId} was rejected: ${event.reason}`)
@@ -189,12 +220,12 @@ export const schedulerEventLine = (event: SchedulerEvent): EventLine => {
     case "SplitIdsGiven":
       return line(
         "debug",
-        `the scheduler gave region ${event.regionId} ids for its split: ${event.newRegionIds.join(", ")}`
+        `the scheduler gave region ${event.regionId} ids for its split: ${idsText(event.newRegionIds)}`
       )
     case "SplitRefused":
       return line("debug", `the scheduler gave region ${event.regionId} no ids for its split: ${event.reason}`)
     case "SplitReported":
-      return line("debug", `the split into regions ${event.regionIds.join(", ")} was reported to the scheduler`)
+      return line("debug", `the split into regions ${idsText(event.regionIds)} was reported to the scheduler`)
     case "OperatorStepSent":
       return line(
         "debug",

@@ -1,12 +1,14 @@
 /** PD's HTTP API on the port of the gRPC services: formats for pd-ctl and dashboards, errors, and changes. */
+
 import { describe, expect, spyOn, test } from "bun:test"
 import { connect } from "node:net"
 import { etcdBytesMax, schedulerError } from "@reefkv/scheduler"
 import { metapb, pdpb, services } from "@reefkv/wire"
+import { shortSizeText } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { configChangeOf } from "../../src/pd/http/configJson.ts"
 import { operatorRequestOf } from "../../src/pd/http/operatorJson.ts"
-import { bytesText, durationText } from "../../src/pd/http/regionJson.ts"
+import { durationText } from "../../src/pd/http/regionJson.ts"
 import { HTTP_BODY_BYTES_MAX } from "../../src/port/HttpServer.ts"
 import { CLUSTER_ID, MEMBER_ID, peer, region, store } from "./memoryScheduler.ts"
 import { type Fixture, header, within, withPd } from "./rawClient.ts"
@@ -429,7 +431,7 @@ describe("forms", () => {
   })
 
   test("sizes and durations have PD's format", () => {
-    expect([0, 1023, 1536, 100 * 1024 ** 3].map(bytesText)).toEqual(["0B", "1023B", "1.5KiB", "100GiB"])
+    expect([0, 1023, 1536, 100 * 1024 ** 3].map(shortSizeText)).toEqual(["0B", "1023B", "1.5KiB", "100GiB"])
     expect([0, 1_500, 61_000, 1_800_000, 3_661_000].map(durationText)).toEqual([
       "0s",
       "1.5s",

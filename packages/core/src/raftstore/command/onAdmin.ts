@@ -36,7 +36,11 @@ const needsOf = (command: AdminRequest["command"]): Needs => {
   }
 }
 
-export const onAdmin = (store: StoreState, message: Extract<StoreMessage, { readonly type: "admin" }>): void => {
+export const onAdmin = (
+  store: StoreState,
+  message: Extract<StoreMessage, { readonly type: "admin" }>,
+  sender: "client" | "scheduler"
+): void => {
   const { answer, request } = message
   const { command, header } = request
   const peer = admit(store, message, (found) => checkRequest(store, found, header, needsOf(command)))
@@ -45,7 +49,7 @@ export const onAdmin = (store: StoreState, message: Extract<StoreMessage, { read
   store.touch(peer)
   switch (command.type) {
     case "split":
-      askSplit(store, peer, command.splitKeys, deadlineMs, answer)
+      askSplit(store, peer, command.splitKeys, { type: sender }, deadlineMs, answer)
       break
     case "merge":
       startMerge(store, peer, command.target, answer)

@@ -23,7 +23,7 @@ export const onOperatorStep = (store: StoreState, step: pdpb.RegionHeartbeatResp
   if (command !== undefined) {
     const header = { regionId: peer.regionId, epoch, peer: undefined, term: 0, deadlineMs: 0 }
 
-    onAdmin(store, { type: "admin", request: { header, command }, answer: () => {} })
+    onAdmin(store, { type: "admin", request: { header, command }, answer: () => {} }, "scheduler")
     return
   }
   if (step.splitRegion !== undefined && epochOf(peer.region).version === epoch.version)

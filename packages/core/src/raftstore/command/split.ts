@@ -36,6 +36,8 @@ import { Cause } from "effect"
 import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
+import type { StoreConfig } from "../contract/StoreConfig.ts"
+import type { SplitCause } from "../contract/StoreEvent.ts"
 import { formatDamage } from "../disk/damageRecord.ts"
 import { isDualStore } from "../disk/dataFamilies.ts"
 import { afterNewVersion, putLineage } from "../disk/lineage.ts"
@@ -127,11 +129,18 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
         if (splitKeys.length === 0 && size.bytes < estimatedBytes / 2) heartbeatNow(store, peer)
         if (splitKeys.length === 0 || !peer.isLeader) return
         size.expectSplit(store.nowMs + splitRetryChecks * store.config.splitCheckIntervalMs)
-        askSplit(store, peer, splitKeys, 0, undefined)
+        const cause: SplitCause = policy === "half" ? { type: "scheduler" } : limitReached(store.config, bytes, keys)
+        askSplit(store, peer, splitKeys, cause, 0, undefined)
       }
     }
   )
 }
+
+/** The limit of which the region has used the larger share. */
+const limitReached = ({ regionMaxBytes, regionMaxKeys }: StoreConfig, bytes: number, keys: number): SplitCause =>
+  bytes / regionMaxBytes >= keys / regionMaxKeys
+    ? { type: "size", measured: bytes, limit: regionMaxBytes }
+    : { type: "keys", measured: keys, limit: regionMaxKeys }
 
 // ---- asking
 
@@ -162,6 +171,7 @@ export const askSplit = (
   store: StoreState,
   peer: Peer,
   keys: ReadonlyArray<Uint8Array>,
+  cause: SplitCause,
   deadlineMs: number,
   answer: Answer<AdminDone> | undefined
 ): void => {
@@ -191,7 +201,7 @@ export const askSplit = (
   const version = epochOf(region).version
   const pending: PendingSplit = { version, caller: answer === undefined ? undefined : { answer, deadlineMs } }
   peer.pendingSplit = pending
-  store.emit({ type: "SplitAsked", storeId, regionId, version, splitKeys: wanted })
+  store.emit({ type: "SplitAsked", storeId, regionId, cause, version, splitKeys: wanted })
 
   store.offLoop(store.services.workers.askSplit, { region, count: wanted.length }, (result) =>
     result._tag === "Done"

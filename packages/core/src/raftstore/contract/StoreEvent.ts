@@ -10,6 +10,11 @@ interface AtRegion {
   readonly regionId: RegionId
 }
 
+/** Why a region splits. A large region is measured by samples, so `measured` can be slightly below `limit`. */
+export type SplitCause =
+  | { readonly type: "size" | "keys"; readonly measured: number; readonly limit: number }
+  | { readonly type: "client" | "scheduler" }
+
 export type StoreEvent =
   | { readonly type: "StoreStarted"; readonly storeId: StoreId; readonly regions: number }
   /** A graceful stop has begun; `leaders` is the number of regions that the store leads. */
@@ -27,6 +32,7 @@ export type StoreEvent =
     })
   | (AtRegion & {
       readonly type: "SplitAsked"
+      readonly cause: SplitCause
       readonly version: number
       readonly splitKeys: ReadonlyArray<Uint8Array>
     })

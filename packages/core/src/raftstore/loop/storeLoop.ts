@@ -241,7 +241,7 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
       onRead(store, message)
       break
     case "admin":
-      onAdmin(store, message)
+      onAdmin(store, message, "client")
       break
     case "recover":
       store.recoveriesDue.push(message.due)

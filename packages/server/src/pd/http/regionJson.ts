@@ -1,6 +1,8 @@
 /** Regions and stores in PD's HTTP API. Names and units are PD's, for pd-ctl and dashboards. */
+
 import type { RegionStatus, StoreStatus } from "@reefkv/scheduler"
 import { metapb, type pdpb } from "@reefkv/wire"
+import { shortSizeText } from "@reefkv/wire/internal"
 import { diskOf } from "../../monitoring/diskOf.ts"
 
 const MIB = 1024 * 1024
@@ -56,18 +58,6 @@ export const regionsJson = (regions: ReadonlyArray<RegionStatus>) => ({
   regions: regions.map(regionJson)
 })
 
-/** A size with at most four digits and a binary unit: `99.5GiB`. */
-export const bytesText = (bytes: number): string => {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]
-  let value = bytes
-  let unit = 0
-  while (value >= 1024 && unit < units.length - 1) {
-    value /= 1024
-    unit++
-  }
-  return `${Number.parseFloat(value.toPrecision(4))}${units[unit]}`
-}
-
 /** A duration in Go's format: `1h2m3s`. */
 export const durationText = (ms: number): string => {
   const seconds = Math.max(0, ms) / 1_000
@@ -117,9 +107,9 @@ export const storeJson = (status: StoreStatus) => {
       state_name: storeStateName(status)
     },
     status: {
-      capacity: bytesText(disk.capacity),
-      available: bytesText(disk.available),
-      used_size: bytesText(stats?.usedSize ?? 0),
+      capacity: shortSizeText(disk.capacity),
+      available: shortSizeText(disk.available),
+      used_size: shortSizeText(stats?.usedSize ?? 0),
       ...(disk.isInMemory ? { is_in_memory: true } : {}),
       leader_count: status.leaderCount,
       leader_weight: 1,

@@ -1,0 +1,27 @@
+import { expect, test } from "bun:test"
+import { schedulerEventLine, storeEventLine } from "../../src/events/eventLine.ts"
+
+const asked = (cause, splitKeys = [Buffer.from("m")]) =>
+  storeEventLine({ type: "SplitAsked", storeId: 1, regionId: 2, version: 1, cause, splitKeys })
+
+test.each([
+  [{ type: "size", measured: 2048, limit: 1536 }, "is too large (2KiB, limit 1.5KiB)"],
+  [{ type: "size", measured: 1000, limit: 1024 }, "is almost too large (1000B, limit 1KiB)"],
+  [{ type: "keys", measured: 12, limit: 10 }, "has too many keys (12, limit 10)"],
+  [{ type: "client" }, "has a request from a client"],
+  [{ type: "scheduler" }, "has a request from the scheduler"]
+])("the default log has the cause of a split: %j", (cause, text) => {
+  expect(asked(cause)).toEqual({ level: "info", text: `region 2 ${text}, and asks for ids to split at m` })
+})
+
+test("the scheduler says that the load causes a split", () => {
+  const event = { type: "OperatorStarted", desc: "split-hot-region", regionId: 2, steps: ["split at 1 key"] }
+  expect(schedulerEventLine(event).text).toEndWith("split at 1 key, because of the region's load")
+})
+
+test("the lines of a split at many long keys are short", () => {
+  const regions = Array.from({ length: 1_000 }, (_, id) => ({ id, startKey: Buffer.from("k".repeat(99)) }))
+  const keys = regions.map(({ startKey }) => startKey)
+  expect(asked({ type: "client" }, keys).text.length).toBeLessThan(120)
+  expect(storeEventLine({ type: "SplitApplied", storeId: 1, regionId: 2, regions }).text.length).toBeLessThan(120)
+})
