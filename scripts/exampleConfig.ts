@@ -1,15 +1,16 @@
 /** Writes the example configuration files from the tables of keys; with --check only says whether they are current. */
 import { readFile, writeFile } from "node:fs/promises"
 import { exampleToml, schedulerKeys, storeKeys } from "../packages/config/src/index.ts"
+import { singleStoreKeys } from "../packages/config/src/internal/index.ts"
 
 const files = [
   {
     path: "reefkv.example.toml",
-    text: `# A store's configuration: bun run store --config FILE. Values are the defaults. Written by bun run generate.\n\n${exampleToml(storeKeys)}`
+    text: `# A store's configuration: bun run store --config FILE, or bun start --config FILE.\n# Values are the defaults. The settings that are commented out are for a single\n# store, so bun start refuses them. Written by bun run generate.\n\n${exampleToml(storeKeys, singleStoreKeys)}`
   },
   {
     path: "reefkv-scheduler.example.toml",
-    text: `# The scheduler's configuration: bun run scheduler --config FILE. Values are the defaults. Written by bun run generate.\n\n${exampleToml(schedulerKeys)}`
+    text: `# The scheduler's configuration: bun run scheduler --config FILE.\n# Values are the defaults. Written by bun run generate.\n\n${exampleToml(schedulerKeys)}`
   }
 ]
 

@@ -4,6 +4,7 @@
  * value. A flag overrides the environment, the environment overrides the file, and the file overrides the default.
  */
 
+import { wrapWords } from "@reefkv/wire/internal"
 import { Effect, Result, Schema } from "effect"
 import type { Given, Key } from "./key.ts"
 import { planOfKeys } from "./memoryKeys.ts"
@@ -70,7 +71,7 @@ export const decodeConfig = <T extends Table>(table: T, sources: Sources): Effec
     return values
   })
 
-/** `decodeConfig`, with what the rules between keys have changed. */
+/** `decodeConfig`, with what the rules between keys have changed, and the text of each key that is set. */
 export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(table: T, sources: Sources) {
   const problems: Array<string> = []
   const written = new Map<string, Written>()
@@ -78,6 +79,7 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   readEnv(table, sources, written, problems)
   readFlags(table, sources, written, problems)
 
+  const unitWarnings: Array<string> = []
   const defaults = new Map<string, string>()
   const values: Record<string, Record<string, unknown>> = {}
   for (const [section, keys] of Object.entries(table)) {
@@ -89,8 +91,15 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
       const found = written.get(name)
       const given = found?.text ?? spec.defaultText
       const decodedKey = decodeKey(spec, given, found?.isInFile ? found.where : undefined)
-      if (Result.isSuccess(decodedKey)) decoded[key] = decodedKey.success
-      else problems.push(`${name} (${found?.where ?? "default"}): ${decodedKey.failure}`)
+      const subject = `${name} (${found?.where ?? "default"})`
+      const missingUnit = spec.missingUnit?.(given.trim())
+      if (Result.isFailure(decodedKey)) {
+        problems.push(`${subject}: ${decodedKey.failure}${missingUnit === undefined ? "" : `. It ${missingUnit}`}`)
+        continue
+      }
+      decoded[key] = decodedKey.success
+      // Only a warning, because a file that an earlier release accepted may have such a size.
+      if (missingUnit !== undefined) unitWarnings.push(`${subject} ${missingUnit}`)
     }
   }
   const unused = unusedValues(written, defaults, sources.env?.["REEFKV_BACKUP_KEY"] !== undefined)
@@ -100,9 +109,9 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
     Object.fromEntries(Object.entries(values[section]!).filter(([key]) => written.has(keyName(section, key))))
   const all = Object.fromEntries(Object.keys(table).map((section) => [section, givenIn(section)]))
   const adjustments = Object.entries(table).flatMap(([section, keys]) => adjust(section, keys, values[section]!, all))
-  adjustments.push(...unused.warnings.map((text) => ({ isWarning: true, text })))
+  adjustments.push(...[...unitWarnings, ...unused.warnings].map((text) => ({ isWarning: true, text })))
   // Each value was decoded by its own key, so the record has the table's shape.
-  return { values: values as Values<T>, adjustments }
+  return { values: values as Values<T>, adjustments, written: written as ReadonlyMap<string, Written> }
 })
 
 const decodeKey = (key: Key<unknown>, text: string, file: string | undefined): Result.Result<unknown, string> => {
@@ -239,17 +248,20 @@ const editDistance = (a: string, b: string): number => {
   return row[b.length]!
 }
 
-/** A TOML file with all keys of the table, their descriptions and their default values. */
-export const exampleToml = (table: Table): string => {
+const exampleColumns = 80
+
+/** A TOML file with all keys of the table, their descriptions and their default values. `commentedOut` has names of keys. */
+export const exampleToml = (table: Table, commentedOut: ReadonlyArray<string> = []): string => {
   const lines: Array<string> = []
   for (const [section, keys] of Object.entries(table)) {
     lines.push(`[${kebab(section)}]`)
     for (const [key, spec] of Object.entries(keys)) {
-      lines.push(`# ${spec.doc} Expects ${spec.expects}. Environment: ${envName(section, key)}.`)
+      const comment = `${spec.doc} Expects ${spec.expects}. Environment: ${envName(section, key)}.`
+      lines.push(...wrapWords(comment, exampleColumns - "# ".length).map((line) => `# ${line}`))
       const bare = /^(true|false|-?\d+)$/.test(spec.defaultText) && !spec.expects.startsWith("text")
-      lines.push(`${keyPart(key)} = ${bare ? spec.defaultText : JSON.stringify(spec.defaultText)}`)
+      const setting = `${keyPart(key)} = ${bare ? spec.defaultText : JSON.stringify(spec.defaultText)}`
+      lines.push(commentedOut.includes(keyName(section, key)) ? `# ${setting}` : setting, "")
     }
-    lines.push("")
   }
   return lines.join("\n")
 }

@@ -2,7 +2,7 @@
  * One configuration key: type, default and description. The keys of the TOML file, the environment and the flags, and the
  * example file are all derived from tables of these.
  */
-import { parseDuration, unitMs } from "@reefkv/wire/internal"
+import { counted, parseDuration, unitMs } from "@reefkv/wire/internal"
 import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 
@@ -22,6 +22,8 @@ export interface Key<A> {
   readonly isPairs?: true
   /** On the command line, the flag without a value means true. */
   readonly isSwitch?: true
+  /** For a size in bytes: says what a text means that has probably lost its unit. Undefined for any other text. */
+  readonly missingUnit?: (written: string) => string | undefined
   /** For a key with rules: its value, from the keys that are set in its section, and in `all` sections. */
   readonly resolve?: (given: Given, all: Readonly<Record<string, Given>>) => A
 }
@@ -98,9 +100,26 @@ export const MIB = 1024 ** 2
 const size = (expects: string, plainUnit: "B" | "MiB", defaultBytes: number, doc: string): Key<number> =>
   readBy(expects, formatSize(defaultBytes), doc, Schema.Number, (written) => parseSize(written, plainUnit))
 
+/** A larger number is hardly meant as MiB. */
+const forgottenUnitMax = 9_999
+/** A size that is this many times below the usual one is implausible. */
+const implausibleFactor = 256
+
+export const missingUnitFor =
+  (usualBytes: number) =>
+  (written: string): string | undefined => {
+    const bytes = /^\d+$/.test(written) ? Number(written) : 0
+    if (bytes === 0 || bytes > forgottenUnitMax || bytes * implausibleFactor >= usualBytes) return undefined
+    const unit = usualBytes < MIB ? "KiB" : "MiB"
+    return `has no unit, so it means ${counted(bytes, "byte")}. For ${unit}, write "${bytes}${unit}"`
+  }
+
 /** Bytes; the text is a number with a unit (`96MiB`, `1.5GiB`, `512kB`) or without. */
-export const sizeBytes = (defaultBytes: number, doc: string): Key<number> =>
-  size('a size such as "96MiB", "512KiB" or a number of bytes', "B", defaultBytes, doc)
+export const sizeBytes = (defaultBytes: number, doc: string): Key<number> => ({
+  ...size('a size such as "96MiB", "512KiB" or a number of bytes', "B", defaultBytes, doc),
+  // A default of 0 stands for a computed size of many MiB.
+  missingUnit: missingUnitFor(defaultBytes || Number.POSITIVE_INFINITY)
+})
 
 /** As `sizeBytes`, but a number without a unit means MiB, as in PD's file. */
 export const sizeMib = (defaultBytes: number, doc: string): Key<number> =>

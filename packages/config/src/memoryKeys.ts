@@ -10,15 +10,17 @@ import {
 } from "@reefkv/wire/internal/memory"
 import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Schema } from "effect"
-import { type Given, type Key, readBy } from "./key.ts"
+import { type Given, type Key, missingUnitFor, readBy } from "./key.ts"
 
 /** Bytes, or 0 for `auto`. */
-export const memoryKey = (doc: string): Key<number> =>
-  readBy(`auto, or a size such as "256MiB" of ${tooLittleText}`, "auto", doc, Schema.Number, (written) => {
+export const memoryKey = (doc: string): Key<number> => ({
+  ...readBy(`auto, or a size such as "256MiB" of ${tooLittleText}`, "auto", doc, Schema.Number, (written) => {
     if (written.toLowerCase() === "auto") return 0
     const bytes = parseSize(written, "B")
     return bytes !== undefined && bytes >= memoryBytesMin ? bytes : undefined
-  })
+  }),
+  missingUnit: missingUnitFor(memoryBytesMin)
+})
 
 /** The plan of each of the processes that share `storage.memory`. */
 export const planOfMemory = (memoryBytes: number, processes = 1): MemoryPlan =>

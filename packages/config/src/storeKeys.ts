@@ -28,6 +28,15 @@ const cacheBytes: Key<number> = {
 const completeRaftstore = (given: Partial<StoreConfig>, all: Readonly<Record<string, Given>>): StoreConfig =>
   withinMemory(completeStoreConfig(given), given, planOfKeys(all))
 
+/** The keys that several stores on one machine cannot share, or that the command which starts them must choose. */
+export const singleStoreKeys = [
+  "server.addr",
+  "server.advertise-addr",
+  "server.status-addr",
+  "pd.endpoints",
+  "storage.data-dir"
+] as const
+
 export const storeKeys = {
   server: {
     addr: text("127.0.0.1:20160", "The address to listen on for clients and other stores (gRPC)."),

@@ -1,2 +1,3 @@
 export { planOfMemory } from "../memoryKeys.ts"
 export * from "../runtimeSettings.ts"
+export { singleStoreKeys } from "../storeKeys.ts"
