@@ -1,6 +1,8 @@
-/** `bun run bench [NAME] [--json FILE] …` runs the given benchmark, or all without a name. `usage` lists them. */
+/** `bun run bench [NAME] [--json FILE] …` runs the given benchmark, or all without a name. `usageOf` lists them. */
+
 import { type ParseArgsConfig, parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
+import { helpColumns, wrapHelpLine } from "@reefkv/process/internal"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { appDefaults, benchApp } from "./app/app.ts"
 import { pairedDefaults, slicesMin } from "./app/paired/pairedPlans.ts"
@@ -46,7 +48,7 @@ import { benchSpread, spreadDefaults, spreadParts } from "./spread/spread.ts"
 import { benchStores, storesDefaults } from "./stores/stores.ts"
 import { type BenchName, benchNames, tinyOptions } from "./tiny.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
-import { usage } from "./usage.ts"
+import { usageOf } from "./usage.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 import { benchYcsb, driverNames, ycsbDefaults } from "./ycsb/ycsb.ts"
 
@@ -550,8 +552,10 @@ const benches = {
   }
 } satisfies Record<BenchName, (json: string | undefined) => Run | Promise<Run>>
 
-if (values.help) console.log(usage)
-else {
+if (values.help) {
+  const usage = usageOf(positionals.filter((name) => Object.hasOwn(benches, name)))
+  for (const line of usage.split("\n")) console.log(wrapHelpLine(line, helpColumns()))
+} else {
   try {
     const chosen = positionals.length === 0 ? benchNames : positionals.map((name) => oneOf("bench", name, benchNames))
     if (values.faults !== undefined && chosen.join() !== "failover") throw new Error("--faults is for failover alone")

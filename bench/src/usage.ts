@@ -43,7 +43,7 @@ const appRowLines = Array.from({ length: Math.ceil(appRows.length / 8) }, (_, li
   appRows.slice(line * 8, line * 8 + 8).join(", ")
 ).join(`,\n${" ".repeat(25)}`)
 
-export const usage = `bun run bench [${benchNames.join("|")}] [options]
+const fullUsage = `bun run bench [${benchNames.join("|")}] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --tiny                 runs a benchmark within seconds, to see that it works; its figures then mean nothing
@@ -218,6 +218,7 @@ failover --rate N        latencies of N gets and N inserts a second on a fixed s
   --only LIST            of ${setupNames.join(", ")}: one node, three, or three whose regions keep splitting (default all)
   --seconds N            (default ${steadyDefaults.seconds})
   --against DIR          also measures the nodes of that checkout
+
 aging
   --engine LIST          of ${agingEngines.join(", ")} (default both)
   --systems LIST         of ${agingSystems.join(", ")} (default all)
@@ -238,3 +239,20 @@ backup
   --megabytes N          size of the data (default ${backupDefaults.megabytes})
   --concurrency N, --rounds N
 `
+
+/** A section begins with the benchmarks that it is for, as in `mixed, ycsb` or `failover --rate N`. */
+const isSectionOf = (section: string, names: ReadonlyArray<string>): boolean =>
+  (section.split(/\n| {2}/)[0] ?? "").split(", ").some((title) => names.includes(title.split(" ")[0] ?? ""))
+
+/** The help for the given benchmarks, or for all without a name. */
+export const usageOf = (names: ReadonlyArray<string>): string => {
+  if (names.length === 0) return fullUsage
+  const [, general = "", , ...sections] = fullUsage.trimEnd().split("\n\n")
+  const own = sections.filter((section) => isSectionOf(section, names))
+  // The entry of --against lists its benchmarks, and a section can have an entry of its own.
+  const applies = (option: string): boolean =>
+    !option.startsWith("  --against") ||
+    (names.some((name) => new RegExp(`\\b${name}\\b`).test(option)) && !own.join().includes(`\n${option.slice(0, 16)}`))
+  const options = general.split(/\n(?= {2}--)/).filter(applies)
+  return [`bun run bench ${names.join(" ")} [options]`, options.join("\n"), ...own].join("\n\n")
+}

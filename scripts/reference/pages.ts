@@ -77,6 +77,8 @@ export const configurationPage = (): string =>
     `A process reads its settings from the TOML file of \`--config FILE\`, from the environment and from its flags. A flag overrides a variable, and a variable overrides the file. The key \`data-dir\` in the section \`[storage]\` is the variable ${code(envName("storage", "dataDir"))} and the flag ${code(`--${keyName("storage", "dataDir")}`)}.`,
     "A process does not start if a key is unknown or a value is invalid. A key that you leave out has its default. If that default contradicts a key that you have set, the process adjusts it and logs the new value. A path can begin with `~/`.",
     "`reefkv ctl config` shows and changes the keys of `[schedule]` while the cluster runs. It uses the same names and values, as in `reefkv ctl config max-store-down 10m`.",
+    "`bun start` and `reefkv start` take a store's file with `--config FILE`, and give its settings to each of their stores. Their own flags override the file. They refuse addresses, `storage.data-dir`, certificates and a JSON log by name, and `storage.memory` if the stores share a process.",
+    "A size without a unit is a number of bytes, unless its key says otherwise. If such a size is implausibly small, as in `region-max-size = 96`, the process logs a warning.",
     "There are example files with all keys for a [store](../../reefkv.example.toml) and a [scheduler](../../reefkv-scheduler.example.toml).",
     ...configurations.flatMap(([process, sections]) => [
       `## The ${process}`,
@@ -108,9 +110,9 @@ export const configurationPage = (): string =>
       .join("\n")
   ])
 
-/** Leaves out the keys of the configuration, which a command with `--config` takes as flags. */
+/** Leaves out the keys of the configuration, if the command takes them all as flags. Each table has `log.format`. */
 export const ownFlagsOf = (flags: ReadonlyArray<Parameter>): ReadonlyArray<Parameter> =>
-  flags.some(({ name }) => name === "config") ? flags.filter(({ name }) => !name.includes(".")) : flags
+  flags.some(({ name }) => name === "log.format") ? flags.filter(({ name }) => !name.includes(".")) : flags
 
 const flagRow = ({
   aliases,

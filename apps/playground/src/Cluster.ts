@@ -8,7 +8,6 @@ import type { SchedulerEvent } from "@reefkv/scheduler"
 import { securitySettings } from "./tls.ts"
 
 export const apiVersions = ["auto", "dual", "v1ttl", "v1", "v2"] as const
-export type ApiVersion = (typeof apiVersions)[number]
 
 export interface ClusterOptions {
   readonly stores: number
@@ -18,10 +17,8 @@ export interface ClusterOptions {
   readonly engine: string
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string
-  /** The target size of a region after a split. */
-  readonly regionBytes: number
-  /** As in a store's configuration. */
-  readonly apiVersion: ApiVersion
+  /** The keys of a store that the user has set, by a flag or in the file. */
+  readonly settings: Flags
   /** The scheduler's port; 0 lets the system choose. Stores always use free ports. */
   readonly port: number
   /** A folder with certificates; undefined: no TLS. */
@@ -35,26 +32,29 @@ export interface ClusterOptions {
 
 type Flags = Readonly<Record<string, string>>
 
-/** A dead store should be seen within seconds, not after 20. */
-export const playgroundSchedulerSettings = ({ tls }: Pick<ClusterOptions, "tls">): Flags => ({
-  "schedule.store-disconnected": "4s",
+/** A dead store should be seen within seconds, not after 20. A slower heartbeat needs the usual time. */
+export const playgroundSchedulerSettings = ({ settings, tls }: Pick<ClusterOptions, "settings" | "tls">): Flags => ({
+  ...("raftstore.store-heartbeat-interval" in settings ? {} : { "schedule.store-disconnected": "4s" }),
+  "log.level": settings["log.level"] ?? "info",
   ...securitySettings(tls)
 })
 
+export const regionSettings = (regionBytes: number): Flags => ({
+  "raftstore.region-max-size": `${Math.ceil(regionBytes * 1.5)}B`,
+  "raftstore.region-split-size": `${regionBytes}B`
+})
+
+const smallRegions = regionSettings(1024 * 1024)
+
 /**
  * Configuration flags for small regions, so that a few megabytes of data already cause splits. Flags, because the
- * stores may be processes.
+ * stores may be processes. If the user sets one of the two sizes, the other follows that one.
  */
-export const playgroundSettings = ({
-  apiVersion,
-  regionBytes,
-  tls
-}: Pick<ClusterOptions, "apiVersion" | "regionBytes" | "tls">): Flags => ({
-  ...securitySettings(tls),
-  "storage.api-version": apiVersion,
-  "raftstore.region-max-size": String(Math.ceil(regionBytes * 1.5)),
-  "raftstore.region-split-size": String(regionBytes),
+export const playgroundSettings = ({ settings, tls }: Pick<ClusterOptions, "settings" | "tls">): Flags => ({
+  ...(Object.keys(smallRegions).some((name) => name in settings) ? {} : smallRegions),
   "raftstore.split-check-interval": "200ms",
   "raftstore.region-heartbeat-interval": "2s",
-  "raftstore.store-heartbeat-interval": "1s"
+  "raftstore.store-heartbeat-interval": "1s",
+  ...settings,
+  ...securitySettings(tls)
 })

@@ -2,8 +2,10 @@
  * Loads a data set through the network client, and reads all keys back. Both use batches, with a limit on concurrent
  * ones.
  */
+
 import type { KvError, RawClientService } from "@reefkv/client"
 import { equalBytes } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect } from "effect"
 import type { DataSet } from "./dataset.ts"
 import type { Pair } from "./Pairs.ts"
@@ -42,7 +44,7 @@ const overBatches = Effect.fnUntraced(function* (
       yield* work(batch)
       done += batch.length
       const seconds = Math.max(1, (yield* Clock.currentTimeMillis) - startedMs) / 1000
-      terminal.progress(label, done, pairs.length, `${done} keys, ${Math.round(done / seconds)} keys/s`)
+      terminal.progress(label, done, pairs.length, `${counted(done, "key")}, ${Math.round(done / seconds)} keys/s`)
     }),
     { concurrency: batchesOpen, discard: true }
   )

@@ -3,6 +3,7 @@
  * regions split and move, reads every key back, prints a report, and runs until it is stopped. On a terminal it shows the cluster
  * as a live table.
  */
+
 import { dashboardFiles } from "@reefkv/app-dashboard/assets"
 import { layerClient, RawClient, readApiVersion } from "@reefkv/client"
 import { ConfigProblems } from "@reefkv/config"
@@ -17,11 +18,18 @@ import {
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag } from "@reefkv/process/internal"
+import { engineFlag, engineText, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
+import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { apiVersions, type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } from "./Cluster.ts"
+import {
+  apiVersions,
+  type ClusterOptions,
+  playgroundSchedulerSettings,
+  playgroundSettings,
+  regionSettings
+} from "./Cluster.ts"
 import { type DataSet, loadDataSet } from "./dataset.ts"
 import { watchCluster } from "./live/ClusterWatch.ts"
 import { load, readBack } from "./load.ts"
@@ -35,8 +43,13 @@ const storesMax = 16
 const replicasMax = 3
 const regionSizeMin = 1024
 const portMax = 65_535
+/** In the output of a process. */
+const routineLogLine = /Z (DEBUG|INFO) /
+
+const levels = ["debug", "info", "warning", "error"] as const
 
 const flags = {
+  config: sharedConfigFlag,
   stores: Flag.Int("stores").pipe(Flag.withDescription("The number of stores"), Flag.withDefault(3)),
   schedulers: Flag.Literals("schedulers", ["1", "3", "5"]).pipe(
     Flag.withDescription(
@@ -45,7 +58,7 @@ const flags = {
     Flag.withDefault("1"),
     Flag.map(Number)
   ),
-  engine: engineFlag().pipe(Flag.withDefault("sqlite")),
+  engine: engineFlag(". The default is sqlite").pipe(Flag.optional),
   data: Flag.String("data").pipe(
     Flag.withDescription("The data directory. The default is a temporary directory, which is deleted at the end"),
     Flag.map(expandHome),
@@ -62,14 +75,14 @@ const flags = {
     Flag.withDefault(2379)
   ),
   regionSize: Flag.Int("region-size").pipe(
-    Flag.withDescription("The approximate size of a region in bytes"),
-    Flag.withDefault(1024 * 1024)
+    Flag.withDescription("The approximate size of a region in bytes. The default is 1048576"),
+    Flag.optional
   ),
   apiVersion: Flag.Literals("api-version", apiVersions).pipe(
     Flag.withDescription(
-      "dual serves transactions and raw keys with TTLs. v1, v1ttl and v2 are TiKV's API versions. auto uses the version of existing data, or dual for new data"
+      "dual serves transactions and raw keys with TTLs. v1, v1ttl and v2 are TiKV's API versions. auto uses the version of existing data, or dual for new data. The default is auto"
     ),
-    Flag.withDefault("auto")
+    Flag.optional
   ),
   tls: Flag.String("tls").pipe(
     Flag.withDescription("Use TLS with the certificates in this folder. They are created if they do not exist"),
@@ -83,6 +96,12 @@ const flags = {
   events: Flag.Boolean("events").pipe(
     Flag.withDescription("Print events as lines, instead of the live table"),
     Flag.withDefault(false)
+  ),
+  logLevel: Flag.Literals("log.level", levels).pipe(
+    Flag.withDescription(
+      "The lowest level of the events that are printed as lines. debug shows each step of a split, and implies --events. The default is info"
+    ),
+    Flag.optional
   ),
   quiet: Flag.Boolean("quiet").pipe(
     Flag.withDescription("Print neither events nor the live table"),
@@ -100,32 +119,53 @@ const playground = Command.make("playground", flags, (input) =>
       const problems = problemsOf(input)
       if (problems.length > 0) return yield* new ConfigProblems({ problems })
       // Read the user's files before anything starts, so that an error in them shows first.
-      yield* loadEngine(input.engine)
+      const { settings, values } = yield* readSharedConfig({
+        path: input.config,
+        flags: {
+          "storage.engine": Option.getOrUndefined(input.engine),
+          "storage.api-version": Option.getOrUndefined(input.apiVersion),
+          "log.level": Option.getOrUndefined(input.logLevel),
+          ...Option.getOrUndefined(Option.map(input.regionSize, regionSettings))
+        },
+        aboutTls: "--tls gives certificates to the whole cluster",
+        isOneProcess: !input.processes
+      })
+      const { engine } = values.storage
+      yield* loadEngine(engine)
       const named = Option.getOrUndefined(input.load)
       const ownData = named === undefined || ["cities", "none"].includes(named) ? undefined : yield* loadDataSet(named)
-      const terminal = yield* openTerminal(input)
+      const terminal = yield* openTerminal({ ...input, events: input.events || values.log.level === "debug" })
       const directory = yield* dataDirectory(input.data)
+      if (!input.quiet)
+        terminal.line(`starting ${counted(input.stores, "store")} with ${yield* engineText(engine, directory)}`)
+      // A stopping store transfers each of its leaders, which is of no interest when all stores stop.
+      let isStopping = false
       const line = (text: string) => {
         if (!input.quiet && !terminal.isLive) terminal.line(text)
       }
-      const event = (one: EventLine) => {
-        if (one.level !== "debug") line(one.text)
+      const event = ({ level, text }: EventLine) => {
+        if (levels.indexOf(level) >= levels.indexOf(isStopping ? "error" : values.log.level)) line(text)
       }
+      const onStop = Effect.sync(() => {
+        isStopping = true
+        line("stopping the cluster")
+      })
       const isFirstReport = makeFirstReport()
       const options: ClusterOptions = {
         stores: input.stores,
         schedulers: input.schedulers,
-        engine: input.engine,
+        engine,
         directory,
-        regionBytes: input.regionSize,
-        apiVersion: input.apiVersion,
+        settings,
         port: input.port,
         tls: Option.getOrUndefined(input.tls),
         onStoreEvent: (one) => {
           if (isFirstReport(changeOf(one))) event(storeEventLine(one))
         },
         onSchedulerEvent: (one) => event(schedulerEventLine(one)),
-        onLine: line,
+        onLine: (text) => {
+          if (!isStopping || !routineLogLine.test(text)) line(text)
+        },
         onStopped: (message) => terminal.line(`error: ${message}`)
       }
       const cluster = yield* input.processes
@@ -165,9 +205,13 @@ const playground = Command.make("playground", flags, (input) =>
         // A cluster for other data stays without accounts: a restore needs an empty one.
         if (version === "V2" || (version === "DUAL" && dataSet === "cities"))
           yield* Effect.ignore(runTransfers(url, version))
-      }).pipe(Effect.provide(layerClient({ endpoints: cluster.endpoints })))
-      if (input.exit) return
-      yield* Effect.never
+      }).pipe(
+        Effect.provide(layerClient({ endpoints: cluster.endpoints })),
+        Effect.andThen(input.exit ? Effect.void : Effect.never),
+        Effect.onInterrupt(() => onStop)
+      )
+      // With --exit, the report is the end of the output.
+      isStopping = true
     }).pipe(withClientOf(input.tls))
   )
 ).pipe(Command.withDescription("Run a whole ReefKV cluster on this machine"))
@@ -189,11 +233,16 @@ const openTerminal = (input: { readonly events: boolean; readonly quiet: boolean
 const problemsOf = (input: {
   readonly stores: number
   readonly schedulers: number
-  readonly regionSize: number
+  readonly regionSize: Option.Option<number>
   readonly port: number
 }) => [
   ...outside("--stores", input.stores, 1, storesMax),
-  ...outside("--region-size", input.regionSize, regionSizeMin, Number.MAX_SAFE_INTEGER),
+  ...outside(
+    "--region-size",
+    Option.getOrElse(input.regionSize, () => regionSizeMin),
+    regionSizeMin,
+    Number.MAX_SAFE_INTEGER
+  ),
   ...outside("--port", input.port, 0, portMax + 1 - input.schedulers)
 ]
 const outside = (flag: string, value: number, from: number, to: number): ReadonlyArray<string> =>
@@ -235,7 +284,7 @@ const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: numb
   const client = yield* RawClient
   // A replica that misses the first splits needs a snapshot of every region.
   yield* awaitReplicas(client, replicas)
-  terminal.line(`loading ${data.pairs.length} keys of ${data.name}`)
+  terminal.line(`loading ${counted(data.pairs.length, "key")} of ${data.name}`)
   for (const note of data.notes ?? []) terminal.line(`note: ${note}`)
   const loaded = yield* load(client, data, terminal)
   const placement = yield* settle(client, replicas)
@@ -244,7 +293,9 @@ const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: numb
   const report = terminal.isLive ? [] : ["", ...placementLines(placement)]
   for (const line of [...report, ...loadLines(loaded, back)]) terminal.line(line)
   if (back.missing + back.different > 0) {
-    return yield* new StartError({ message: `${back.missing} keys are missing and ${back.different} differ` })
+    return yield* new StartError({
+      message: `${counted(back.missing, "key is", "keys are")} missing and ${counted(back.different, "differs", "differ")}`
+    })
   }
 })
 

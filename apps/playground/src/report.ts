@@ -1,7 +1,9 @@
 /** The report at the end: where the replicas are, how fast the data was loaded, and whether every key was read back. */
+
 import type { RawClientService, RegionDescription } from "@reefkv/client"
 import { votersAmong } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect } from "effect"
 import type { LoadResult, ReadBackResult } from "./load.ts"
 
@@ -77,9 +79,9 @@ const mebibytes = (bytes: number): string => `${(bytes / 1024 / 1024).toFixed(1)
 const rate = ({ keys, elapsedMs }: LoadResult): string => `${Math.round((keys * 1000) / Math.max(1, elapsedMs))} keys/s`
 
 export const placementLines = ({ regions, stores, settled }: Placement): Array<string> => [
-  `${regions.length} regions on ${stores.length} stores${settled ? "" : " (replicas are still being moved)"}`,
+  `${counted(regions.length, "region")} on ${counted(stores.length, "store")}${settled ? "" : " (replicas are still being moved)"}`,
   ...table(
-    ["store", "address", "status", "leaders", "peers"],
+    ["store", "address", "status address", "leaders", "peers"],
     [...stores]
       .sort((a, b) => a.id - b.id)
       .map((store) => [
@@ -93,8 +95,8 @@ export const placementLines = ({ regions, stores, settled }: Placement): Array<s
 ]
 
 export const loadLines = (load: LoadResult, back: ReadBackResult): Array<string> => [
-  `loaded    ${load.keys} keys, ${mebibytes(load.bytes)}, in ${(load.elapsedMs / 1000).toFixed(1)} s (${rate(load)})`,
-  `read back ${back.keys} keys in ${(back.elapsedMs / 1000).toFixed(1)} s (${rate(back)}): ${
+  `loaded    ${counted(load.keys, "key")}, ${mebibytes(load.bytes)}, in ${(load.elapsedMs / 1000).toFixed(1)} s (${rate(load)})`,
+  `read back ${counted(back.keys, "key")} in ${(back.elapsedMs / 1000).toFixed(1)} s (${rate(back)}): ${
     back.missing + back.different === 0
       ? "every value is as it was written"
       : `${back.missing} MISSING, ${back.different} DIFFERENT`

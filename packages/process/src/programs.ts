@@ -10,10 +10,13 @@ import { Console, Effect, Layer, type Scope } from "effect"
 import { Command } from "effect/cli"
 import { attendBackup } from "./backup/attendBackup.ts"
 import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfServing } from "./node/furtherStores.ts"
+import type { NodeValues } from "./node/nodeParts.ts"
 import { startNodeWith } from "./node/startNode.ts"
+import { CommonFlags } from "./runtime/helpText.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
 import { layerProcessLog } from "./runtime/processLog.ts"
 import { tellReach } from "./security/security.ts"
+import { engineText } from "./servers/engines.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./servers/schedulerProcess.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProcess.ts"
 import { explainingVanished, type Watch } from "./servers/vanishedDirectory.ts"
@@ -22,6 +25,20 @@ import { configCommand } from "./settings/command.ts"
 type Env = Readonly<Record<string, string | undefined>>
 
 const memoryAlias = { "storage.memory": "memory" }
+
+const layerLogWithEngine = (
+  subject: string,
+  { log, storage }: Pick<NodeValues | StoreValues, "log" | "storage">,
+  directory: string
+) =>
+  Layer.unwrap(
+    Effect.map(engineText(storage.engine, directory), (text) =>
+      layerProcessLog({ ...log, firstLine: `the ${subject} starts with ${text}` })
+    )
+  )
+
+const commonFlags = (...names: ReadonlyArray<string>) =>
+  Command.annotate(CommonFlags, ["config", "engine", ...names, "log.level"])
 
 const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
   Effect.forEach(adjustments, ({ isWarning, text }) => (isWarning ? Effect.logWarning(text) : Effect.logInfo(text)))
@@ -55,11 +72,11 @@ export const storeCommand = (env: Env) =>
             Effect.provide(serveStore(values, Effect.andThen(watch, reach)), storeProcess(values))
           )
         ),
-        Effect.provide(layerProcessLog(values.log))
+        Effect.provide(layerLogWithEngine("store", values, values.storage.dataDir))
       )
     },
     memoryAlias
-  )
+  ).pipe(commonFlags("storage.data-dir", "server.addr", "server.status-addr", "pd.endpoints"))
 
 /** For `reefkv node --stores`, which starts it, and which tells who can connect. */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
@@ -121,7 +138,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
         Effect.provide(layerProcessLog(values.log))
       ),
     memoryAlias
-  )
+  ).pipe(commonFlags("storage.data-dir", "server.addr", "schedule.max-replicas"))
 }
 
 /** If one of its stores or its scheduler fails, the process ends. */
@@ -151,7 +168,7 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
           return yield* failed
         }, Effect.scoped),
         ["scheduler", "store"]
-      ).pipe(Effect.provide(layerProcessLog(values.log))),
+      ).pipe(Effect.provide(layerLogWithEngine("node", values, values.node.dataDir))),
     {
       ...memoryAlias,
       "node.data-dir": "data",
@@ -161,4 +178,4 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
       "node.peers": "peers",
       "node.stores": "stores"
     }
-  )
+  ).pipe(commonFlags("node.data-dir", "node.host", "node.peers"))

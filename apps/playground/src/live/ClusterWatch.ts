@@ -54,12 +54,7 @@ const decodeMessage = Schema.decodeUnknownOption(Schema.fromJsonString(Message))
 
 const eventsMax = 64
 /** Their results are events of their own. */
-const detailTypes: ReadonlySet<string> = new Set([
-  "OperatorEnded",
-  "LeaderTransferStarted",
-  "SplitAsked",
-  "SnapshotSent"
-])
+const detailTypes: ReadonlySet<string> = new Set(["OperatorEnded", "LeaderTransferStarted", "SnapshotSent"])
 
 export class Cluster {
   problems: ReadonlyArray<typeof Problem.Type> = []

@@ -1,10 +1,12 @@
 /** A scheduler and stores in this process, with the layers of the real processes. */
+
 import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { containerPlan } from "@reefkv/wire/internal/memory"
+import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Cause, Context, Effect, Exit, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { keepMemoryTarget } from "../runtime/memoryTarget.ts"
@@ -45,7 +47,8 @@ export interface LocalClusterOptions {
  * first and the scheduler last.
  */
 export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClusterOptions) {
-  yield* keepMemoryTarget(cacheBytes())
+  const eachCacheBytes = parseSize(options.storeFlags["storage.cache-size"] ?? "", "B")
+  yield* keepMemoryTarget(eachCacheBytes === undefined ? cacheBytes() : eachCacheBytes * options.stores)
   const { schedulers = 1 } = options
   const endpoints = schedulers === 1 ? [yield* startScheduler(options)] : yield* startGroup(options, schedulers)
   yield* startStore(options, endpoints.join(), 1)
@@ -127,7 +130,7 @@ const startStore = Effect.fnUntraced(function* (
   const { storePort = 0 } = options
   const values = yield* decodeConfig(storeKeys, {
     flags: {
-      "storage.cache-size": String(Math.floor(cacheBytes() / options.stores)),
+      "storage.cache-size": `${Math.floor(cacheBytes() / options.stores)}B`,
       ...options.storeFlags,
       ...addressFlags(options, storePort === 0 ? 0 : storePort + number - 1),
       "server.status-addr": `${loopback}:0`,

@@ -16,6 +16,8 @@ export interface LogOptions {
   /** The lowest level that is printed. */
   readonly level: EventLevel
   readonly format: "text" | "json"
+  /** An info line that is printed before the first other line. So a refused start still prints only its error. */
+  readonly firstLine?: string
 }
 
 const effectLevels = { debug: "Debug", info: "Info", warning: "Warn", error: "Error" } as const satisfies Record<
@@ -48,9 +50,15 @@ const jsonLine = ({ date, event, level, message }: Line): string =>
     })
   )
 
-export const layerProcessLog = ({ format, level }: LogOptions): Layer.Layer<never> => {
+export const layerProcessLog = ({ firstLine, format, level }: LogOptions): Layer.Layer<never> => {
   const formatted = format === "json" ? jsonLine : textLine
-  return layerLines(level, (line) => void process.stderr.write(`${formatted(line)}\n`))
+  const write = (line: Line) => void process.stderr.write(`${formatted(line)}\n`)
+  let waiting = severities[level] <= severities.info ? firstLine : undefined
+  return layerLines(level, (line) => {
+    if (waiting !== undefined) write({ date: line.date, level: effectLevels.info, message: waiting })
+    waiting = undefined
+    write(line)
+  })
 }
 
 const eventLevels: Readonly<Record<string, EventLevel>> = { Debug: "debug", Info: "info", Warn: "warning" }

@@ -16,6 +16,7 @@ import { terminalText } from "@reefkv/wire"
 import { Cause, Console, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
+import { layerHelp } from "./helpText.ts"
 import { hidingSecretsOf } from "./hideSecrets.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { printToStdout, Shell } from "./Shell.ts"
@@ -82,6 +83,7 @@ export const runProcess = <
     Effect.provideService(Shell, shell),
     // The command line library prints the arguments that it does not understand.
     Effect.provideService(Console.Console, Object.assign(Object.create(console), { error: printError })),
+    Effect.provide(layerHelp),
     Effect.provide(NodeServices.layer),
     Effect.provide(CliConfig.layer({ builtIns: globalFlags })),
     Effect.provide(layerProcessLog({ level: "info", format: "text" }))

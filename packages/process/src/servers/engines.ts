@@ -1,5 +1,7 @@
 /** The choice of an engine in a server and on a command line. */
+import { resolve } from "node:path"
 import { type EngineChoice, loadEngine as loadChoice } from "@reefkv/client/internal/embedded"
+import { expandHome } from "@reefkv/disk/internal"
 import type { EngineFactory } from "@reefkv/engine"
 import { engineKinds } from "@reefkv/engine/internal"
 import { findEngine } from "@reefkv/engine/internal/findEngine"
@@ -12,6 +14,12 @@ export type { EngineKind } from "@reefkv/engine/internal"
 /** Takes the name of a built-in engine, the path or package name of a module, or a factory. */
 export const loadEngine = (choice: EngineChoice): Effect.Effect<EngineFactory, StartError> =>
   Effect.mapError(loadChoice(choice), ({ message }) => new StartError({ message }))
+
+/** For the first line of a log, so that a swapped engine is visible. */
+export const engineText = (name: string, directory: string): Effect.Effect<string, StartError> =>
+  Effect.map(loadEngine(name), ({ durable }) =>
+    durable ? `the engine ${name}, in ${resolve(expandHome(directory))}` : `the engine ${name}, which keeps no files`
+  )
 
 /** `--engine`. Its value is a built-in name or an absolute path, so it can be passed to other processes. */
 export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>

@@ -89,7 +89,7 @@ export const configCommand = <T extends Table, E, R>(
     })
   ).pipe(Command.withDescription(description))
 
-const readToml = Effect.fnUntraced(function* (path: string) {
+export const readToml = Effect.fnUntraced(function* (path: string) {
   const refused = (problem: string) => new ConfigProblems({ problems: [`${path}: ${problem}`] })
   const files = yield* FileSystem.FileSystem
   const bytes = yield* Effect.mapError(files.readFile(expandHome(path)), (error) =>

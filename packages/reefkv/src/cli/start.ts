@@ -20,7 +20,7 @@ import {
   storeDirectory,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag } from "@reefkv/process/internal"
+import { engineFlag, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -29,6 +29,7 @@ import { runWithCluster } from "./runWithCluster.ts"
 
 const storesMax = 16
 const usualPort = 2379
+const levels = ["debug", "info", "warning", "error"] as const
 const settingVariables =
   /^REEFKV_(?!BACKUP_(KEY|OLD_KEYS)$)(BACKUP|LOG|NODE|RAFTSTORE|SCHEDULE|SECURITY|SERVER|STORAGE|TRACING)_/
 
@@ -39,6 +40,7 @@ const flags = {
     ),
     Argument.variadic()
   ),
+  config: sharedConfigFlag,
   stores: Flag.Int("stores").pipe(Flag.withDescription("The number of stores"), Flag.withDefault(3)),
   port: Flag.Int("port").pipe(
     Flag.withDescription(
@@ -68,9 +70,9 @@ const flags = {
   engine: engineFlag(". The default is sqlite with --data, and memory without it").pipe(Flag.optional),
   apiVersion: Flag.Literals("api-version", ["auto", "dual", "v1", "v1ttl", "v2"]).pipe(
     Flag.withDescription(
-      "dual serves transactions and raw keys with TTLs. v1, v1ttl and v2 are TiKV's API versions. auto uses the version of existing data, or dual for new data"
+      "dual serves transactions and raw keys with TTLs. v1, v1ttl and v2 are TiKV's API versions. auto uses the version of existing data, or dual for new data. The default is auto"
     ),
-    Flag.withDefault("auto")
+    Flag.optional
   ),
   gcLifeTime: Flag.String("gc-life-time").pipe(
     Flag.withDescription("How long old versions are kept before GC deletes them, such as 30s. The default is 10m"),
@@ -99,7 +101,7 @@ const flags = {
     Flag.withDefault(false)
   ),
   verbose: Flag.Boolean("verbose").pipe(
-    Flag.withDescription("Print the events of the cluster"),
+    Flag.withDescription("Print the events of the cluster, from the log.level of --config on"),
     Flag.withDefault(false)
   )
 }
@@ -126,7 +128,7 @@ const storesIn = (directory: string): number => {
 export const start = Command.make("start", flags, (input) =>
   Effect.scoped(
     Effect.gen(function* () {
-      const { advertise, apiVersion, command, data, host, storePort, stores, verbose } = input
+      const { advertise, command, data, host, storePort, stores, verbose } = input
       if (command.length > 0) yield* (yield* Shell).mustFinish
       const port = Option.getOrElse(input.port, () => (command.length === 0 ? usualPort : 0))
       if (Option.isSome(advertise) && (port === 0 || storePort === 0)) {
@@ -147,22 +149,32 @@ export const start = Command.make("start", flags, (input) =>
       }
       for (const name of Object.keys(process.env).filter((one) => settingVariables.test(one))) {
         yield* Console.error(
-          `warning: ${terminalLine(name)} is not used: reefkv start reads only its flags, unlike reefkv node`
+          `warning: ${terminalLine(name)} is not used: reefkv start reads only its flags and --config, unlike reefkv node`
         )
       }
       const keyFile = Option.filter(
         input.backupKeyFile,
         (path) => path !== "" || process.env["REEFKV_BACKUP_KEY"] === undefined
       )
-      const engine = Option.getOrUndefined(input.engine) ?? (Option.isSome(data) ? "sqlite" : "memory")
+      const { settings, values } = yield* readSharedConfig({
+        path: input.config,
+        flags: {
+          "storage.engine": Option.getOrUndefined(input.engine),
+          "storage.api-version": Option.getOrUndefined(input.apiVersion)
+        },
+        aboutTls: "`reefkv start` has no TLS, unlike `reefkv node`",
+        isOneProcess: true
+      })
+      const engine = settings["storage.engine"] ?? (Option.isSome(data) ? "sqlite" : "memory")
       const { durable, kind } = yield* loadEngine(engine)
       if (!durable && Option.isSome(data)) {
         return yield* new StartError({
-          message: `--engine ${kind} keeps no files: leave out --data, or choose another engine`
+          message: `${Option.isSome(input.engine) ? "--engine" : "storage.engine"} ${kind} keeps no files: leave out --data, or choose another engine`
         })
       }
       const print = (event: EventLine | undefined) => {
-        if (verbose && event !== undefined && event.level !== "debug") console.log(terminalLine(event.text))
+        if (verbose && event !== undefined && levels.indexOf(event.level) >= levels.indexOf(values.log.level))
+          console.log(terminalLine(event.text))
       }
       const files = dashboardFiles()
       const { schedulerAddress, startRest } = yield* startLocalCluster({
@@ -185,8 +197,8 @@ export const start = Command.make("start", flags, (input) =>
           ...(Option.isSome(input.backupKeep) ? { "backup.keep": input.backupKeep.value } : {})
         },
         storeFlags: {
-          "storage.api-version": apiVersion,
-          "server.labels": `${txnFirstLabel.key}=${txnFirstLabel.value}`
+          ...settings,
+          "server.labels": [...values.server.labels, `${txnFirstLabel.key}=${txnFirstLabel.value}`].join()
         },
         dashboardFiles: files,
         onStoreEvent: (event) => print(storeEventLine(event)),
@@ -199,7 +211,7 @@ export const start = Command.make("start", flags, (input) =>
         )
       }
       if (command.length > 0) return yield* runWithCluster(command, schedulerAddress)
-      const options = apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
+      const options = values.storage.apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
       yield* Console.log(
         `A cluster of ${stores === 1 ? "one store" : `${stores} stores`} is ready: connect("${terminalLine(schedulerAddress)}"${options})`
       )
@@ -207,6 +219,7 @@ export const start = Command.make("start", flags, (input) =>
         yield* Console.log(`The dashboard is at http://${terminalLine(schedulerAddress)}/dashboard/`)
       const place = durable ? Option.getOrElse(data, () => "a directory that is deleted at the end") : "memory"
       yield* Console.log(`The data is in ${terminalLine(place)}.`)
+      if (durable) yield* Console.log(`The engine is ${terminalLine(engine)}.`)
       yield* Effect.never
     })
   )
