@@ -5,7 +5,7 @@ import { join } from "node:path"
 const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
 const block = /^```(\w*)\n(.*?)^```$/gms
 const inBlocks = Array.from(readme.matchAll(block)).flatMap(([, language, text]) =>
-  language === "ts" || language === "text" ? [] : text.replaceAll(/#.*/g, "").split("\n")
+  ["ts", "text", "toml"].includes(language ?? "") ? [] : text.replaceAll(/#.*/g, "").split("\n")
 )
 const inText = Array.from(readme.replace(block, "$2").matchAll(/`([^`]+)`/g), ([, code]) => code).filter((code) =>
   /^([A-Z_]+=\S*\s+)*((bunx?|np[mx]|pnpm|yarn|node|deno|reefkv|git|docker|curl)\s|\.\w*\/)/.test(code)
@@ -14,6 +14,9 @@ const inText = Array.from(readme.replace(block, "$2").matchAll(/`([^`]+)`/g), ([
 export const readmeCommands: ReadonlySet<string> = new Set(
   [...inBlocks, ...inText].map((command) => command.trim().replaceAll(/\s+/g, " ")).filter((command) => command !== "")
 )
+
+/** The configuration file that the README shows. */
+export const readmeToml = /^```toml\n(.*?)^```$/ms.exec(readme)?.[1] ?? ""
 
 /** fromGit.system.test.ts runs these. */
 export const gitInstalls = {

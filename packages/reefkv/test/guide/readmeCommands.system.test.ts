@@ -3,13 +3,14 @@
  * a temporary directory, because a developer's own cluster may run on this machine.
  */
 import { afterEach, expect, test } from "bun:test"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
 import { packageManager } from "../../../../package.json"
-import { gitInstalls, readmeCommands, runExample, wordsOf } from "../readmeCommands.ts"
+import { gitInstalls, readmeCommands, readmeToml, runExample, wordsOf } from "../readmeCommands.ts"
 
-type Start = (flags?: string, env?: Record<string, string>) => RealProcess
+type Start = (flags?: string, env?: Record<string, string>, files?: Record<string, string>) => RealProcess
 
 const timeoutMs = 300_000
 const root = join(import.meta.dir, "../../../..")
@@ -25,8 +26,8 @@ const testCommands = (commands: ReadonlyArray<string>, use: (...starts: Array<St
   for (const command of commands) tested.add(command)
   const starts = commands.map(
     (name): Start =>
-      (flags = "", env = {}) => {
-        const [main, ...args] = wordsOf(`${name} ${flags}`.trim())
+      (flags = "", env = {}, files = {}) => {
+        const [main, ...args] = wordsOf(`${name} ${flags}`.trim()).map((word) => files[word] ?? word)
         const child = spawnProcess({ name, main, args, env, cwd: root })
         started.push(child)
         return child
@@ -75,11 +76,21 @@ testCommands(onPlayground, async (start, status, get, sql) => {
   expect(await playground.stop("SIGINT")).toMatchObject({ code: 0 })
 })
 
-testCommands(["bun start --engine memory"], async (start) => {
-  expect(await stdoutOf(start("--port 0 --load none --exit"))).toContain("first write accepted")
+testCommands(["bun start --config reefkv.toml"], async (start) => {
+  await using workplace = makeWorkplace()
+  const file = join(workplace.directory, "reefkv.toml")
+  writeFileSync(file, readmeToml)
+  const output = await stdoutOf(start("--port 0 --load none --exit", {}, { "reefkv.toml": file }))
+  expect(output).toContain("starting 3 stores with the engine rocksdb, in ")
+  expect(output).toContain("first write accepted")
 })
 
-const byHand = ["bun run scheduler", "bun run store", "bun run ctl split m", "bun run ctl regions"]
+const byHand = [
+  "bun run scheduler --schedule.max-replicas 1",
+  "bun run store",
+  "bun run ctl split m",
+  "bun run ctl regions"
+]
 testCommands(byHand, async (startScheduler, startStore, split, regions) => {
   await using workplace = makeWorkplace()
   const placeOf = (name: string) => ({
