@@ -1,7 +1,8 @@
 /**
- * The pages of a scan: how many entries to request, and where to continue. The sizes of the values are not known before
- * the first response. So ReefKV's stores are asked to end a page at about 1 MiB, and say in the reply if they did. A short
- * page without that mark ends its region, because TiKV and stores up to 0.7 limit a page only by its entries.
+ * Decides how many entries each page of a scan requests, and where the next page continues. The sizes of the values are
+ * unknown before the first response. So ReefKV's stores are asked to end a page at about 1 MiB, and they mark the reply
+ * if they did. A short page without that mark means that its region is finished, because TiKV and ReefKV up to 0.7
+ * limit a page only by its number of entries.
  */
 import { EMPTY, type KeyCodec, type kvrpcpb, nextKey, WireError } from "@reefkv/wire"
 import { PairPage } from "@reefkv/wire/internal"
@@ -12,18 +13,30 @@ import type { Range } from "../contract/keys.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { isKnownToHave, learnAbility } from "../servers/abilities.ts"
 
-/** A refused page is requested again with this many times fewer entries. After that the size doubles each time. */
+/** After a refused page, the number of entries is divided by `shrink`. Each successful page multiplies it by `grow`. */
 const shrink = 8
 const grow = 2
-/** For stores that cut no page. It is well below what they put into one response. */
+/**
+ * The target size of a page from a store that does not limit pages by bytes. It is well below the stores' limit for one
+ * response.
+ */
 const pageBytes = 8 * 1024 * 1024
-/** A store holds a reply in its memory until the client has read it, so a slow client must not get a large one. */
+/**
+ * The size limit of a page. A store holds a reply in memory until the client has read it, so a slow client must not get
+ * large replies.
+ */
 const pageLimit: kvrpcpb.PageLimit = { bytes: 1024 * 1024 }
 
-/** It is called for each request, because a client learns the kind of its servers while it routes the first one. */
+/**
+ * Returns the page limit for a request. It is evaluated for each request, because a client only learns the kind of its
+ * servers while it routes the first one.
+ */
 export type PageLimitNow = () => kvrpcpb.PageLimit | undefined
 
-/** For scans and batch gets. A store in this process hands over its reply at once, and TiKV gets none of ReefKV's fields. */
+/**
+ * Provides the page limit for scans and batch gets. There is no limit for a store in this process, which hands over its
+ * reply at once, or for TiKV, which does not know the field.
+ */
 export const pageLimitOf =
   (routing: Routing): PageLimitNow =>
   () =>
@@ -41,13 +54,16 @@ export interface SizedPage<Page> {
   readonly nextSize: number
 }
 
-/** TiKV refuses no response for its size, so there a small first page shows how large the values are. */
+/**
+ * The size of the first page on TiKV. TiKV never refuses a response for its size, so a small first page is used to find
+ * out how large the values are.
+ */
 const trialEntries = 32
 
 export const firstSize = (routing: Routing, size: number, keysOnly: boolean): number =>
   keysOnly || isKnownToHave(routing, "pageLimits") ? size : Math.min(size, trialEntries)
 
-/** Reads a page of at most `size` entries. Later ones have at most `sizeMax`. */
+/** Reads a page of at most `size` entries, and chooses the size of the next page, which is at most `sizeMax`. */
 export const readSized = Effect.fnUntraced(function* <
   Page extends { readonly entries: PairPage; readonly isFull?: boolean }
 >(
@@ -59,18 +75,19 @@ export const readSized = Effect.fnUntraced(function* <
     const result = yield* Effect.result(read(asked))
     if (result._tag === "Success") {
       const page = result.success
-      // A store reads ahead up to the number of entries, so a higher one would waste its work.
+      // After a full page, ask for no more entries than fitted. A store reads ahead up to the requested number, so a
+      // higher one wastes its work.
       if (page.isFull === true) return { page, nextSize: Math.min(sizeMax, page.entries.length) }
       const bytes = page.entries.valueBytes
       const fitting = bytes === 0 ? sizeMax : Math.ceil((pageBytes * page.entries.length) / bytes)
       return { page, nextSize: Math.min(sizeMax, asked * grow, fitting) }
     }
-    // The response may have been too large, which only a smaller request can show.
+    // Retry a refusal with a smaller page, because that is the only way to find out whether the response was too large.
     if (result.failure.reason !== "refused" || asked === 1) return yield* result.failure
   }
 })
 
-/** The entries of a reply, with the user's keys. */
+/** Decodes the entries of a reply, and converts their keys to user keys. */
 export const entriesIn = (codec: KeyCodec, reply: Parameters<typeof PairPage.ofReply>[0]): PairPage | KvError => {
   try {
     return PairPage.ofReply(reply, codec.encodeKey(EMPTY))
@@ -80,11 +97,12 @@ export const entriesIn = (codec: KeyCodec, reply: Parameters<typeof PairPage.ofR
   }
 }
 
-/** Longer than a key of ReefKV. */
+/** The length of an upper bound that is longer than any key that ReefKV accepts by default. */
 const highestKeyBytes = 4_097
 
 /**
- * Gives `read` the range for a request. TiKV takes the open end of a reverse scan for the lowest key, and a keyspace has an end.
+ * Calls `read` with the range to request. For a reverse scan on TiKV, an open end is replaced by a very high key,
+ * because TiKV would treat it as the lowest key. API V2 does not need that, because its keyspace provides an end.
  * Source: tikv `service/kv.rs`, `future_scan`; `raw/store.rs`, `reverse_raw_scan`.
  */
 export const withEnd = <A>(

@@ -1,11 +1,13 @@
 /**
- * What the servers can do beyond a default TiKV. The client uses an ability only if all stores are known to have it, so one TiKV
- * store among ours turns ReefKV's extensions off. storeKinds.ts and askServers.ts find that out, once for each client.
+ * Lists what the servers can do beyond a default TiKV. The client uses an ability only if all stores are known to have
+ * it, so a single TiKV store in a ReefKV cluster turns ReefKV's extensions off. storeKinds.ts and askServers.ts detect
+ * the kind of the stores, once for each client.
  *
- * Until then every ability is `unknown`. A caller that has a way that is right on all servers asks `isKnownToHave`, and takes that
- * way otherwise. Any other caller waits with `learnAbility`.
+ * Until then, every ability is `unknown`. A caller that has a fallback that works on all servers uses `isKnownToHave`.
+ * Any other caller waits for the detection with `learnAbility`.
  *
- * What differs between ReefKV's releases is not listed here: each store announces it as a `StoreFeature`, or shows it in its reply.
+ * Differences between ReefKV's releases are not listed here. Each store announces them as a `StoreFeature`, or shows
+ * them in its reply.
  */
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -15,32 +17,41 @@ import { type Cluster, type ServerKind, serversOf } from "../contract/Servers.ts
 const onlyReefKv = ({ name }: ServerKind): boolean => name === "ReefKV"
 
 const abilities = {
-  // ---- requests that end the process of a TiKV store
+  // ---- requests that crash a TiKV store
 
   /** The feed resolves a timestamp on request. TiKV panics at `notify_txn_status`, and resolves only at its own interval. */
   resolveOnRequest: onlyReefKv,
-  /** TiKV without `storage.enable-ttl` panics at RawGetKeyTTL. */
+  /** Raw keys can have TTLs. A TiKV without `storage.enable-ttl` panics at RawGetKeyTTL. */
   rawTtls: (kind: ServerKind) => kind.name === "ReefKV" || kind.isV1Ttl || kind.isV2 === true,
-  /** Raw writes in the column families `lock` and `write`. TiKV takes them for records of transactions, and panics at some. */
+  /**
+   * Raw writes may use the column families `lock` and `write`. TiKV mistakes them for transactional records, and panics
+   * at some.
+   */
   rawFamilyWrites: onlyReefKv,
-  /** With API version V1, TiKV's feed takes a raw write for a transaction's, and panics. With TTLs it serves no watch. */
+  /**
+   * Raw writes are safe while a watch is open. With API version V1, TiKV's feed mistakes a raw write for a
+   * transactional one, and panics. A TiKV with V1 and TTLs is safe, because it serves no watches.
+   */
   rawWritesBesideFeed: (kind: ServerKind) => kind.name === "ReefKV" || kind.isV1Ttl || kind.isV2 === true,
   /** The store refuses a read in the future. TiKV raises its `max_ts` to that timestamp, or panics. */
   futureReadCheck: onlyReefKv,
-  /** The feed takes any range, on a stream for each watch. TiKV needs a header, one shared stream and ordered bounds. */
+  /**
+   * The feed accepts any range, and each watch can have its own stream. TiKV needs a feature header, one shared stream
+   * and ordered bounds.
+   */
   plainFeed: onlyReefKv,
 
   // ---- fields, methods and headers that TiKV and PD lack
 
   /** `page` limits the bytes of a reply. TiKV sends a reply of any size. */
   pageLimits: onlyReefKv,
-  /** `count_limit` counts keys in the store. TiKV must send them. */
+  /** `count_limit` makes the store count keys. TiKV has to send the keys, and the client counts them. */
   countedScans: onlyReefKv,
   /** `shows_readable` asks for all keys that the client may read. TiKV has no rights for keys. */
   readableScans: onlyReefKv,
   /** `reads` lets a prewrite check the reads of a serializable transaction. TiKV would ignore them. */
   readChecks: onlyReefKv,
-  /** `wants_range_deletions` makes the feed report a deleted range. TiKV's feed omits those. */
+  /** `wants_range_deletions` makes the feed report a deleted range. TiKV's feed omits range deletions. */
   rangeDeletionEvents: onlyReefKv,
   /** `wants_positions` and `positions` let a feed learn whether its history was kept. TiKV cannot tell. */
   feedPositions: onlyReefKv,
@@ -48,20 +59,29 @@ const abilities = {
   backupBlocks: onlyReefKv,
   /** A store that stops says which requests of a stream it has run. TiKV only ends the stream. */
   drainNotices: onlyReefKv,
-  /** UpdateBackupState, RaiseTimestamps and the reports of backups. PD has only its etcd for such records. */
+  /**
+   * The scheduler serves UpdateBackupState, RaiseTimestamps and backup reports. With PD, backup records go into its
+   * etcd instead.
+   */
   schedulerExtensions: (kind: ServerKind) => kind.name === "ReefKV" || kind.hasOwnScheduler === true,
 
   // ---- the same request has another effect
 
-  /** TiKV lets a client that does not know async commit roll back such a transaction after it has committed. */
+  /**
+   * Async commit is safe. On TiKV, a client that does not support it can roll back such a transaction after it has
+   * committed.
+   */
   asyncCommit: onlyReefKv,
-  /** TiKV's clients never commit a large request in one phase, so that is not proven there. */
+  /** Large requests can commit in one phase. TiKV's own clients never do that, so it is untested there. */
   largeOnePhase: onlyReefKv,
-  /** TiKV keeps pessimistic locks in the leader's memory, and can lose them. */
+  /** Pessimistic locks are durable. TiKV keeps them in the leader's memory, and can lose them. */
   durableLocks: onlyReefKv,
-  /** Reads and locks hold the safe point, and a read below it is refused. TiKV answers with the versions that are left. */
+  /**
+   * Reads and locks hold back the GC safe point, and a read below it is refused. TiKV answers such a read with whatever
+   * versions remain.
+   */
   protectedHistory: onlyReefKv,
-  /** The cluster advances its safe point. On TiKV a client must do that, and must give way to TiDB. */
+  /** The cluster advances its GC safe point by itself. On TiKV a client must do that, unless a TiDB does. */
   automaticGc: onlyReefKv,
   /** A leader serves every stale read. A leader of TiKV without a lease refuses it. */
   staleReadsAtLeader: onlyReefKv,
@@ -69,7 +89,10 @@ const abilities = {
   noTtlAfterDelete: onlyReefKv,
   /** A reverse scan needs no upper bound. TiKV finds nothing without one. */
   openReverseScans: onlyReefKv,
-  /** With API version V1, TiKV's feed takes a key that begins with "r" for a raw key, and ends. */
+  /**
+   * The feed handles all keys. With API version V1, TiKV's feed mistakes a key that begins with "r" for a raw key, and
+   * ends.
+   */
   feedOfAllKeys: onlyReefKv
 } satisfies Record<string, (kind: ServerKind) => boolean>
 
@@ -84,12 +107,12 @@ export const stateOfAbility = (cluster: Cluster, ability: Ability): "present" | 
 export const isKnownToHave = (cluster: Cluster, ability: Ability): boolean =>
   stateOfAbility(cluster, ability) === "present"
 
-/** For a request that concerns only one store. In a mixed cluster, our stores still serve it. */
+/** Returns true if one particular store has the ability. In a mixed cluster, ReefKV's stores still have it. */
 export const storeHas = (cluster: Cluster, storeId: StoreId, ability: Ability): boolean => {
   const kind = serversOf(cluster).known()
   return isKnownToHave(cluster, ability) || (kind?.name === "TiKV" && kind.ownStoreIds?.includes(storeId) === true)
 }
 
-/** Asks the servers if the ability is unknown. */
+/** Returns whether the servers have the ability. It first detects their kind if that is still unknown. */
 export const learnAbility = (cluster: Cluster, ability: Ability, deadlineMs: number): Effect.Effect<boolean, KvError> =>
   Effect.map(serversOf(cluster).learn(deadlineMs), abilities[ability])

@@ -1,4 +1,7 @@
-/** Finds out the API version and the kind of the stores. The scheduler knows it only if they and it are new enough, so the stores are asked. */
+/**
+ * Detects the API version and the kind of the stores. The stores themselves are asked, because the scheduler knows
+ * these facts only if both it and the stores run recent releases.
+ */
 import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import {
@@ -25,10 +28,10 @@ import { areOwnStores, hasStoreOf, ownStoreIdsIn, servesKeys, straysIn } from ".
 const answerMsMax = 3_000
 /** The next store is asked if those before it have not answered for this long. */
 const nextStoreMs = 50
-/** After so many stores all others are asked at once. */
+/** Only this many stores are asked one after another. All remaining stores are then asked at once. */
 const staggeredStoresMax = 8
 
-/** The part of the scheduler's client that the questions need. */
+/** The part of the scheduler's client that the detection needs. */
 export interface AskedScheduler {
   readonly clusterId: ClusterId
   readonly allStores: (deadlineMs: number) => Effect.Effect<ReadonlyArray<metapb.Store>, KvError>
@@ -39,33 +42,43 @@ export interface AskedScheduler {
   ) => Effect.Effect<Response, KvError>
 }
 
-/** By address, the stores that have answered a question, with the error if the last answer was one. */
+/** The stores that have responded, indexed by address. The value is the error if the last response was one. */
 export type Answers = Map<string, GrpcError | undefined>
 
 export interface VersionQuestion {
   readonly pd: AskedScheduler
-  /** Kept between attempts, so that a store that has answered is not reported as unreachable during the next one. */
+  /**
+   * The responses so far. They are kept between attempts, so that a store that has responded is not reported as
+   * unreachable during the next attempt.
+   */
   readonly answers?: Answers
   readonly keepsProcess: boolean
   readonly deadlineMs: number
-  /** The caller was told V1, and needs to know only whether the cluster is dual. No store is asked. */
+  /**
+   * True if the client is configured for V1, and only needs to know whether the cluster is dual. No store is asked
+   * then.
+   */
   readonly isV1?: boolean
-  /** Gets what the question waits for, whenever that changes. */
+  /** Called with a description of what the detection is waiting for, whenever that changes. */
   readonly onWait: (what: string) => void
-  /** Gets the kind of the stores, if an answer tells it. Without `isV1` one always does. */
+  /**
+   * Called when the detection reveals whether the stores are ReefKV's or TiKV's. Without `isV1`, a successful detection
+   * always does.
+   */
   readonly onKind?: (kind: ServerKind) => void
-  /** The caller ignores the result. */
+  /** True if the caller needs only `onKind`, and ignores the API version. */
   readonly needsOnlyKind?: boolean
 }
 
 type TikvKind = Extract<ServerKind, { name: "TiKV" }>
 
-/** For TiKV's stores if one of ours beside them has answered first. */
+/** The settings that are assumed for the TiKV stores of a mixed cluster, if a ReefKV store answers first. */
 const defaultTikv: TikvKind = { name: "TiKV", isV1Ttl: false }
 
 /**
- * TiKV refuses a read of another API version, and names its own before it looks for the region. With V1 and TTLs it refuses every
- * transactional read. Source: tikv `storage/mod.rs`, `check_api_version`.
+ * Detects a TiKV store's API version from its errors. TiKV refuses a read with the wrong API version before it looks
+ * for the region, and names its own version in the error. With V1 and TTLs it refuses every transactional read. Source:
+ * tikv `storage/mod.rs`, `check_api_version`.
  */
 const tikvKind = Effect.fnUntraced(function* (
   channel: GrpcChannel,
@@ -86,11 +99,17 @@ const tikvKind = Effect.fnUntraced(function* (
   return { name: "TiKV", isV1Ttl: version === "V1ttl", ...(version && { isV2: version === "V2" }) }
 })
 
-/** TiKV cannot decode the unknown enum value in `versionQuestion`. A broken connection can have the status INTERNAL too. */
+/**
+ * Returns true if the store could not decode `versionQuestion`, whose enum value TiKV does not know. The text is
+ * checked too, because a broken connection can also have the status INTERNAL.
+ */
 const isNotUnderstood = ({ code, message }: GrpcError): boolean =>
   code === GrpcCode.unimplemented || (code === GrpcCode.internal && /deserialize|InvalidEnumValue/.test(message))
 
-/** The registration of one of our stores does not show that, because PD keeps fields that it does not know. */
+/**
+ * Asks the scheduler whether it is ReefKV's. The registration of a ReefKV store does not prove that, because PD
+ * preserves fields that it does not know.
+ */
 const isOwnScheduler = (pd: AskedScheduler, deadlineMs: number): Effect.Effect<boolean, KvError> =>
   Effect.map(
     pd.call(services.PD.methods.IsBootstrapped, pdpb.IsBootstrappedRequest.create(), deadlineMs),
@@ -100,7 +119,10 @@ const isOwnScheduler = (pd: AskedScheduler, deadlineMs: number): Effect.Effect<b
 const isAnswer = ({ code }: GrpcError): boolean =>
   code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded && code !== GrpcCode.cancelled
 
-/** Undefined: the stores answer but name no version, as those of TiKV. Fails as `unavailable` if no store answers. */
+/**
+ * Returns the API version, or undefined if the stores respond without naming one, as TiKV does. Fails with
+ * `unavailable` if no store responds.
+ */
 export const askApiVersion = Effect.fnUntraced(function* ({
   answers = new Map(),
   deadlineMs,
@@ -132,7 +154,8 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   const strays = straysIn(stores)
   let denial: GrpcError | undefined
   const ask = Effect.fnUntraced(function* (store: metapb.Store, position: number) {
-    // Its API version may differ from that of the data.
+    // Ask a stray store last. It is of a different kind than the oldest store, so its API version may differ from that
+    // of the data.
     if (strays.includes(store)) yield* Effect.sleep(answerMsMax)
     else if (position > 0) yield* Effect.sleep(Math.min(position, staggeredStoresMax) * nextStoreMs)
     note(store)
@@ -145,7 +168,7 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     let answer = yield* question
     while (Result.isFailure(answer)) {
       const renew = tokenRetries.after(answer.failure, token?.renew)
-      // Without a new token, the store's refusal is the error.
+      // If there is no new token, report the store's refusal.
       if (renew === undefined || Result.isFailure(yield* Effect.result(renew))) break
       answer = yield* question
     }

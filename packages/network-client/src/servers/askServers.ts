@@ -1,4 +1,7 @@
-/** The `Servers` of a client on the network. An embedded store must not import this: it loads gRPC. */
+/**
+ * Implements `Servers` for a network client, which detects whether the stores are ReefKV's or TiKV's. An embedded store
+ * must not import this file, because it loads gRPC.
+ */
 import { Security } from "@reefkv/grpc"
 import { Clock, Duration, Effect, Semaphore } from "effect"
 import { KvError } from "../contract/KvError.ts"
@@ -7,16 +10,19 @@ import { monotonicMs } from "../time/monotonicMs.ts"
 import { type Answers, type AskedScheduler, askApiVersion } from "./askApiVersion.ts"
 import { areOwnStores, ownStoreIdsIn } from "./storeKinds.ts"
 
-/** The pause while no store answers. */
+/** The pause between attempts while no store answers. */
 const againMs = 100
 
 export interface AskedServers extends Servers {
-  /** For the search of the API version, whose answers tell the kind too. */
+  /** Called when the probe for the API version also reveals whether the stores are ReefKV's or TiKV's. */
   readonly onKind: (kind: ServerKind) => void
-  /** For the first connection to a store. After it a stale read does not need the scheduler to learn the kind. */
+  /**
+   * Lists the stores, and detects their kind from that list if it can. The first connection to a store uses this, so
+   * that a later stale read needs no scheduler to learn the kind.
+   */
   readonly allStores: AskedScheduler["allStores"]
   readonly answers: Answers
-  /** What keeps `learn` from an answer, if it has asked a store. */
+  /** Describes what `learn` is waiting for, once it has asked a store. */
   readonly waitsFor: () => string | undefined
 }
 
@@ -24,7 +30,7 @@ export const askServers = Effect.fnUntraced(function* (
   pd: AskedScheduler,
   keepsProcess: boolean
 ): Effect.fn.Return<AskedServers> {
-  // Calls may run in fibers that lack this client's certificates, token and clock.
+  // Capture the certificates, the token and the clock now, because calls may later run in fibers that lack them.
   const security = yield* Security
   const clock = yield* Clock.Clock
   const asking = yield* Semaphore.make(1)

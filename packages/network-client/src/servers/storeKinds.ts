@@ -1,10 +1,11 @@
-/** What the registration of a store at the scheduler says about its program. */
+/** Determines from a store's registration at the scheduler whether it runs ReefKV, TiKV or TiFlash. */
 import { metapb, type StoreId } from "@reefkv/wire"
 import { storeKindOf } from "@reefkv/wire/internal"
 
 /**
- * `unmarked`: the store must be asked. Our first releases register without a mark, and their scheduler drops it.
- * TiKV always has a mark, so an unmarked store beside one of ours is ours too.
+ * `unmarked` means that the registration does not identify the program, so the store must be asked. ReefKV's first
+ * releases register without a mark, and their scheduler drops the mark of newer stores. TiKV always has a mark, so an
+ * unmarked store in a cluster with a ReefKV store is ReefKV's too.
  */
 export type StoreKind = "ReefKV" | "TiKV" | "TiFlash" | "unmarked"
 
@@ -19,25 +20,29 @@ export const servesKeys = (store: metapb.Store): boolean =>
 export const hasStoreOf = (stores: ReadonlyArray<metapb.Store>, kind: StoreKind): boolean =>
   stores.some((store) => servesKeys(store) && kindOfStore(store) === kind)
 
-/** True if the registrations alone show that all stores are ours. */
+/** Returns true if the registrations alone show that all stores are ReefKV's. */
 export const areOwnStores = (stores: ReadonlyArray<metapb.Store>): boolean =>
   hasStoreOf(stores, "ReefKV") && !hasStoreOf(stores, "TiKV")
 
-/** Beside a store with TiKV's mark, an unmarked store is ours. */
+/** Returns the ids of ReefKV's stores. If some store is marked as TiKV, unmarked stores count as ReefKV's. */
 export const ownStoreIdsIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<StoreId> => {
   const kindOf = hasStoreOf(stores, "TiKV") ? storeKindOf : kindOfStore
   return stores.filter((store) => kindOf(store) === "ReefKV").map(({ id }) => id)
 }
 
-/** The stores of another kind than the oldest one. They cannot read its snapshots, so they have no data. */
+/**
+ * Returns the stores of a different kind than the oldest store. They cannot read its Raft snapshots, so they have no
+ * data.
+ */
 export const straysIn = (stores: ReadonlyArray<metapb.Store>): ReadonlyArray<metapb.Store> => {
   const [oldest] = [...stores].sort((a, b) => a.id - b.id)
   return oldest === undefined ? [] : stores.filter((store) => storeKindOf(store) !== storeKindOf(oldest))
 }
 
 /**
- * Why the client must not connect to this store, if so. A client that uses ReefKV's extensions avoids a TiKV store that joins later,
- * because its running calls rely on them. Such a store cannot read our snapshots, so it has no data to serve.
+ * Returns the reason why the client must not connect to this store, if there is one. A client that uses ReefKV's
+ * extensions avoids a TiKV store that joins later, because its running calls rely on those extensions. Such a store
+ * cannot read ReefKV's snapshots, so it has no data to serve anyway.
  */
 export const whyAvoided = (store: metapb.Store, usesExtensions: boolean): string | undefined => {
   const kind = kindOfStore(store)

@@ -24,7 +24,7 @@ export type ReplyOf<Name> = Extract<BatchedReply, { readonly case: Name }>["valu
 /** Receives the response. Exactly one of the two methods is called for each ticket, unless it is withdrawn. */
 export interface BatchWaiter {
   onReply(reply: BatchedReply | undefined): void
-  /** The stream ended before the response. `sent`: the store may have received the request. */
+  /** Called if the stream ended before the response. `sent` is true if the store may have received the request. */
   onLost(error: GrpcError | undefined, sent: boolean): void
 }
 
@@ -37,29 +37,35 @@ export interface Ticket {
 
 /** Sends requests to one store on a BatchCommands stream. */
 export interface Lane {
-  /** The response may arrive before this returns. */
+  /** Sends a request. Its response may arrive before this method returns. */
   send(ticket: Ticket): void
-  /** The response will be ignored. Returns true if the store may have received the request. */
+  /** Withdraws a request, so that its response is ignored. Returns true if the store may have received it. */
   withdraw(ticket: Ticket): boolean
   /** A progress counter: it grows whenever the store answers a request of this lane or accepts more requests. */
   readonly heard?: number
-  /** The bits of `StoreFeature` that the store has announced on the present connection. No queued request outlives that. */
+  /**
+   * The `StoreFeature` bits that the store has announced on the current connection. They hold for every queued request,
+   * because those fail when the connection ends.
+   */
   readonly features?: number
 }
 
 const BatchCommands = services.Tikv.methods.BatchCommands
 const sweepMin = 1_024
 /**
- * A message ends with the request that reaches this size. Stores reject a message above 64 MiB, and 128 values of 1 MiB would
- * be one.
+ * A message is closed once it reaches this size. A limit on the number of requests is not enough: stores reject
+ * messages above 64 MiB, which 128 values of 1 MiB would exceed.
  */
 const messageBytesMax = 1024 * 1024
-/** A larger request is not sent: its message could end the stream, and with it all other requests. */
+/**
+ * The largest request that is sent. A larger one could make the store end the stream, which would fail all other
+ * requests too.
+ */
 const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
 
 /**
- * The writes of which a caller has only one in flight. One call may send many requests for a batch or a commit in two phases, and
- * those must not wait for each other.
+ * Returns true for the writes that may wait for a round (WriteRounds.ts): those of which a caller has only one in
+ * flight. A batch or a two-phase commit sends many requests, which must not wait for each other.
  */
 const isGathered = ({ request }: Ticket): boolean =>
   request.case === "rawPut" ||
@@ -79,7 +85,10 @@ export class BatchLane implements Lane, RoundLane {
   private full = false
   private closed = false
   private lastId = 0
-  /** From the store's drain notice: it will not run the later requests of the current stream. */
+  /**
+   * The id of the last request that a stopping store has accepted, from its drain notice. It will not run later
+   * requests of the current stream.
+   */
   private lastAcceptedId = Number.POSITIVE_INFINITY
   heard = 0
   features = 0
@@ -90,7 +99,10 @@ export class BatchLane implements Lane, RoundLane {
   /** While the transport is full, withdrawn requests are removed from the queue when it reaches this length. */
   private sweepAt = sweepMin
 
-  /** `drains`: the store is ReefKV's, so it is asked to say what it has run before it ends the stream. */
+  /**
+   * `drains` is true for a ReefKV store, which is asked to report the requests that it has accepted before it ends the
+   * stream.
+   */
   constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, rounds: WriteRounds, drains = true) {
     this.drains = drains
     this.channel = channel
@@ -132,7 +144,7 @@ export class BatchLane implements Lane, RoundLane {
     return true
   }
 
-  /** Fails all requests with `onLost`. The next one opens a new stream. */
+  /** Fails all requests with `onLost`. The next request opens a new stream. */
   abandon(): void {
     const { stream } = this
     this.onEnded(
@@ -201,7 +213,7 @@ export class BatchLane implements Lane, RoundLane {
           if (id === undefined) this.onMessage(message)
           else if (this.stream === stream) {
             this.lastAcceptedId = Math.min(this.lastAcceptedId, id)
-            // A failed write would end the stream before its last responses are read.
+            // Stop writing, because a failed write would end the stream before its last responses are read.
             this.full = true
             stream.end()
           }

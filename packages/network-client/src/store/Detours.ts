@@ -1,5 +1,6 @@
 /**
- * Finds the stores that this client cannot reach although other stores can, and for each a store that forwards its requests.
+ * Detects stores that this client cannot reach although other stores can, and picks another store to forward the
+ * requests for each of them.
  *
  *   direct ── a call gets no answer ──▶ checking ─┬─ the store answers, or no other store reaches it ─▶ direct
  *                                                 └─ it answers only through another store ─▶ forwarded
@@ -11,18 +12,24 @@
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** Between two checks of one store. */
+/** The pause between two checks of one store. */
 const pauseMs = 1_000
-/** A link that loses packets answers now and then. */
+/**
+ * The number of consecutive direct responses that ends the forwarding. One is not enough, because a lossy link responds
+ * now and then.
+ */
 const directAnswersNeeded = 5
-/** The most stores that one check asks to forward. */
+/** The maximum number of stores that one check tries as forwarders. */
 const candidatesMax = 4
 
 export interface DetourParts {
-  /** True if the store answers soon: directly, or through the store `via`. */
+  /** Probes a store, directly or through the store `via`. Returns true if it responds in time. */
   readonly answers: (storeId: StoreId, via?: StoreId) => Effect.Effect<boolean>
   readonly storeIds: () => Iterable<StoreId>
-  /** The requests that were sent to the store so far will probably get no answer. */
+  /**
+   * Called when the route to the store changes. The requests that were sent on the old route will probably get no
+   * response.
+   */
   readonly onDetour: (storeId: StoreId) => void
   readonly fork: (effect: Effect.Effect<void>) => unknown
 }
@@ -31,19 +38,22 @@ export class Detours {
   private readonly parts: DetourParts
   private readonly checked = new Set<StoreId>()
   private readonly vias = new Map<StoreId, StoreId>()
-  /** Each check begins with other candidates than the one before. */
+  /** Rotates the candidates, so that each check begins with different stores. */
   private rotation = 0
 
   constructor(parts: DetourParts) {
     this.parts = parts
   }
 
-  /** The store that forwards the requests for this one, if any. */
+  /** Returns the store that forwards the requests for `storeId`, if any. */
   viaOf(storeId: StoreId): StoreId | undefined {
     return this.vias.get(storeId)
   }
 
-  /** A call to the store has had no answer for some time, or has lost its connection. */
+  /**
+   * Starts to check the route to a store. Call this when a call to it has had no response for some time, or has lost
+   * its connection.
+   */
   check(storeId: StoreId): void {
     if (this.checked.has(storeId)) return
     this.checked.add(storeId)
@@ -52,13 +62,17 @@ export class Detours {
     )
   }
 
-  /** Returns when requests go directly again. */
+  /**
+   * Checks the store, and forwards its requests for as long as necessary. Returns when requests go to it directly
+   * again.
+   */
   private readonly follow = Effect.fnUntraced({ self: this }, function* (storeId: StoreId) {
     const { answers, onDetour } = this.parts
     if (yield* answers(storeId)) return
     let via = yield* this.findVia(storeId)
     if (via === undefined) return
-    // A busy store answers in time only now and then. So only two questions at the same moment can compare the routes.
+    // Probe both routes at the same moment. A busy store responds in time only now and then, so separate probes could
+    // not be compared.
     const [isDirect, isForwarded] = yield* Effect.all([answers(storeId), answers(storeId, via)], { concurrency: 2 })
     if (isDirect || !isForwarded) return
     for (let directAnswers = 0; via !== undefined && directAnswers < directAnswersNeeded; ) {

@@ -22,7 +22,10 @@ export const grpcCall =
 
 export type FeedListener = StreamListener<cdcpb.ChangeDataEvent>
 export type FeedRequests = Pick<RequestStream<cdcpb.ChangeDataRequest>, "write" | "cancel">
-/** Opens a stream of the store's changes. `ended` is called exactly once, also after `cancel`. `features` are TiKV's. */
+/**
+ * Opens a stream of the store's changes. The listener's `ended` is called exactly once, even after `cancel`. `features`
+ * is the feature header that TiKV requires.
+ */
 export type OpenFeed = (listener: FeedListener, features?: string) => FeedRequests
 
 export const grpcFeed =

@@ -1,4 +1,7 @@
-/** The gRPC channels to one store, with the lanes on them: those for its own requests, and those that it forwards to other stores. */
+/**
+ * The gRPC channels to one store, and the lanes (BatchCommands streams) on them. There are lanes for the store's own
+ * requests, and lanes for requests that it forwards to other stores.
+ */
 import { type GrpcChannel, GrpcCode, type GrpcError } from "@reefkv/grpc"
 import { kvrpcpb, type StoreId, services } from "@reefkv/wire"
 import { FORWARDED_HOST_HEADER } from "@reefkv/wire/internal"
@@ -26,7 +29,7 @@ interface Route {
   readonly lanes: ReadonlyArray<BatchLane>
 }
 
-/** The time that a store has to show that it can be reached. It answers without its disk. */
+/** The timeout of a reachability probe. It can be short, because the store answers without using its disk. */
 const answerMsMax = 500
 
 const ask = (call: StoreCall): Effect.Effect<kvrpcpb.GetHealthFeedbackResponse, GrpcError> =>
@@ -44,7 +47,7 @@ const forwarding = (channel: Channel, address: string): Channel => {
 
 export class StoreLinks {
   readonly direct: StoreConnection
-  /** By the id of the store that gets the requests. */
+  /** The routes, indexed by the id of the store for which their requests are destined. */
   private readonly routes = new Map<StoreId, Route>()
   private hasAnsweredCall = false
   private readonly channels: ReadonlyArray<Channel>
@@ -78,7 +81,7 @@ export class StoreLinks {
     )
   }
 
-  /** The connection to another store through this one. */
+  /** Returns a connection to `target` that this store forwards. */
   forwardingTo(target: Target): StoreConnection {
     const known = this.routes.get(target.storeId)
     if (known?.connection.address === target.address) return known.connection
@@ -89,7 +92,7 @@ export class StoreLinks {
     )
   }
 
-  /** Fails the open requests for that store. */
+  /** Fails the open requests that are destined for the store `storeId`. */
   abandon(storeId: StoreId): void {
     for (const lane of this.routes.get(storeId)?.lanes ?? []) lane.abandon()
   }
@@ -102,20 +105,24 @@ export class StoreLinks {
     for (const { lanes } of this.routes.values()) for (const lane of lanes) lane.close()
   }
 
-  /** Without `target`: true if this store answers. With it: true if that store answers through this one. */
+  /**
+   * Probes this store or, if `target` is given, probes `target` through this store. Returns true if the probed store
+   * responds.
+   */
   answers(target?: Target): Effect.Effect<boolean> {
     return Effect.match(target === undefined ? this.askDirectly() : ask(this.forwardingTo(target).call), {
       // A store that cannot forward ignores the header, and answers with its own id.
       onSuccess: ({ healthFeedback }) => target === undefined || healthFeedback?.storeId === target.storeId,
-      // A refusal is an answer too, and must not be evaded.
+      // A refusal also proves that the store is reachable, and forwarding must not be used to get around it.
       onFailure: ({ code }) =>
         target === undefined && code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded
     })
   }
 
   /**
-   * Between two attempts to connect, a channel fails each call with its last error, also if the store has started meanwhile. Only a
-   * new channel shows whether the store can be reached. A needless detour would lose answers when the forwarding store stops.
+   * Probes the store directly, with a new channel if the existing one is not connected. Between two connection
+   * attempts, a channel fails every call with its last error, even if the store has started meanwhile. A wrong result
+   * would cause needless forwarding, which loses responses when the forwarding store stops.
    */
   private askDirectly(): ReturnType<typeof ask> {
     const askAnew = Effect.scoped(Effect.flatMap(this.options.openChannel, (channel) => ask(grpcCall(channel))))

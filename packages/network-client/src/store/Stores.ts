@@ -1,12 +1,13 @@
 /**
- * The connections to stores, by store id. When the first store is needed, the scheduler is asked for the addresses of
- * all. After a store has failed, or its address belongs to another store, the scheduler is asked for that store again.
- * A connection is kept as long as the address does not change.
+ * Manages the connections to stores, by store id. When the first store is needed, the scheduler is asked for the
+ * addresses of all stores. It is asked again for a store that has failed, or whose address turns out to belong to
+ * another store. A connection is kept as long as the address does not change.
  *
  * States of a store: unknown → resolving (one request to the scheduler; all callers wait for it) → connected → suspect
  * (the address is requested again before the next use) → connected. If the scheduler does not answer soon, callers use
- * the last known address, and its answer is applied when it arrives. A store that the scheduler no longer has is
- * removed. Requests for a store that only other stores can reach go through one of them (Detours.ts).
+ * the last known address, and the scheduler's answer is applied when it arrives. A store that the scheduler no longer
+ * has is removed. Requests for a store that only other stores can reach are forwarded by one of those stores
+ * (Detours.ts).
  */
 
 import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
@@ -26,8 +27,8 @@ import { type StoreConnection, StoreLinks } from "./StoreLinks.ts"
 import { WriteRounds } from "./WriteRounds.ts"
 
 /**
- * Keepalive pings on a connection with open calls. A store that is gone without closing its socket is detected after
- * the sum of both.
+ * The interval and the timeout of keepalive pings on a connection with open calls. A store that vanishes without
+ * closing its socket is detected after their sum.
  */
 const KEEPALIVE_MS = 10_000
 const KEEPALIVE_TIMEOUT_MS = 3_000
@@ -41,40 +42,55 @@ export type { StoreConnection }
 export interface StoresOptions {
   readonly connectionsPerStore: number
   readonly batchMax: number
-  /** See GrpcChannelOptions. */
+  /** Whether the connections keep the process alive. See GrpcChannelOptions. */
   readonly keepsProcess: boolean
-  /** For how much longer open calls wait for answers of this store to writes that cannot be sent again. */
+  /** Returns how much longer writes that cannot be retried will wait for this store's responses. */
   readonly awaitedMs: (id: StoreId) => number
-  /** The addresses that have answered the question for the API version. */
+  /** The addresses that have responded to the probe for the API version. */
   readonly answered?: Pick<ReadonlySet<string>, "has">
   readonly defer: Defer
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
 
-/** Undefined: the store does not exist, or is avoided. */
+/** The result of resolving a store. It is undefined if the store does not exist, or if the client avoids it. */
 export type Resolved = Result.Result<StoreConnection | undefined, KvError>
 
 export interface Stores {
-  /** The connection, unless the scheduler must be asked first. */
+  /** Returns the connection to a store, or undefined if the scheduler must be asked for its address first. */
   readonly connected: (id: StoreId) => StoreConnection | undefined
   /** Asks the scheduler for the address and connects. `done` is called exactly once, later. */
   readonly resolve: (id: StoreId, done: (resolved: Resolved) => void) => void
-  /** The store failed, or its address belongs to another store: ask the scheduler before the next use. */
+  /**
+   * Marks a store whose address must be requested again before its next use, because it failed or the address belongs
+   * to another store.
+   */
   readonly suspect: (id: StoreId) => void
-  /** A call to the store has had no answer for some time, or has lost its connection. Another store may know a way to it. */
+  /**
+   * Reports that a call to the store has had no response for some time, or has lost its connection. This checks whether
+   * another store can forward to it.
+   */
   readonly onSilence?: (id: StoreId) => void
-  /** Requests that still wait for a connection to the store fail now, as not sent. */
+  /** Fails the requests that are still waiting for a connection to the store. They count as not sent. */
   readonly giveUpConnecting?: (id: StoreId) => void
   /** True if the store has ever answered this client at its present address. */
   readonly hasAnswered?: (id: StoreId) => boolean
-  /** Why the client does not connect to a store that the scheduler has named. */
+  /** Returns the reason why the client does not connect to a store that the scheduler has listed, if there is one. */
   readonly whyAvoided?: (id: StoreId) => string | undefined
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
-  /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
+  /**
+   * True if there is only one store, and it answers every request unless its connection ends. Attempts then never time
+   * out on their own.
+   */
   readonly answersAll?: boolean
-  /** The store runs on the thread of a program: this one, or the owner of a shared directory. */
+  /**
+   * True if the store runs on the thread of a program, which is either this program or the process that owns a shared
+   * directory.
+   */
   readonly isEmbedded?: boolean
-  /** KvRead within the call. It is absent while the store is in another process, and returns undefined if the answer has to wait. */
+  /**
+   * Runs KvRead synchronously, and returns undefined if the answer would have to wait. It is absent while the store is
+   * in another process.
+   */
   readonly readNow?: ((request: kvrpcpb.ReadRequest) => kvrpcpb.ReadResponse | undefined) | undefined
 }
 
@@ -98,7 +114,10 @@ export const makeStores = Effect.fnUntraced(function* (
   const entries = new Map<StoreId, Entry>()
   /** The last known addresses. */
   const addresses = new Map<StoreId, string>()
-  /** These stores are not in `addresses`, so no request can reach them. */
+  /**
+   * The stores that the client avoids, with the reasons. They are left out of `addresses`, so no request can reach
+   * them.
+   */
   const avoided = new Map<StoreId, string>()
   /** Open requests to the scheduler, with the callers that wait for them. */
   const resolving = new Map<StoreId, Waiting>()
@@ -149,7 +168,7 @@ export const makeStores = Effect.fnUntraced(function* (
     entries.set(storeId, made)
     return connectionOf(made)
   })
-  /** A late answer of the scheduler and a use of the last known address may happen at the same time. */
+  /** Serializes `point`, because a late answer of the scheduler can coincide with a use of the last known address. */
   const pointing = yield* Semaphore.make(1)
   const pointTo = (storeId: StoreId, address: string | undefined) => pointing.withPermits(1)(point(storeId, address))
 
@@ -218,7 +237,7 @@ export const makeStores = Effect.fnUntraced(function* (
           })
         )
       }
-      // One timer for all callers that wait at the same time.
+      // Only the first waiting caller starts the timer, which all waiting callers share.
       if (waiting.length === 1 && addresses.has(id)) options.fork(useLast(id, waiting))
     },
     suspect: (id) => {

@@ -1,33 +1,37 @@
 /**
- * Keeps the concurrent writes of one client together when they go to several stores.
+ * Keeps the concurrent writes of one client in large batches when they go to several stores.
  *
- * Each store answers at its own time. The callers that it has answered send their next writes to all stores, so each answer is
- * divided again, and the batches get smaller and smaller. Each batch costs every store a sync and messages. So under load, new
- * writes wait until most writes in flight are answered, and then all lanes send together.
+ * The stores respond at different times. The callers that one store has answered send their next writes to all stores,
+ * so each batch is divided again, and the batches get smaller and smaller. Each batch costs every store a sync and some
+ * messages. So under load, new writes wait until most writes in flight are answered, and then all lanes (the streams to
+ * the stores) send together, in one round.
  *
- * Nothing waits if there are few writes, if all use one lane, or if enough have gathered. A read never waits.
+ * Writes do not wait if there are few of them, if all use one lane, or if enough have accumulated. Reads never wait.
  */
 import type { Defer } from "../time/Defer.ts"
 
 export interface RoundLane {
   /** Writes that are not sent yet. */
   readonly queuedWrites: number
-  /** Writes that are sent, and that are neither answered nor late. */
+  /** The number of writes in flight that a round still waits for. */
   readonly awaitedWrites: number
   flush(): void
-  /** The writes in flight are late, so no round waits for them again. */
+  /** Stops counting the writes in flight as awaited, because they are overdue. No later round waits for them. */
   giveUpWaiting(): void
 }
 
 /** Calls `task` after `ms`. Returns a function that cancels it. */
 export type StartTimer = (ms: number, task: () => void) => () => void
 
-/** With fewer open writes the stores have time to spare, and a wait would only add latency. */
+/**
+ * The number of open writes below which no write waits. With fewer, the stores have spare capacity, and waiting would
+ * only add latency.
+ */
 export const roundWritesMin = 16
-/** So many writes make large batches already, and the stores should start on them. */
+/** The number of queued writes at which a round starts without waiting, because its batches are large enough. */
 export const roundWritesMax = 128
 export const roundWaitMsMax = 4
-/** A round starts when it has this many times the writes that are still in flight. */
+/** A round starts once the queued writes are this many times the writes still in flight. */
 const gatheredFactor = 2
 
 export class WriteRounds {
@@ -35,7 +39,7 @@ export class WriteRounds {
   private readonly startTimer: StartTimer
   /** The lanes that have had writes since they were last found idle. */
   private readonly lanes = new Set<RoundLane>()
-  /** Set while lanes wait. */
+  /** Cancels the timer of the round. It is only set while lanes are waiting. */
   private cancelTimer: (() => void) | undefined
 
   constructor(defer: Defer, startTimer: StartTimer) {
@@ -43,18 +47,23 @@ export class WriteRounds {
     this.startTimer = startTimer
   }
 
-  /** The lane has queued its first write since its last flush. */
+  /** Registers a lane that has queued its first write since its last flush. */
   join(lane: RoundLane): void {
     this.lanes.add(lane)
   }
 
-  /** A lane has only writes to send. They are sent with the next round, which may be now. */
+  /**
+   * Called by a lane that has only writes to send. Starts the next round now if it is due, and otherwise sets a timer.
+   */
   readonly flushWhenDue = (): void => {
     if (this.shouldWait()) this.cancelTimer ??= this.startTimer(roundWaitMsMax, this.onTimeout)
     else this.flushAll()
   }
 
-  /** Writes in flight have ended. Their callers get the rest of this event-loop tick to send their next ones. */
+  /**
+   * Called when writes in flight have ended. The round is checked after this event-loop tick, so that their callers can
+   * queue their next writes first.
+   */
   onWritesEnded(): void {
     if (this.cancelTimer !== undefined) this.defer(this.flushWhenDue)
   }

@@ -1,14 +1,20 @@
-/** Sends a request of BatchCommands as a call of its own, because only a call can have headers. */
+/**
+ * Sends a batchable request as a separate unary call, because a request inside BatchCommands cannot have its own
+ * headers.
+ */
 import type { GrpcError } from "@reefkv/grpc"
 import { type kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BatchedReply, BatchedRequest } from "./BatchLane.ts"
 import type { StoreCall, UnaryMethod } from "./StoreCall.ts"
 
-/** What all requests of clients have in common. */
+/** The type that all unary methods for client requests have in common. */
 type AnyMethod = UnaryMethod<{ readonly context: kvrpcpb.Context | undefined }, unknown>
 
-/** Named one by one, because with the whole service every program would load the messages of all its methods. */
+/**
+ * The unary method for each batchable request. The methods are listed individually, because referring to the whole
+ * service would make every program load the messages of all its methods.
+ */
 const methods: { readonly [Name in BatchedRequest["case"]]?: unknown } = {
   get: services.Tikv.methods.KvGet,
   scan: services.Tikv.methods.KvScan,
@@ -43,7 +49,7 @@ export const sendAlone = (
   timeoutMs: number,
   headers: Readonly<Record<string, string>>
 ): Effect.Effect<BatchedReply, GrpcError> => {
-  // The method of a member has its types.
+  // The cast is safe, because each method has the request and response types of its batch case.
   const method = methods[request.case] as AnyMethod | undefined
   if (method === undefined || !("context" in request.value)) throw new Error(`${request.case} has no method`)
   return Effect.map(

@@ -21,8 +21,8 @@ const schedule = (name: string, baseMs: number, capMs: number, jitter = true): B
 
 export const backoffs = {
   /**
-   * There is no leader, or the peers name different ones: an election is in progress. It takes one to two seconds, so a longer wait
-   * would be a large part of it.
+   * There is no leader, or the peers name different leaders, so an election is in progress. An election takes one to
+   * two seconds, and a longer backoff would add noticeably to that.
    */
   noLeader: schedule("noLeader", 2, 200),
   /** The regions of the scheduler and of the stores do not match yet. */
@@ -34,15 +34,21 @@ export const backoffs = {
   /** A key is locked, or the transaction was in conflict with another one. */
   transaction: schedule("transaction", 4, 200),
   diskFull: schedule("diskFull", 500, 5_000),
-  /** The store cannot be reached, or the connection was lost. The others elect a leader meanwhile: see `noLeader`. */
+  /**
+   * The store cannot be reached, or the connection was lost. The other stores elect a new leader meanwhile, so the cap
+   * is that of `noLeader`.
+   */
   storeUnreachable: schedule("storeUnreachable", 20, 200),
   /** The scheduler cannot be reached, has no leader, or does not have the requested object yet. */
   scheduler: schedule("scheduler", 50, 2_000),
-  /** The same in a group of schedulers, whose leadership moves within milliseconds, or after an election: see `noLeader`. */
+  /**
+   * Like `scheduler`, but for a group of schedulers. Its leadership moves within milliseconds or after an election, so
+   * the cap is that of `noLeader`.
+   */
   schedulerElection: schedule("schedulerElection", 4, 200)
 } as const
 
-/** The waits of one call. */
+/** The backoff state of one call. */
 export class Backoff {
   private readonly attempts = new Map<string, number>()
   /** The sum of all waits. */

@@ -1,4 +1,7 @@
 import type { Clock } from "effect"
 
-/** The time of all deadlines in the client. The wall clock can jump, which would make calls too long or too short. */
+/**
+ * Returns the monotonic time, which all deadlines in the client use. The wall clock can jump, which would lengthen or
+ * shorten timeouts.
+ */
 export const monotonicMs = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

@@ -1,14 +1,17 @@
 /**
- * Spans of a sample of the client's calls: one for each call, with all its attempts. The stores add theirs below it,
- * because a traced call has W3C's `traceparent` in its metadata. BatchCommands has no metadata for single requests, so
- * a traced request is sent as a call of its own.
+ * Creates a span for each sampled call of the client, which covers all its attempts. The stores add child spans,
+ * because a traced call carries W3C's `traceparent` in its metadata. BatchCommands has no metadata for single requests,
+ * so a traced request is sent as a separate call.
  */
 import { TraceLimit } from "@reefkv/grpc"
 import { type Clock, Context, Exit, Option, type Random, type Tracer } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 
 export interface TracingOptions {
-  /** Where an OpenTelemetry collector takes traces, as OTLP over HTTP: `http://127.0.0.1:4318/v1/traces`. */
+  /**
+   * The URL at which an OpenTelemetry collector accepts traces as OTLP over HTTP, such as
+   * `http://127.0.0.1:4318/v1/traces`.
+   */
   readonly url: string
   /** The share of calls that are traced, from 0 to 1. Default 0.01; at most 100 a second. */
   readonly ratio?: number
@@ -36,7 +39,7 @@ export class CallTraces {
     this.random = random
   }
 
-  /** Undefined for calls outside the sample. */
+  /** Starts the span of a call, or returns undefined if the call is not sampled. */
   begin(name: string): Tracer.Span | undefined {
     if (this.random.nextDoubleUnsafe() >= this.ratio) return undefined
     const startTime = this.clock.currentTimeNanosUnsafe()

@@ -1,4 +1,7 @@
-/** The tracing of a client, from its options. The exporter is loaded only if it is wanted. */
+/**
+ * Sets up the tracing of a client from its options. The exporter is loaded lazily, so that clients without tracing
+ * never load it.
+ */
 import { Clock, Effect, Random, type Scope } from "effect"
 import { invalidArgument, type KvError } from "../contract/KvError.ts"
 import { CallTraces, type TracingOptions } from "./CallTraces.ts"

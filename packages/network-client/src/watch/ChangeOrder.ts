@@ -1,35 +1,40 @@
 /**
- * Puts changes into the order of their commit timestamps. They arrive from many regions, each in an order of its own, with
- * resolved timestamps that say up to where a region has sent everything.
+ * Sorts changes by commit timestamp. They arrive from many regions, each in its own order. Each region also sends
+ * resolved timestamps, up to which it has sent everything. A span is the part of the watched range that one region
+ * serves.
  *
  *   span a–m   resolved 50   rows 60 70            the watch has all changes up to 50, the lowest resolved timestamp.
  *   span m–z   resolved 90   rows 95               Row 80 waits until span a–m is resolved up to 80.
  *   decided    80
  *   ordered    10 20 20 45                         what the reader can take
  *
- * Memory is bounded. When there is too much, the newest changes are dropped, and from then on all above the `ceiling`. The spans
- * end there. When the reader has taken enough, they begin again at the ceiling, and the stores read the rest from their data.
+ * Memory is bounded. When the limit is exceeded, a `ceiling` timestamp is set, and all changes above it are dropped.
+ * The spans stop at the ceiling. When the reader has taken enough changes, the spans restart from the ceiling, and the
+ * stores send the rest again from their data.
  */
 import { compareBytes, compareEnds } from "@reefkv/wire"
 import type { Range } from "../contract/keys.ts"
 
 export interface ChangeRow {
   readonly type: "put" | "delete"
-  /** As users know it. */
+  /** The user key, without any keyspace prefix. */
   readonly key: Uint8Array
-  /** Undefined for a delete, and for a put whose value is not known yet. */
+  /** The new value. It is undefined for a delete, and for a put whose value is not known yet. */
   readonly value: Uint8Array | undefined
   readonly startTs: bigint
   readonly commitTs: bigint
 }
 
-/** See `onUnordered` in makeWatch.ts. It gets no row for the commits that have arrived before its watch began. */
+/**
+ * A callback that receives each row as it arrives, before it is ordered. It is called without a row for commits that
+ * arrived before its watch began. See `onUnordered` in makeWatch.ts.
+ */
 export type OnUnordered = (row?: ChangeRow) => void
 
 export const lacksValue = ({ type, value }: ChangeRow): boolean => type === "put" && value === undefined
 
 export interface OrderedRow extends ChangeRow {
-  /** See `Change`. */
+  /** The position from which a watch can resume after this row. See `Change`. */
   readonly revision: bigint
 }
 
@@ -38,9 +43,12 @@ export class Span {
   readonly range: Range
   /** All changes of the span up to this timestamp have arrived. */
   resolvedTs: bigint
-  /** What a store has resolved, also above the ceiling. A later scan has all changes up to it. */
+  /**
+   * The highest resolved timestamp that a store has sent, even above the ceiling. A later scan finds all changes up to
+   * it.
+   */
   offeredTs = 0n
-  /** Newer ones, in the order of their arrival. */
+  /** The rows above `resolvedTs`, in the order of their arrival. */
   rows: Array<ChangeRow> = []
 
   constructor(range: Range, resolvedTs: bigint) {
@@ -51,11 +59,11 @@ export class Span {
 
 export class ChangeOrder {
   spans: Array<Span>
-  /** Everything up to this timestamp is in order. */
+  /** All changes up to this timestamp have arrived and are sorted. */
   orderedTs: bigint
-  /** Nothing above it is kept. */
+  /** The timestamp above which changes are dropped, while memory is short. */
   private ceiling: bigint | undefined
-  /** Changes that their spans have resolved, and others not yet. */
+  /** The changes that their own span has resolved, but some other span has not. */
   private decided: Array<ChangeRow> = []
   private ordered: Array<OrderedRow> = []
   private newestTs = 0n
@@ -70,7 +78,7 @@ export class ChangeOrder {
     this.cutAtBytes = bytesMax
   }
 
-  /** Memory that all changes take, about. */
+  /** The approximate memory of all buffered changes. */
   get size(): number {
     return this.bytes
   }
@@ -79,7 +87,10 @@ export class ChangeOrder {
     return this.newestTs > this.orderedTs ? this.newestTs : undefined
   }
 
-  /** `ts`, or the ceiling if that is lower: no span resolves more until the reader has taken changes. */
+  /**
+   * Returns `ts`, or the ceiling if that is lower. No span resolves beyond the ceiling until the reader has taken
+   * changes.
+   */
   reachable(ts: bigint): bigint {
     return this.ceiling !== undefined && ts > this.ceiling ? this.ceiling : ts
   }
@@ -94,7 +105,10 @@ export class ChangeOrder {
     return first === undefined ? this.orderedTs : first.commitTs - 1n
   }
 
-  /** The oldest timestamp at which the reader may still read from the stores: for a value, or for the rest after a ceiling. */
+  /**
+   * The oldest timestamp at which the stores may still have to be read: to fetch a missing value, or to resume after a
+   * ceiling.
+   */
   get neededTs(): bigint | undefined {
     const unread = this.ordered.find(lacksValue)
     return unread?.commitTs ?? (this.ceiling === undefined ? undefined : this.orderedTs)
@@ -108,7 +122,7 @@ export class ChangeOrder {
     if (this.bytes > this.cutAtBytes) this.cut()
   }
 
-  /** The span has sent all changes up to `ts`. */
+  /** Records that the span has received all changes up to `ts`. */
   resolve(span: Span, ts: bigint): void {
     if (ts > span.offeredTs) span.offeredTs = ts
     const upTo = this.reachable(ts)
@@ -119,13 +133,13 @@ export class ChangeOrder {
     span.rows = later
   }
 
-  /** The span begins again at its resolved timestamp, and will get the same rows again. */
+  /** Discards the span's unresolved rows. It restarts at its resolved timestamp, and will receive them again. */
   restart(span: Span): void {
     for (const row of span.rows) this.bytes -= bytesOf(row)
     span.rows = []
   }
 
-  /** Cuts a span that begins again at a key inside it. Returns the new one, to its right. */
+  /** Restarts a span, and splits it at `key`. Returns the left and the right part. */
   split(span: Span, key: Uint8Array): readonly [Span, Span] {
     this.restart(span)
     const left = new Span({ start: span.range.start, end: key }, span.resolvedTs)
@@ -135,8 +149,9 @@ export class ChangeOrder {
   }
 
   /**
-   * Makes one span of a span that begins again and of its neighbours inside `region`, as after a merge. Returns it, and the spans
-   * that it replaces. It begins at the lowest of their timestamps: rows that then arrive twice are dropped.
+   * Merges a restarting span with its neighbours inside `region`, as is needed after a region merge. Returns the merged
+   * span, and the spans that it replaces. The merged span starts at the lowest of their resolved timestamps, and rows
+   * that then arrive twice are dropped.
    */
   join(span: Span, region: Range): { readonly joined: Span; readonly replaced: ReadonlyArray<Span> } {
     const isInside = (other: Span | undefined): boolean =>
@@ -159,12 +174,14 @@ export class ChangeOrder {
     return { joined, replaced }
   }
 
-  /** The span needs no more rows, because the reader has enough to do. */
+  /**
+   * Returns true if the span is resolved up to the ceiling, so that it needs no more rows until the reader catches up.
+   */
   isAtCeiling(span: Span): boolean {
     return this.ceiling !== undefined && span.resolvedTs >= this.ceiling
   }
 
-  /** Puts in order what all spans have resolved. Returns true if there is something to take. */
+  /** Sorts the changes that all spans have resolved. Returns true if there is something to take. */
   advance(): boolean {
     let lowest = this.spans[0]?.resolvedTs ?? 0n
     for (const { resolvedTs } of this.spans) if (resolvedTs < lowest) lowest = resolvedTs
@@ -179,7 +196,7 @@ export class ChangeOrder {
     return this.ordered.length > 0
   }
 
-  /** All changes that are in order. Then `resume` may be due. */
+  /** Removes and returns all ordered changes. That frees memory, so call `resume` afterwards. */
   take(): ReadonlyArray<OrderedRow> {
     const taken = this.ordered
     this.ordered = []
@@ -187,7 +204,7 @@ export class ChangeOrder {
     return taken
   }
 
-  /** True if the spans at the ceiling must begin again, because there is room. */
+  /** Lifts the ceiling if enough memory is free. Returns true if it did, and the spans must then restart. */
   resume(): boolean {
     if (this.ceiling === undefined || this.orderedTs < this.ceiling || this.bytes > this.bytesMax / 2) return false
     this.ceiling = undefined
@@ -205,13 +222,17 @@ export class ChangeOrder {
         continue
       }
       const { commitTs, key, startTs, type, value } = row
-      // A watch that begins again in the middle of a transaction gets all of it.
+      // Only the last row of a commit gets the commit timestamp as its revision, so that a watch that resumes in the
+      // middle of a transaction gets all of it.
       const revision = next?.commitTs === commitTs ? commitTs - 1n : commitTs
       this.ordered.push({ type, key, value, startTs, commitTs, revision })
     }
   }
 
-  /** Keeps the oldest changes that fit into half of the bound, but at least those of one timestamp. */
+  /**
+   * Sets a ceiling, and drops the changes above it. It keeps the oldest changes that fit into half of the memory limit,
+   * and at least the changes of one timestamp.
+   */
   private cut(): void {
     const rows = [...this.decided, ...this.spans.flatMap((span) => span.rows)].sort(byCommit)
     let kept = this.bytes
@@ -234,12 +255,16 @@ export class ChangeOrder {
       if (span.resolvedTs > ceiling) span.resolvedTs = ceiling
     }
     this.bytes = kept
-    // The changes of one timestamp can be more than the bound.
+    // Raise the threshold for the next cut if necessary, because the changes of a single timestamp can exceed the
+    // limit.
     this.cutAtBytes = Math.max(this.bytesMax, 2 * kept)
   }
 }
 
-/** Transactions can have the same commit timestamp, if they changed different keys. */
+/**
+ * Orders rows by commit timestamp, start timestamp and key. Transactions that changed different keys can share a commit
+ * timestamp.
+ */
 const byCommit = (a: ChangeRow, b: ChangeRow): number => {
   if (a.commitTs !== b.commitTs) return a.commitTs < b.commitTs ? -1 : 1
   if (a.startTs !== b.startTs) return a.startTs < b.startTs ? -1 : 1
