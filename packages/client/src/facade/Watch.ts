@@ -23,8 +23,8 @@ interface OwnWatch extends Watch {
 }
 
 /**
- * The changes of a watch from `ByteStore.watch`, in pages of whole commits. Unlike a loop over the watch, a loop over
- * the pages does not keep the process alive.
+ * Returns the changes of a watch from `ByteStore.watch`, in pages of whole commits. Unlike a loop over the watch
+ * itself, a loop over these pages does not keep the process alive.
  */
 export const pagesInBackground = (watch: Watch): AsyncIterable<ReadonlyArray<Change>> =>
   (watch as OwnWatch)[backgroundPages]
@@ -39,7 +39,10 @@ const untilAborted = (signal: AbortSignal): Effect.Effect<undefined> =>
 
 const thisMoment: SnapshotOptions & { readonly [ofThisMoment]: true } = { [ofThisMoment]: true }
 
-/** Later calls of the client stay behind this timestamp. An aborted watch releases them, and takes any timestamp for `ready`. */
+/**
+ * Takes the timestamp at which a watch begins. The client's later calls wait for this timestamp, so that the watch
+ * cannot miss their changes. If the watch is aborted, those calls are released, and `ready` gets an ordinary timestamp.
+ */
 const startTimestamp = (client: TxnClientService, signal: AbortSignal | undefined) => {
   const { timestamp } = client.snapshot(thisMoment)
   if (signal === undefined) return timestamp
@@ -56,7 +59,8 @@ export const watchOf = (client: TxnClientService, { signal, ...options }: WatchO
       return since === undefined ? startTimestamp(client, signal) : Effect.succeed(since)
     }).pipe(withoutYield)
   )
-  // Its error is also that of the first `next()`. A program need not wait for both.
+  // Mark a rejection of `ready` as handled. The first `next()` rejects with the same error, so a program need not await
+  // both.
   ready.catch(() => {})
   const started = Effect.promise(async () => {
     const all = { ...options, since: await ready }

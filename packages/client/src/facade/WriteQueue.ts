@@ -1,20 +1,28 @@
 /**
- * The single writes of one database or client, from their call to their end. Writes of the same key take effect in the
- * order of their calls, and `close` waits for all that were accepted.
+ * Orders and tracks the single writes of one database or client, that is, the writes outside a program's transaction.
+ * Writes of the same key take effect in the order of their calls, and `close` waits for all accepted writes.
  *
- * These are all the waits of a write, in their order. A transaction of the program begins at 3, and CallOrder.ts orders its calls.
+ * A write can wait at the following steps, in this order. A transaction of the program begins at step 3, and
+ * CallOrder.ts orders the calls within it.
  *
- * 1. Back-pressure (here). In a burst, calls wait in groups that share one promise, so each keeps little besides its arguments.
- *    Only writes between 2 and the start of their function hold the groups back: any other may be waiting for a later call.
- * 2. Call order (here): behind the earlier writes of its keys, the timestamps of snapshots, and lists with its row (ListWrite.ts).
- *    The write ahead may commit this one too, which then ends without the further steps (groupCommit.ts).
- * 3. Admission (admission.ts) bounds the open transactions of the process. Then the timeout starts, and the function runs.
- * 4. Its first lock waits for this client's earlier requests for that key (QueueWait.ts), because each waiting request costs the
- *    store work. Without locks it cannot be in a deadlock. All locks then wait in the store, the oldest first (LockWait.ts).
- * 5. A small commit waits for this client's earlier commits of its keys (QueueWait.ts). From a wait in the store, the answers would
- *    arrive one by one, and later requests would share no messages. At a lock it waits or gives way (prewriteConflicts.ts).
- * 6. After a conflict (Reruns.ts) it waits for this client's earlier reruns (RerunQueue.ts), locks the keys if other clients write
- *    them (RerunLock.ts), and runs the function again. Steps 2, 4, 5 and 6 each use a KeyQueue. Only 1 and 2 decide the order of writes.
+ * 1. Backpressure (here). In a burst, calls wait in groups that share one promise, so that each call retains little
+ *    besides its arguments. The groups wait only for writes that have passed step 2 but have not started their
+ *    function, because any other write may itself be waiting for a later call.
+ * 2. Call order (here). The write waits for earlier writes of its keys, for the timestamps of earlier snapshots, and
+ *    for earlier list writes that include its row (ListWrite.ts). The preceding write may also commit this write,
+ *    which then skips the remaining steps (groupCommit.ts).
+ * 3. Admission (admission.ts) bounds the open transactions of the process. Then the timeout starts, and the function
+ *    runs.
+ * 4. The write's first lock waits for this client's earlier requests for that key (QueueWait.ts), because each request
+ *    that waits in the store costs the store work. This wait cannot deadlock, because the write holds no lock yet.
+ *    All locks then wait in the store, the oldest transaction first (LockWait.ts).
+ * 5. A small commit waits for this client's earlier commits of its keys (QueueWait.ts). If the commits waited in the
+ *    store instead, their replies would arrive one by one, and later requests could not be batched. A commit that
+ *    meets a lock either waits or aborts (prewriteConflicts.ts).
+ * 6. After a conflict (Reruns.ts), the write waits for this client's earlier retries (RerunQueue.ts), locks the keys if
+ *    other clients write them (RerunLock.ts), and runs its function again.
+ *
+ * Steps 2, 4, 5 and 6 each use a KeyQueue. Only steps 1 and 2 decide the order of writes.
  */
 import {
   type Claim,
@@ -27,33 +35,47 @@ import {
 } from "@reefkv/network-client/internal"
 import { ChurnMap } from "@reefkv/wire/internal"
 
-/** More writes are refused. */
+/** The most writes that can be pending. Further writes are refused. */
 export const openWritesMax = 1_048_576
-/** Further writes wait in groups. */
+/**
+ * The most writes that may have left the queue without having begun their transaction. Further writes wait in groups.
+ */
 export const startingMax = 1_024
 const groupCallsMax = 256
 
-/** How long `close` waits for the functions of transactions, which may be waiting for their signal. */
+/**
+ * How long `close` waits for running transactions. The wait is short, because a transaction's function may itself be
+ * waiting for its signal to be aborted.
+ */
 export const closeTransactionsMsMax = 5_000
-/** How long `close` waits for single writes. A large burst needs more time than one call has. */
+/**
+ * How long `close` waits for single writes. It is longer than the timeout of one call, because a large burst needs more
+ * time.
+ */
 export const closeWritesMsMax = 30_000
-/** While `close` waits, it asks after each such pause whether the cluster still serves. */
+/** While `close` waits, it checks at this interval whether the cluster is still reachable. */
 const askEveryMs = 1_000
 
 export interface QueueClock {
   nowMs(): number
-  /** Ends early if the signal is aborted. */
+  /** Sleeps for `ms`, or until the signal is aborted. */
   pause(ms: number, signal: AbortSignal): Promise<void>
 }
 
 export interface WritePermit {
   readonly position?: QueuePosition | undefined
-  /** Call it when the transaction of the write begins, or before any wait for the program. Throws if `close` has given up. */
+  /**
+   * Reports that the write has started. Must be called when its transaction begins, or before any wait for code of the
+   * program. Throws if `close` has stopped waiting for writes.
+   */
   begin(): void
 }
 export type Start<A> = (permit: WritePermit) => Promise<A>
 
-/** Keys of different spaces are unrelated. A string is the name of a collection. */
+/**
+ * A namespace of keys in the queue. Keys of different spaces never wait for each other. A string is the name of a
+ * collection.
+ */
 export type Space = string | symbol
 
 interface Group extends PromiseWithResolvers<void> {
@@ -78,11 +100,17 @@ class Write implements WritePermit {
 
 export class WriteQueue {
   readonly clock: QueueClock
-  /** Set while a snapshot waits for its timestamp. A transaction awaits it before the commit. */
+  /**
+   * Set while a snapshot is waiting for its timestamp. A transaction awaits this promise before it commits, so that the
+   * snapshot does not see later writes.
+   */
   snapshots: Promise<void> | undefined
   private readonly timeoutMs: number
   private readonly spaces = new ChurnMap<Space, KeyQueue>()
-  /** The first one stays here until its calls have continued, so that no new call overtakes them. */
+  /**
+   * The groups of calls that wait in a burst. The first group stays in this list until its calls have continued, so
+   * that no new call overtakes them.
+   */
   private readonly groups: Array<Group> = []
   private isReleasing = false
   private starting = 0
@@ -100,17 +128,18 @@ export class WriteQueue {
   }
 
   /**
-   * Calls `start`, in the asynchronous context of the caller, when all earlier writes of the claimed keys have ended.
-   * It waits for those at most `waitMsMax`.
+   * Calls `start`, in the caller's async context, when all earlier writes of the claimed keys have ended. If
+   * `waitMsMax` is given, the write fails after waiting that long.
    */
   run<A>(space: Space, claim: Claim, start: Start<A>, waitMsMax?: number): Promise<A> {
     const refusal = this.refusal()
     if (refusal !== undefined) return Promise.reject(refusal)
     this.writes++
-    // A burst of rows must not delay other kinds of writes, which begin as soon as no earlier write blocks them.
+    // Only writes of rows are throttled in a burst. Other kinds of writes begin as soon as no earlier write blocks
+    // them.
     const isInBurst = typeof space === "string" && (this.groups.length > 0 || this.starting >= startingMax)
     if (!isInBurst) return this.enter(space, claim, start, waitMsMax)
-    // A bound function is smaller than a closure with its variables.
+    // Use a bound function, because it needs less memory than a closure with its variables.
     return this.join().then((this.enter<A>).bind(this, space, claim, start, waitMsMax))
   }
 
@@ -126,7 +155,10 @@ export class WriteQueue {
     })
   }
 
-  /** Later writes wait for the timestamp, because their requests could overtake it. The snapshot's reads report a failure. */
+  /**
+   * Makes later writes wait for a snapshot's timestamp, because their requests could otherwise overtake it. If taking
+   * the timestamp fails, the snapshot's reads report the error.
+   */
   onSnapshot(timestamp: Promise<bigint>): void {
     const all: Promise<void> = Promise.allSettled([this.snapshots, timestamp]).then(() => {
       if (this.snapshots === all) this.snapshots = undefined
@@ -134,7 +166,10 @@ export class WriteQueue {
     this.snapshots = all
   }
 
-  /** Refuses further calls, and waits for the accepted ones. `answers` (answersOf.ts) can end the wait. */
+  /**
+   * Refuses further calls, and waits for the accepted calls. The wait ends early if the probe `answers` (answersOf.ts)
+   * finds the cluster unreachable.
+   */
   close(answers?: () => Promise<boolean>): Promise<void> {
     this.closing ??= this.closeOnce(answers)
     return this.closing
@@ -155,13 +190,16 @@ export class WriteQueue {
       await this.clock.pause(askEveryMs, closed)
       if (closed.aborted) return
       const { successes } = this
-      // During a large burst, the question may wait too long in a cluster that serves.
+      // Also require that no write has succeeded meanwhile, because during a large burst the probe can time out on a
+      // healthy cluster.
       this.isCutOff = !(await answers()) && successes === this.successes
     }
     this.onEnded?.()
   }
 
-  /** What commits after `close` has given up could be missing from the last upload of the backup. */
+  /**
+   * Throws if `close` has stopped waiting. A commit after that point could be missing from the backup's last upload.
+   */
   checkNotGivenUp(): void {
     if (this.state === "closed") throw closedError()
   }
@@ -174,7 +212,7 @@ export class WriteQueue {
   }
 
   private refusal(): KvError | undefined {
-    // A running transaction can finish only if the calls of its function work.
+    // While closing, still accept calls from inside a running transaction, which could not finish otherwise.
     if (this.state === "closed" || (this.state === "closing" && !isInsideTransaction())) return closedError()
     if (this.writes < openWritesMax) return undefined
     return new KvError({
@@ -198,7 +236,7 @@ export class WriteQueue {
     const group = this.groups[0]
     if (group === undefined || this.isReleasing || this.starting >= startingMax) return
     this.isReleasing = true
-    // The group takes no further call, so the following reaction is its last one.
+    // Mark the group as full, so that no further call joins it, and the callback below runs after all of its calls.
     group.calls = groupCallsMax
     void group.promise.then(() => {
       this.groups.shift()
@@ -214,7 +252,7 @@ export class WriteQueue {
       keys = new KeyQueue()
       this.spaces.set(space, keys)
     }
-    // The planted bugs of released tests match the name of this variable.
+    // Do not rename `place`: the mutation tests of earlier releases match this line by its text.
     const place = keys.enter(claim)
     if (!place.isWaiting) return this.start(space, place, start)
     return this.waitUntilReady(place, waitMsMax).then((isInTime) =>
@@ -223,8 +261,11 @@ export class WriteQueue {
   }
 
   /**
-   * Resolves with false on timeout. The default timeout counts only behind a write that has stalled. Many writes of one
-   * key may take longer than that together, but they must not each wait anew for a dead cluster.
+   * Waits until the earlier writes of the keys have ended. Resolves with false on timeout.
+   *
+   * Without `waitMsMax`, the default timeout applies only if the preceding write has stalled. Many writes of one key
+   * may together take longer than the timeout, but if the cluster is down, they must not each wait for a full timeout
+   * in turn.
    */
   private waitUntilReady(position: QueuePosition, waitMsMax: number | undefined): Promise<boolean> {
     const endMs = this.clock.nowMs() + this.timeoutMs

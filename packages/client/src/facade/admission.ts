@@ -1,39 +1,47 @@
 /**
- * Admission control: a burst of transactions, such as `Promise.all` over many rows, begins over several event-loop ticks.
- * Started at once, they would all take each step together, and reach their deadline together, with nothing written.
+ * Admission control: spreads the start of a burst of transactions, such as `Promise.all` over many rows, over several
+ * event-loop ticks. If they all started at once, they would move through each step together, and all time out together
+ * with nothing written.
  *
- * Yielding alone does not slow a client whose cluster is the slower part, so the number of open transactions has a limit too. The limit
- * doubles after each second in which few have ended. So transactions that wait for each other all begin, and none waits long for a
- * dead cluster.
+ * Yielding alone does not slow the client down if the cluster is the bottleneck, so the number of open transactions is
+ * limited too. The limit doubles after each second in which few transactions have ended. That way, transactions that
+ * wait for each other all start eventually, and none waits long for admission while the cluster is down.
  */
 import { KvError } from "@reefkv/network-client/internal"
 
-/** More transactions are refused. */
+/** The most transactions that can wait for admission. Further transactions are refused. */
 const waitingMax = 1_048_576
-/** Transactions begin at once while the process has fewer open ones. */
+/** A transaction begins at once if the process has fewer open transactions than this. */
 const openMax = 256
 const startsPerLoopTick = 64
 const firstLimit = 2_048
 /**
- * Small writes to an embedded store get only this share of the limit. They wait for no network, so more of them would
- * not be faster. Each would only stay open for so long that the garbage collector moves it into the old generation.
+ * Local transactions, the small writes to an embedded store, may use only this fraction of the limit. They do not wait
+ * for a network, so more of them would not be faster. Each would only stay open so long that the garbage collector
+ * moves it into the old generation.
  */
 const localShare = 1 / 8
-/** Further local transactions begin a microtask later, unless they turn out to be part of a burst. */
+/**
+ * The most local transactions that begin synchronously. Further local transactions begin a microtask later, unless they
+ * turn out to be part of a burst.
+ */
 const localAtOnceMax = 16
 /**
- * In a new process, the open writes of a burst are at most this share of those that have ended. V8 decides once for each
- * object literal, from about its first hundred objects, whether they live long. If one collection finds nearly all of them
- * alive, then the objects of all later writes are allocated in the old generation, and the peak of memory doubles.
+ * Slow start: in a new process, the open local writes of a burst are limited to this fraction of the writes that have
+ * ended. V8 decides once for each object literal, from about its first hundred objects, whether its objects are
+ * long-lived. If one garbage collection finds nearly all of them alive, the objects of all later writes are allocated
+ * in the old generation, and peak memory doubles.
  */
 const slowStartShare = 1 / 2
-/** At the limit, the interval of the checks for free slots. */
+/** The interval at which free slots are checked for while the limit is reached. */
 const checkMs = 10
 const checksPerSecond = 1_000 / checkMs
-/** The limit doubles if the transactions of less than this share of the slots have ended in a second. */
+/** The limit doubles if the transactions that have ended within a second are fewer than this fraction of the slots. */
 const endedShareMin = 1 / 4
 
-/** `isLocal`: the transaction is a write of the library to an embedded store. */
+/**
+ * Runs a transaction once it is admitted. `isLocal` is true for one of the library's own writes to an embedded store.
+ */
 export type Paced = <A>(transaction: () => Promise<A>, isLocal?: boolean) => Promise<A>
 
 interface Timers {
@@ -44,8 +52,9 @@ interface Timers {
 let isAhead = false
 
 /**
- * The transaction that `start` begins before it returns does not wait for admission. Use it for work that open transactions wait for:
- * behind a burst it would begin only after all of them, and they would time out first.
+ * Runs `start`, and lets a transaction that `start` begins synchronously skip admission. Use it for work that open
+ * transactions wait for. Behind a burst, that work would begin only after all waiting transactions, which would time
+ * out first.
  */
 export const aheadOfOthers = <A>(start: () => A): A => {
   isAhead = true
@@ -56,19 +65,22 @@ export const aheadOfOthers = <A>(start: () => A): A => {
   }
 }
 
-/** Each process has one. */
+/** Creates the admission control of a process. All clients of the process share it. */
 export const makePaced = (timers: Timers): Paced => {
   let open = 0
-  /** Only these count for the local share, because the other open transactions may be waiting for a local one. */
+  /**
+   * The open local transactions. Only they count against the local limit, because the other open transactions may be
+   * waiting for a local transaction.
+   */
   let localOpen = 0
   let localEnded = 0
   let waiting: Array<(() => void) | undefined> = []
   let areLocal: Array<boolean> = []
-  /** The position of the first one in `waiting` that has not begun. */
+  /** The index in `waiting` of the first transaction that has not begun. */
   let next = 0
 
   let limit = firstLimit
-  /** Both are counted since the last decision about the limit. */
+  /** `checks` and `ended` count from the last decision about the limit. */
   let checks = 0
   let ended = 0
   let isLoopTickDue = false
@@ -88,7 +100,8 @@ export const makePaced = (timers: Timers): Paced => {
     isCheckDue = true
     if (checks === 0) ended = 0
     if (++checks === checksPerSecond) {
-      // A slow machine ends few local writes in a second, because few of them are open. That is no stall.
+      // Compare with the local limit if that is what holds the queue back. A slow machine ends few local writes per
+      // second only because few are open, which is not a stall.
       const slots = areLocal[next] === true && open < limit ? localLimit() : limit
       if (ended < slots * endedShareMin) limit *= 2
       checks = 0
@@ -100,7 +113,8 @@ export const makePaced = (timers: Timers): Paced => {
   }
 
   const localLimit = (): number => {
-    // The limit was raised, so the open writes may be waiting for one that has not begun.
+    // Skip the slow start once the limit was raised, because the open writes may be waiting for a write that has not
+    // begun.
     if (limit > firstLimit) return limit * localShare
     return Math.min(limit * localShare, Math.max(localAtOnceMax, localEnded * slowStartShare))
   }
@@ -112,7 +126,7 @@ export const makePaced = (timers: Timers): Paced => {
       open + starts < limit && (areLocal[next] !== true || localOpen + starts < localMax)
     for (; starts < startsPerLoopTick && next < waiting.length && hasFreeSlot(); starts++) {
       waiting[next]?.()
-      // It would keep its promise, and so the result of the transaction.
+      // Drop the callback, which would otherwise retain its promise, and so the result of the transaction.
       waiting[next++] = undefined
     }
     if (next * 2 >= waiting.length) {
@@ -137,16 +151,21 @@ export const makePaced = (timers: Timers): Paced => {
         localEnded++
       }
       ended++
-      // The few local transactions end long before the next check.
+      // Start the next local transaction without waiting for the periodic check, because the few open local
+      // transactions end much sooner.
       if (areLocal[next] === true) startInNextLoopTick()
     }
   }
 
-  /** It runs one microtask after the first has begun to wait. By then the rest of a burst has arrived. */
+  /**
+   * Starts the waiting transactions, unless they are a burst. It runs one microtask after the first transaction has
+   * begun to wait, when the rest of a burst has arrived.
+   */
   const startUnlessBurst = (): void => {
     if (open + waiting.length > openMax) {
-      // The first of a burst would stay open until all others are queued. V8 would conclude that the objects of a
-      // transaction live long, and allocate those of all later ones in the old generation.
+      // Start a burst only in the next tick. Its first transactions would otherwise stay open until all others are
+      // queued. V8 would conclude that the objects of a transaction are long-lived, and allocate those of all later
+      // transactions in the old generation.
       startInNextLoopTick()
       return
     }
@@ -169,7 +188,7 @@ export const makePaced = (timers: Timers): Paced => {
       if (!isLocal || localOpen < localAtOnceMax) return run(transaction, isLocal)
     }
     areLocal.push(isLocal)
-    // With `then` the transaction begins in the asynchronous context of its caller.
+    // Start the transaction from `then`, so that it begins in the async context of its caller.
     return new Promise<void>((resolve) => {
       if (waiting.push(resolve) > 1) return
       if (hasRoom) void Promise.resolve().then(startUnlessBurst)

@@ -1,13 +1,16 @@
-/** Tells a `close` whether its cluster still serves. Waiting for writes that cannot succeed would only delay the end of the process. */
+/**
+ * A probe with which `close` finds out whether the cluster is still reachable. Waiting for writes that cannot succeed
+ * would only delay the end of the process.
+ */
 import { KvError } from "@reefkv/network-client/internal"
 import type { ByteStore } from "./ByteStore.ts"
 
-/** Longer than a failover. */
+/** The timeout of the probe. It is longer than a failover takes. */
 const answerMsMax = 5_000
-/** Any key will do, and a refusal is an answer too. */
+/** The key that the probe reads. Any key works, because even a refusal shows that the cluster answers. */
 const probeKey = Uint8Array.of(0)
 
-/** Undefined for an embedded store, which can be slow but not cut off. */
+/** Returns the probe for a store. Returns undefined for an embedded store, which can be slow but never unreachable. */
 export const answersOf = (store: ByteStore): (() => Promise<boolean>) | undefined =>
   "embedded" in store
     ? undefined

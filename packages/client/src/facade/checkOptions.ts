@@ -1,6 +1,6 @@
 /**
- * Checks of options, for programs without types: a misspelt option would be ignored, and `open({ dir: "data" })` would keep all
- * data in memory.
+ * Checks option objects at run time, for untyped programs. Otherwise a misspelt option would be ignored, and `open({
+ * dir: "data" })` would keep all data in memory.
  */
 
 import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
@@ -8,7 +8,7 @@ import { terminalLine } from "@reefkv/wire"
 import { looksSecret, shown, textOf } from "@reefkv/wire/internal"
 import { isObject, warnOfArgument } from "./unusedArguments.ts"
 
-/** Returns what is wrong with the options, or undefined. `where` begins the message. */
+/** Returns the error for invalid options, or undefined if they are valid. The message begins with `where`. */
 export const wrongOptions = (where: string, options: unknown, known: ReadonlyArray<string>): KvError | undefined => {
   if (!isObject(options)) {
     const given = !Array.isArray(options) && looksSecret(textOf(options)) ? "a key or a token" : shown(options)
@@ -27,7 +27,10 @@ export const checkOptions = (where: string, options: unknown, known: ReadonlyArr
 
 const errorIn = (where: string, problem: string): KvError => invalidArgument(terminalLine(`${where}: ${problem}`))
 
-/** The options that their calls do not check. The text "false" of a variable would count as true. */
+/**
+ * The expected types of the options that are not checked anywhere else. A wrong type gets a warning, because the string
+ * "false" from an environment variable would count as true.
+ */
 const types: ReadonlyMap<string, string> = new Map([
   ...["atomic", "fromReplicas", "keysOnly", "resendWrites", "reverse"].map((name) => [name, "boolean"] as const),
   ...["onCertificateWarning", "onClockWarning", "onDamage", "onEvent", "onStoreWarning", "onWatchWarning"].map(

@@ -22,7 +22,7 @@ export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
 export const connect = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions = {}): Promise<Kv> =>
   withOrderedWrites(await connectStore(endpoints, options), options.timeoutMs)
 
-/** For a database, which orders the writes itself. */
+/** Like `connect`, but without a write queue. Used by a database, which orders the writes itself. */
 export const connectStore = async (
   endpoints: string | ReadonlyArray<string>,
   options: ConnectOptions,

@@ -29,14 +29,17 @@ interface Marked extends KvSnapshot {
   [own]?: Pick<KvSnapshot, "getMany" | "scan"> & { readonly reads: KvDirectReads }
 }
 
-/** Returns `snapshot`, which must read the same as `source`. */
+/** Attaches the direct reads of `source` to `snapshot`, and returns `snapshot`. Both must read the same data. */
 export const withDirectReads = (snapshot: Marked, source: HasDirectReads): KvSnapshot => {
   const direct = source[directReads]
   if (direct !== undefined) snapshot[own] = { getMany: snapshot.getMany, scan: snapshot.scan, reads: promised(direct) }
   return snapshot
 }
 
-/** A snapshot and a frozen view have them. A copy that replaces `getMany` or `scan` has none, because they would bypass it. */
+/**
+ * Returns the direct reads of a snapshot or a frozen view. Returns undefined for a copy that overrides `getMany` or
+ * `scan`, because direct reads would bypass the override.
+ */
 export const directReadsOf = (reader: Marked): KvDirectReads | undefined => {
   const marked = reader[own]
   return marked?.scan === reader.scan && marked.getMany === reader.getMany ? marked.reads : undefined

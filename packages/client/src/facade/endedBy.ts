@@ -2,19 +2,28 @@
 import { signalOf } from "@reefkv/network-client/internal"
 
 export interface SignalOptions {
-  /** Ends the loop when it is aborted, without an error, also while the loop waits. Nothing goes on in the background then. */
+  /**
+   * Aborting this signal ends the loop without an error, even while the loop is waiting. All background work of the
+   * loop stops too.
+   */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Throws a KvError if the option is no signal, like an AbortController without `.signal`. */
+/** Throws a KvError if the option is not an AbortSignal, for example if it is an AbortController without `.signal`. */
 export const checkSignal = (where: string, signal: unknown): void => void signalOf(where, signal)
 
-/** `begin` is called for the first item, and not if the signal is aborted already. */
+/**
+ * Wraps an iterator so that it ends when the signal is aborted. `begin` creates the iterator at the first `next`,
+ * unless the signal is already aborted.
+ */
 export const endedBy = <A>(signal: AbortSignal | undefined, begin: () => AsyncIterator<A>): AsyncIterator<A> => {
   if (signal === undefined) return begin()
   const end: IteratorResult<A> = { done: true, value: undefined }
   let iterator: AsyncIterator<A> | undefined
-  /** The calls of `next` that wait. A race with one shared promise would keep each call in memory until the abort. */
+  /**
+   * The resolvers of the pending `next` calls. `Promise.race` with one shared abort promise would instead keep each
+   * call in memory until the abort.
+   */
   const waiting = new Set<(result: IteratorResult<A>) => void>()
   const release = async (): Promise<void> => {
     signal.removeEventListener("abort", onAbort)
@@ -22,7 +31,7 @@ export const endedBy = <A>(signal: AbortSignal | undefined, begin: () => AsyncIt
   }
   const onAbort = (): void => {
     for (const resolve of waiting) resolve(end)
-    // The loop has ended, so an error has no receiver.
+    // Ignore an error, because the loop has ended and no caller could receive it.
     release().catch(() => {})
   }
   const next = (): Promise<IteratorResult<A>> => {

@@ -1,6 +1,6 @@
 /**
- * An open store does not keep the process alive, only its open calls do. So a program that forgets `close` ends, and one that
- * waits for an answer gets it.
+ * Controls when the process may exit. An open store does not keep the process alive, but its pending calls do. A
+ * program that forgets `close` therefore still exits, and a program that awaits a call gets its result.
  */
 
 import { realTimers } from "@reefkv/network-client/internal"
@@ -30,13 +30,13 @@ const sleepMillis = (ms: number): Effect.Effect<void> => {
 /** Keeps the process alive until the call ends, and counts the call for the budget of this event-loop tick. */
 export const hold = <A>(call: Promise<A>): Promise<A> => localProcess.hold(localProcess.budget?.limited(call) ?? call)
 
-/** See `KeepProcess`. */
+/** Keeps the process alive for up to `ms`, or until the returned function is called. See `KeepProcess`. */
 export const keepProcess = (ms: number): (() => void) => {
   const timer = realTimers.setTimeout(() => {}, ms)
   return () => realTimers.clearTimeout(timer)
 }
 
-/** Runs an Effect as a call. */
+/** Runs an Effect as a promise, and keeps the process alive until it ends. */
 export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
   hold(Effect.runPromiseWith(localProcess.context)(effect))
 

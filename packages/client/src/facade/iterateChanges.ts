@@ -1,4 +1,4 @@
-/** The loop over a watch. It needs no fiber for each change, which matters when one put wakes a thousand loops. */
+/** The async iterator of a watch. It starts no fiber per change, which matters when one put wakes a thousand loops. */
 import type { KvError, NextChanges } from "@reefkv/network-client/internal"
 import type { Change } from "@reefkv/network-client/internal/types"
 import { Effect, type Scope, Stream } from "effect"
@@ -39,7 +39,7 @@ export const iterateChanges = (opening: Effect.Effect<NextChanges, KvError, Scop
   }
   return {
     next: () => {
-      // A watch has one reader at a time, so each call waits for the one before it.
+      // Run the calls one at a time, because a watch supports only one pending read.
       const item = last === undefined ? pull() : last.then(pull, pull)
       last = item
       return hold(item)

@@ -1,6 +1,6 @@
 /**
- * What all clients of one process share, because it concerns the event loop. `simulate` runs several processes in one thread, and
- * gives each of them its own.
+ * The event-loop state that all clients of one process share. `simulate` runs several processes in one thread, and
+ * gives each process its own state.
  */
 import { realNextTick, realTimers } from "@reefkv/network-client/internal"
 import { Context, References, Scheduler } from "effect"
@@ -8,16 +8,22 @@ import { makePaced, type Paced } from "./admission.ts"
 import { CallBudget } from "./CallBudget.ts"
 
 export interface LocalProcess {
-  /** The context of all fibers behind promises. */
+  /** The Effect context in which the promise interface runs its fibers. */
   readonly context: Context.Context<never>
   /** Keeps the process alive until the call ends. */
   readonly hold: <A>(call: Promise<A>) => Promise<A>
   readonly paced: Paced
-  /** A simulated process has none, because each of its requests takes simulated time. */
+  /**
+   * Limits the calls per event-loop tick. A simulated process has no budget, because each of its requests takes
+   * simulated time.
+   */
   readonly budget?: CallBudget
-  /** If a microtask calls it, `task` runs when no microtask is left, and before the event loop continues. */
+  /**
+   * Schedules `task` like `process.nextTick`. When called from a microtask, `task` runs after all microtasks, and
+   * before the event loop continues.
+   */
   readonly nextTick: (task: () => void) => void
-  /** Only a simulated process has it. It throws if the application is the caller of a real database. */
+  /** Set only in a simulated process. It throws if the simulated application calls a real database. */
   readonly refuseRealDatabase?: () => void
 }
 
@@ -30,10 +36,11 @@ let timer: NodeJS.Timeout | undefined
 const hold = <A>(call: Promise<A>): Promise<A> => {
   timer ??= realTimers.setInterval(() => {}, timerMsMax).unref()
   if (openCalls++ === 0) timer.ref()
-  // If the caller forgets to handle an error, the runtime must see that, so the result is a new promise.
+  // Return a new promise, so that the runtime still reports an unhandled rejection if the caller does not handle the
+  // error.
   return call.then(releaseAndReturn, releaseAndThrow)
 }
-// All calls share these two, because each waiting call of a burst would keep closures of its own.
+// All calls share these two callbacks, so that the waiting calls of a burst do not each retain their own closures.
 const releaseAndReturn = <A>(value: A): A => {
   release()
   return value
@@ -47,7 +54,8 @@ const release = (): void => {
 }
 
 const realProcess: LocalProcess = {
-  // Effect's own scheduler uses the global `setImmediate`, which tests fake.
+  // Use a scheduler on the real timers, because Effect's default scheduler uses the global `setImmediate`, which tests
+  // fake.
   context: Context.make(
     Scheduler.Scheduler,
     new Scheduler.MixedScheduler("async", (task) => {
@@ -55,7 +63,7 @@ const realProcess: LocalProcess = {
       return () => realTimers.clearImmediate(immediate)
     })
   ).pipe(
-    // Effect's default logger would write to stdout, which belongs to the program.
+    // Log to stderr, because Effect's default logger would write to stdout, which belongs to the program.
     Context.add(References.LogToStderr, true)
   ),
   budget: new CallBudget(
@@ -70,11 +78,14 @@ const realProcess: LocalProcess = {
 /** The process whose code is running. */
 export let localProcess = realProcess
 
-/** Returns the check for the calls of a database that is opened now. A real one would pass a simulation without any faults. */
+/**
+ * Returns the check that each call of a newly opened database runs. For a real database, the check throws if the caller
+ * is a simulated process. Such a program would otherwise pass a simulation without meeting any faults.
+ */
 export const checkOfCaller = (): (() => void) =>
   localProcess === realProcess ? () => localProcess.refuseRealDatabase?.() : () => {}
 
-/** Without an argument it returns to the real process. */
+/** Makes `simulated` the current process. Without an argument, switches back to the real process. */
 export const enterProcess = (simulated = realProcess): void => {
   localProcess = simulated
 }

@@ -28,7 +28,7 @@ export const open: (
   return withOrderedWrites(await openStore(options), options.timeoutMs)
 }
 
-/** For a database, which orders the writes itself. */
+/** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
 export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames.open)
   if ("directory" in options && options.directory === undefined && options.engine === undefined) {
@@ -40,7 +40,8 @@ export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readon
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, got ${shownType(options.directory)}`)
   }
-  // Engines open more files later, and the program may have changed its working directory by then.
+  // Make the path absolute now, because engines open more files later, when the program may have changed its working
+  // directory.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
   const { makeEmbeddedClient } = await import("@reefkv/embedded/internal")
   const { clients, close } = await openClients(makeEmbeddedClient(absolute))

@@ -16,7 +16,7 @@ import type {
 } from "@reefkv/network-client/internal/types"
 import type { SignalOptions } from "./endedBy.ts"
 
-/** The compiler checks that such a record has exactly the names of the type. */
+/** A record with one entry per option. The compiler checks that it has exactly the keys of `Options`. */
 type Names<Options> = Record<keyof Options, true>
 const namesOf = <Options>(names: Names<Options>): ReadonlyArray<string> => Object.keys(names)
 

@@ -23,7 +23,10 @@ const rawKeys = Symbol("raw keys")
 
 type RawWrites = Pick<ByteStore, "compareAndSwap" | "delete" | "deleteMany" | "deleteRange" | "put" | "putMany">
 
-/** Each call copies its arguments at once, because the program may fill its buffers again while the call waits. */
+/**
+ * Wraps the raw writes so that they go through the queue. Each call copies its arguments at once, because the program
+ * may reuse its buffers while the call waits.
+ */
 const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
   const inOrder = <Options extends CallOptions, A>(
     claim: Claim,
@@ -72,7 +75,7 @@ const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
     deleteRange: async (given, options) => {
       checkOptions("deleteRange", given, names.range)
       const claim = boundsOf(given)
-      // A bound that is missing or undefined stays so, because the store refuses such ranges.
+      // Pass a missing or undefined bound on unchanged, so that the store can refuse such a range.
       const range = Object.fromEntries(Object.entries(given).map(([name, bound]) => [name, bound && kept(bound)]))
       return inOrder(claim, copied("deleteRange", options, names.write), (own) => store.deleteRange(range, own))
     }
@@ -123,7 +126,10 @@ const argumentCounts = {
   watch: 1
 }
 
-/** The store as a program gets it. Its `close` lets the accepted writes and transactions finish. */
+/**
+ * Wraps a store in the write queue, for use by a program. The wrapper's `close` lets the accepted writes and
+ * transactions finish.
+ */
 export const throughQueue = <Store extends ByteStore>(store: Store, queue: WriteQueue): Store => {
   const transaction: ByteStore["transaction"] = (body, options) => {
     if (typeof body !== "function") return store.transaction(body, options)
@@ -155,6 +161,8 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
   return queued
 }
 
-/** For a client that is used without a database, and so needs a queue of its own. */
+/**
+ * Wraps a store in a new write queue. Used for a client without a database, which would otherwise provide the queue.
+ */
 export const withOrderedWrites = <Store extends ByteStore>(store: Store, timeoutMs: number | undefined): Store =>
   throughQueue(store, new WriteQueue(clientClock, timeoutMs))

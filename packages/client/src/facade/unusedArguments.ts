@@ -1,11 +1,14 @@
-/** Arguments that a call cannot use. They get a warning, because a released program may pass them without harm. */
+/**
+ * Detects arguments that a call does not use. They cause a warning instead of an error, because a program written for
+ * an earlier release may pass them without harm.
+ */
 import { invalidArgument } from "@reefkv/network-client/internal"
 import { terminalLine } from "@reefkv/wire"
 
 const warningsMax = 256
 const warned = new Set<string>()
 
-/** Prints each text once. It must not have the value of an argument, which may be a secret. */
+/** Prints each warning once. The text must not contain the value of an argument, which may be a secret. */
 export const warnOfArgument = (where: string, problem: string): void => {
   const text = terminalLine(`reefkv: ${where}: ${problem}`)
   if (warned.has(text) || warned.size >= warningsMax) return
@@ -13,7 +16,10 @@ export const warnOfArgument = (where: string, problem: string): void => {
   process.emitWarning(text)
 }
 
-/** A URL, a promise or a map has no properties of its own, so it would count as empty options. */
+/**
+ * Returns whether the value can be an options object. A URL, a promise or a Map cannot: it has no own properties, so it
+ * would silently count as empty options.
+ */
 export const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]"
 
 export const warnOfUnknown = (where: string, options: unknown, known: ReadonlyArray<string>): void => {
@@ -25,12 +31,18 @@ export const warnOfUnknown = (where: string, options: unknown, known: ReadonlyAr
   warnOfArgument(where, `${what} is not used; valid options are ${known.join(", ")}`)
 }
 
-/** Programs give these methods to events and test hooks. */
+/** The methods that programs pass as callbacks to event emitters and test hooks. */
 const listeners: ReadonlyArray<string> = ["close", "stop"]
-/** In other libraries such calls take a limit or a delay as a number. */
+/**
+ * The calls that take a numeric limit or delay in other libraries. A surplus number gets a warning here, and is not
+ * mistaken for a callback's index.
+ */
 const takeNumberElsewhere: ReadonlyArray<string> = ["clear", "list", "resend", "scan"]
 
-/** What `map`, `forEach`, `Array.from`, an event or a test hook passes to its callback. */
+/**
+ * Returns whether the surplus arguments look like those that `map`, `forEach`, `Array.from`, an event or a test hook
+ * passes to a callback.
+ */
 const isOfCallback = (where: string, taken: number, surplus: ReadonlyArray<unknown>): boolean => {
   const last = surplus.at(-1)
   if (typeof last === "object" && last !== null && Symbol.iterator in last) return taken + surplus.length === 3
@@ -42,8 +54,9 @@ const namesIn = (value: unknown): ReadonlyArray<string> =>
   isObject(value) ? Object.entries(value).flatMap(([name, one]) => (one === undefined ? [] : [name])) : []
 
 /**
- * `surplus` follows the `taken` arguments of the call. A write has `ttlAdvice`, and then a TTL is refused: the data would stay
- * although the program relies on its expiry.
+ * Warns if a call has unused arguments. `surplus` holds the arguments after the `taken` arguments that the call uses. A
+ * write passes `ttlAdvice`. A surplus TTL option then throws instead, because the data would stay although the program
+ * relies on its expiry.
  */
 export const checkSurplus = (
   where: string,
@@ -60,7 +73,10 @@ export const checkSurplus = (
   warnOfArgument(where, `argument ${taken + 1} is not used; this call takes ${taken === 0 ? "none" : taken}`)
 }
 
-/** Adds `checkSurplus` to the methods in `taken`, which must not use `this`. It costs a closure each, so hot paths check themselves. */
+/**
+ * Adds `checkSurplus` to the methods named in `taken`, which must not use `this`. This costs a closure per method, so
+ * hot paths call `checkSurplus` directly.
+ */
 export const checkingSurplus = <A extends object>(
   calls: A,
   taken: { readonly [Name in keyof NoInfer<A>]?: number }
