@@ -18,6 +18,8 @@ test.each([
   ['expect(async () => put()).toThrow("full")', [1]],
   ['test("a", async () => { if (isFull) expect(put()).rejects.toThrow("full") })', [1]],
   ['await expect(put()).rejects.toThrow("full")', []],
+  ['await (isFull ? expect(put()).rejects.toThrow("full") : put())', []],
+  ['isFull ? expect(put()).rejects.toThrow("full") : put()', [1]],
   ['const fails = () => expect(put()).rejects.toThrow("full")', []],
   ['function fails() { return expect(put()).rejects.toThrow("full") }', []],
   ['expect(text).toBe("expect(put()).rejects.toBe(1)")', []]

@@ -21,6 +21,9 @@ const isPromiseMatcher = (node: Node): boolean => {
 /** A function that returns the matcher's promise leaves the waiting to its caller. */
 const takesPromise = new Set(["AwaitExpression", "ReturnStatement", "ArrowFunctionExpression"])
 
+/** These expressions pass the value of an operand on to their own parent. */
+const passesOn = new Set(["ConditionalExpression", "ParenthesisExpression"])
+
 /** The numbers of the lines on which such expectations begin. */
 export const unawaitedLines = (text: string): ReadonlyArray<number> => {
   if (!mayConcernPromise.test(text)) return []
@@ -29,7 +32,7 @@ export const unawaitedLines = (text: string): ReadonlyArray<number> => {
     if (isPromiseMatcher(node) && !takesPromise.has(parent?.type ?? "")) {
       lines.push(Buffer.from(text).subarray(0, startOf(node)).toString().split("\n").length)
     }
-    forFields(node, (child) => visit(child, node))
+    forFields(node, (child) => visit(child, passesOn.has(node.type ?? "") ? parent : node))
   }
   for (const statement of parse(text)) visit(statement)
   return lines
