@@ -1,7 +1,7 @@
 /**
- * The scheduler's configuration, with units and defaults. `validateSchedulerConfig` checks the values against each other
- * before a start or a change. Options with PD's meaning have PD's names. A comment gives the reason where a default
- * differs.
+ * The scheduler's configuration, with units and defaults. `validateSchedulerConfig` checks the values against each
+ * other before a start or a change. Options that also exist in PD have PD's names. Where a default differs from PD's,
+ * the option's comment gives the reason.
  */
 export interface SchedulerConfig {
   /**
@@ -10,13 +10,15 @@ export interface SchedulerConfig {
    */
   readonly maxReplicas: number
   /**
-   * The keys of the labels that say where a store is, the largest place first: `zone`, `host`. Replicas of a region are kept as
-   * far apart as the stores allow: see cluster/locations.ts. PD `location-labels`.
+   * The keys of the labels that describe a store's location, from the largest failure domain to the smallest, such as
+   * `zone`, `host`. Replicas of a region are kept as far apart as the stores allow: see cluster/locations.ts. PD
+   * `location-labels`.
    */
   readonly locationLabels: ReadonlyArray<string>
   /**
-   * Empty, or one of `locationLabels`. A replica is never added in a place of this level that has one already, even if the
-   * region then has too few. PD `isolation-level`.
+   * The level at which replicas must be isolated: one of `locationLabels`, or empty for no such rule. With `zone`, for
+   * example, a replica is never added in a zone that already has a replica of the region, even if the region then has
+   * too few replicas. PD `isolation-level`.
    */
   readonly isolationLevel: string
   /** The maximum number of running operators that balance leaders. PD `leader-schedule-limit`. */
@@ -38,58 +40,71 @@ export interface SchedulerConfig {
   readonly mergeScheduleLimit: number
   /**
    * A region is merged into a neighbour only if it has at most this many bytes and keys; 0 turns the merge checker off.
-   * The merged region must also fit the split size of its stores, so these settings need no change if that size is
-   * small. PD `max-merge-region-size` and `max-merge-region-keys`.
+   * The merged region must also stay within the split size of its stores, so a small split size does not require
+   * lowering these settings. PD `max-merge-region-size` and `max-merge-region-keys`.
    */
   readonly maxMergeRegionBytes: number
   readonly maxMergeRegionKeys: number
   /**
-   * A region is not merged for this long after its split, or after the scheduler's start. PD's default is an hour; here
-   * the space of deleted data comes back within minutes. PD `split-merge-interval`.
+   * A region is not merged for this long after its split, or after the scheduler's start. PD's default is an hour. The
+   * default here is shorter, so that the space of deleted data is reclaimed within minutes. PD `split-merge-interval`.
    */
   readonly splitMergeIntervalMs: number
   /** The maximum number of running operators that move or split hot regions. PD `hot-region-schedule-limit`. */
   readonly hotRegionScheduleLimit: number
   /** A region is hot if at least this many keys are read and written per second. */
   readonly hotRegionKeyRate: number
-  /** Hot regions leave a store only if its thread uses this share of the CPU time that it can get. 0: the keys alone decide. */
+  /**
+   * Hot regions move off a store only if its thread uses at least this share of the CPU time available to it. With 0,
+   * CPU usage is ignored and only the keys per second decide.
+   */
   readonly hotRegionCpuRatio: number
   /**
-   * Changes several voters in one joint change. Without it a region that grows from one voter to three has two voters
-   * during one conf change, and stops if a store fails in this moment.
+   * Changes several voters at once, by joint consensus. Without it, a region that grows from one voter to three has two
+   * voters for a moment, and becomes unavailable if either store fails then.
    */
   readonly useJointConsensus: boolean
   /**
-   * A store receives no new leaders or replicas if its last heartbeat is older than this. One that reports the interval of its
-   * heartbeats is disconnected sooner, when a heartbeat is 2.5 s late.
+   * A store receives no new leaders or replicas if its last heartbeat is older than this. A store that reports its
+   * heartbeat interval counts as disconnected sooner, as soon as a heartbeat is 2.5 s late.
    */
   readonly storeDisconnectedMs: number
   readonly storeUnhealthyMs: number
   /** A store is down after this time without a heartbeat, and its replicas are replaced. PD `max-store-down-time`. */
   readonly maxStoreDownMs: number
   /**
-   * The time of a store's last heartbeat is persisted again when the persisted one is older by this much. So after a
-   * scheduler restart a store may count as down later by this time, but never earlier. PD: 5 min; shorter here, as one
-   * write is for all stores.
+   * How often the time of a store's last heartbeat is persisted. After a scheduler restart, a store may count as down
+   * up to this much too late, but never too early. PD's default is 5 min. The default here is shorter because one write
+   * covers all stores.
    */
   readonly storePersistIntervalMs: number
-  /** Pause between two patrol batches. PD: 10 ms; longer here, because the cost per batch hardly depends on its size. */
+  /**
+   * The pause between two batches of the patrol, which runs the checkers on all regions in turn. PD's default is 10 ms.
+   * The default here is longer because the cost of a batch hardly depends on its size.
+   */
   readonly patrolIntervalMs: number
   /** Regions per patrol batch. */
   readonly patrolBatch: number
-  /** A balancer runs again after `min` if it made a plan. Each run without a plan doubles the pause, up to `max`. */
+  /**
+   * The pause between two runs of a balancer. It is `scheduleIntervalMinMs` after a run that made a plan. Each run
+   * without a plan doubles the pause, up to `scheduleIntervalMaxMs`.
+   */
   readonly scheduleIntervalMinMs: number
   readonly scheduleIntervalMaxMs: number
   /** Timeout of an operator that only transfers a leader. */
   readonly leaderOperatorTimeoutMs: number
-  /** Timeout of all other operators. It starts again whenever the snapshot that an operator waits for makes progress. */
+  /**
+   * The timeout of an operator that does more than transfer a leader. It restarts whenever the snapshot that the
+   * operator waits for makes progress.
+   */
   readonly regionOperatorTimeoutMs: number
   /**
-   * Longest pause before a step without effect is sent again. The first pause is an eighth of it, and each one is twice as
-   * long as the one before. It starts short because a new leader rejects conf changes until its first entry is committed.
+   * The longest backoff before an operator step that has had no effect is sent again. The backoff starts at an eighth
+   * of this value and doubles each time. It starts short because a new leader rejects conf changes only until its first
+   * entry is committed.
    */
   readonly operatorResendMs: number
-  /** Ended operators stay in the history for this time; it holds at most `operatorHistoryMax`. */
+  /** Ended operators stay in the history for this long. The history holds at most `operatorHistoryMax` operators. */
   readonly operatorHistoryMs: number
   readonly operatorHistoryMax: number
   /**
@@ -98,27 +113,37 @@ export interface SchedulerConfig {
    */
   readonly prepareRegionsRatio: number
   readonly prepareTimeoutMs: number
-  /** A store that sends, receives or applies more snapshots gets no new replica. */
+  /** A store gets no new replica while it sends, receives or applies more than this many snapshots. */
   readonly maxSnapshotCount: number
   /** A store gets no new replica while this many of its replicas are pending or planned. */
   readonly maxPendingPeerCount: number
-  /** A store that uses a larger share of its disk gets no new replica, and gives some away (cluster/space.ts). PD `low-space-ratio`. */
+  /**
+   * A store that uses more than this share of its disk gets no new replica, and some of its replicas are moved away
+   * (cluster/space.ts). PD `low-space-ratio`.
+   */
   readonly lowSpaceRatio: number
   /**
-   * A disk is slow if a write takes this long and also four times as long as on the fastest other disk. At five times
-   * this value, a disk is slow regardless of the others.
+   * A disk counts as slow if a write takes at least this long, and also four times as long as on the fastest other
+   * disk. At five times this value, a disk counts as slow regardless of the other disks.
    */
   readonly slowDiskMs: number
   /** Like `slowDiskMs`, for a round trip between two stores or two schedulers. */
   readonly slowNetworkMs: number
   /**
-   * The number of leaders of two stores may differ by one, and by this share of the average. PD tolerates a fixed number of
-   * several leaders, and so never balances a cluster with few regions.
+   * Leaders count as balanced while the leader counts of two stores differ by at most one, or by at most this share of
+   * the average count. PD tolerates a fixed difference of several leaders, and therefore never balances a cluster with
+   * few regions.
    */
   readonly leaderToleranceRatio: number
-  /** The sizes of two stores may differ by one replica, and by this share of the average. */
+  /**
+   * Replicas count as balanced while the sizes of two stores differ by less than twice the replica that would move, or
+   * by less than this share of the average size.
+   */
   readonly regionToleranceRatio: number
-  /** Changed regions are persisted at this interval. A crash loses at most the last interval; heartbeats restore it. */
+  /**
+   * Changed regions are persisted at this interval. A crash loses at most the changes of the last interval, which the
+   * next heartbeats restore.
+   */
   readonly regionFlushIntervalMs: number
   /** How long `splitRegions` waits until a region starts at each key. */
   readonly splitRegionsTimeoutMs: number
@@ -135,9 +160,15 @@ export interface SchedulerConfig {
   readonly evictLeaderStores: ReadonlyArray<number>
   /** Old versions of transactional data are kept for this long. TiDB `tidb_gc_life_time`. */
   readonly gcLifeTimeMs: number
-  /** Transactions, snapshots and watches hold the safe point at most this much longer. TiDB `tidb_gc_max_wait_time`. */
+  /**
+   * Open transactions, snapshots and watches can keep old versions for at most this long beyond `gcLifeTimeMs`. TiDB
+   * `tidb_gc_max_wait_time`.
+   */
   readonly gcHoldMaxMs: number
-  /** Whether the cluster moves its safe point by itself. `default`: not if an earlier release has founded it. */
+  /**
+   * Whether the cluster advances its GC safe point automatically. `default` means `on`, except in a cluster that an
+   * earlier release created.
+   */
   readonly gcMode: (typeof gcModes)[number]
   /** Stops all checkers and balancers. Requested operators still run. PD `halt-scheduling`. */
   readonly haltScheduling: boolean
@@ -245,15 +276,19 @@ const ratios = [
 ] as const
 
 /**
- * A restart skips the rest of the reserved timestamps and ids, and that cannot be undone. With larger steps, timestamps would
- * stay far ahead of the clock, so that locks do not expire, and ids would leave the safe integers.
+ * The upper limits of the steps in which timestamps and ids are reserved. A restart irreversibly skips the rest of the
+ * reserved range. With larger steps, timestamps would stay so far ahead of the clock that locks do not expire, and ids
+ * would exceed the safe integers.
  */
 const reserveMax = [
   ["tsoSaveIntervalMs", minute],
   ["idReserveStep", 1_000_000]
 ] as const
 
-/** Lowers larger steps to their limits. A file or a stored setting of the first release can have any step. */
+/**
+ * Caps the steps in which timestamps and ids are reserved at `reserveMax`. A configuration file or a stored setting
+ * from the first release can have a step of any size.
+ */
 export const withinReserveLimits = (settings: Partial<SchedulerConfig>): Partial<SchedulerConfig> => {
   const lowered = { ...settings }
   for (const [name, most] of reserveMax) if ((lowered[name] ?? 0) > most) lowered[name] = most

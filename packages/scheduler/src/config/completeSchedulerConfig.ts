@@ -1,11 +1,11 @@
 /**
- * Fills in the settings that are omitted. Each keeps its value in `base`, unless that would break a rule of
- * `validateSchedulerConfig` together with the given settings. Then it is adjusted to fit them. Given values never
- * change, so values that contradict each other are still refused.
+ * Fills in the settings that are omitted. An omitted setting takes its value from `base`. If that value and the given
+ * settings together would break a rule of `validateSchedulerConfig`, the omitted setting is adjusted to fit. Given
+ * values never change, so given values that contradict each other are still refused.
  */
 import { defaultSchedulerConfig, type SchedulerConfig } from "./SchedulerConfig.ts"
 
-/** In each row a value must not be above a later one. */
+/** Each row lists settings whose values must be in ascending order. Equal values are allowed. */
 const rising = [
   ["storeDisconnectedMs", "storeUnhealthyMs", "maxStoreDownMs"],
   ["scheduleIntervalMinMs", "scheduleIntervalMaxMs"]
@@ -34,7 +34,8 @@ export const completeSchedulerConfig = (
       config.leaderOperatorTimeoutMs = resendMs * resendsPerTimeout
     }
   }
-  // An operator who sets the life time wants it to apply, also in a cluster of an earlier release.
+  // Setting the GC life time turns automatic GC on. An administrator who sets it wants it to apply, even in a cluster
+  // that an earlier release created.
   if (given.gcLifeTimeMs !== undefined && given.gcMode === undefined && config.gcMode === "default")
     config.gcMode = "on"
   return config

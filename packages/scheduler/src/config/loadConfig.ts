@@ -9,7 +9,7 @@ import {
   withinReserveLimits
 } from "./SchedulerConfig.ts"
 
-/** Accepts only known options with values of the right type. Otherwise returns what is wrong. */
+/** Returns the overrides if all are known options with values of the right type. Otherwise returns an error message. */
 export const parseOverrides = (stored: unknown): Partial<SchedulerConfig> | string => {
   if (stored === undefined) return {}
   if (typeof stored !== "object" || stored === null) return "it is not an object"

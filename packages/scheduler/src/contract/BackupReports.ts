@@ -6,8 +6,11 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 export interface BackupReports {
   /** The current reports, by the name of the archive. */
   all(): ReadonlyArray<BackupReport>
-  /** The scheduler replaces `reported_ms` by its own time. */
+  /** Records the report of a backup. The scheduler replaces `reported_ms` by its own time. */
   report(report: BackupReport): Effect.Effect<void, SchedulerError>
-  /** Several machines can have an archive with this name. */
+  /**
+   * Deletes the reports of all backups to the archive `to`. There can be several, because several machines can have an
+   * archive with the same name. With `onlyStopped`, only the reports of stopped backups are deleted.
+   */
   forget(to: string, options?: { readonly onlyStopped: boolean }): Effect.Effect<void, SchedulerError>
 }

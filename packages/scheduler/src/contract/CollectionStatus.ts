@@ -8,11 +8,14 @@ export type HeldBy =
   | { readonly kind: "barrier"; readonly id: string }
 
 export interface CollectionStatus {
-  /** `kept`: a cluster of an earlier release, whose operator has not chosen yet. */
+  /**
+   * What advances the safe point: the cluster itself (`automatic`), a client (`program`), or nothing (`kept` and
+   * `off`). `kept` means that an earlier release created the cluster, and its administrator has not chosen a mode yet.
+   */
   readonly mode: "automatic" | "program" | "kept" | "off"
-  /** An earlier release created the cluster, and its operator has not chosen a mode. */
+  /** True if an earlier release created the cluster, and its administrator has not chosen a mode. */
   readonly isUndecided: boolean
-  /** False until a store with transactions has reported. */
+  /** True once a store that serves transactions has reported, so that there may be old versions to collect. */
   readonly hasVersions: boolean
   readonly safePoint: bigint
   /** The age of the safe point, or the age of the cluster if that is less. */

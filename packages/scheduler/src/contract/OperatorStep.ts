@@ -30,5 +30,8 @@ export type OperatorStep =
       readonly startKey: Uint8Array
       readonly endKey: Uint8Array
     }
-  /** Both regions as they were when the plan was made. The step is done when a heartbeat of the target covers the source. */
+  /**
+   * Merges `source` into `target`. Both regions are recorded as they were when the plan was made. The step is done when
+   * a heartbeat of the target covers the source's range.
+   */
   | { readonly type: "merge"; readonly source: metapb.Region; readonly target: metapb.Region }

@@ -1,8 +1,8 @@
 import type { RegionId, StoreId } from "@reefkv/wire"
 
 /**
- * Everything that can be wrong, in the order in which it is looked for, with its usual severity. A problem is critical only if some
- * keys cannot be read or written.
+ * All kinds of problem with their usual severity, in the order in which they are checked. A problem is critical only if
+ * some keys cannot be read or written.
  */
 export const problemSeverities = {
   "no-store": "critical",
@@ -45,7 +45,10 @@ export const problemSeverities = {
 } as const
 export type ProblemKind = keyof typeof problemSeverities
 
-/** The kinds that have either severity, depending on whether the regions' other replicas can serve. */
+/**
+ * The kinds of problem that can be either critical or a warning, depending on whether the other replicas of the
+ * affected regions can serve requests.
+ */
 export const kindsOfBothSeverities: ReadonlyArray<ProblemKind> = ["disk-full", "damaged-replica"]
 
 export interface Problem {
@@ -58,12 +61,12 @@ export interface Problem {
   /** What to do next, or what happens by itself. */
   readonly advice: string
   readonly storeIds: ReadonlyArray<StoreId>
-  /** At most `problemRegionsMax`. */
+  /** The affected regions, at most `problemRegionsMax` of them. */
   readonly regionIds: ReadonlyArray<RegionId>
   /** The address of the affected node, or of the affected store or scheduler if that runs in a process of its own. */
   readonly machine?: string
-  /** Of a `stalled-change`: the kind of the change, such as `placement` or `repair`. */
+  /** The kind of change that is stalled, such as `placement` or `repair`. Set only for a `stalled-change`. */
   readonly change?: string
-  /** If this problem combines several problems with one cause, all of those problems. */
+  /** The individual problems, if this problem combines several that have the same cause. */
   readonly parts?: ReadonlyArray<Problem>
 }

@@ -33,14 +33,19 @@ export type SchedulerEvent =
       readonly from: Liveness
       readonly to: Liveness
     }
-  /** The verdict on a running store has changed. The fault is undefined if the store has none. */
+  /**
+   * The health check has found a fault of a running store, or the fault has changed or ended. `from` or `to` is
+   * undefined for a store without a fault.
+   */
   | {
       readonly type: "StoreFaultChanged"
       readonly storeId: StoreId
       readonly from: RunningFaultKind | undefined
       readonly to: RunningFaultKind | undefined
     }
-  /** A region's first accepted heartbeat, or one with another epoch, leader or peers. */
+  /**
+   * Emitted for a region's first accepted heartbeat, and for each heartbeat that changes its epoch, leader or peers.
+   */
   | (AtRegion & {
       readonly type: "RegionChanged"
       readonly region: metapb.Region
@@ -76,7 +81,7 @@ export interface SchedulerEventSink {
   readonly emit: (event: SchedulerEvent) => void
 }
 
-/** One sink per process. The default one drops all events. */
+/** The receiver of the scheduler's events, one per process. The default sink drops all events. */
 export const SchedulerEvents = Context.Reference<SchedulerEventSink>("@reefkv/scheduler/SchedulerEvents", {
   defaultValue: () => ({ listening: () => false, emit: () => {} })
 })

@@ -21,7 +21,10 @@ import type { BackupReports } from "./BackupReports.ts"
 import type { CollectionStatus } from "./CollectionStatus.ts"
 import type { Problem } from "./Problem.ts"
 
-/** By the time since the last heartbeat: first `alive`, then `disconnected`, `unhealthy`, `down`. */
+/**
+ * A store's state by the time since its last heartbeat. As that time grows, the store goes from `alive` to
+ * `disconnected`, `unhealthy` and `down`.
+ */
 export type Liveness = "alive" | "disconnected" | "unhealthy" | "down"
 
 /** Name and addresses of this scheduler. The server sets them with `announce`, once it knows its own addresses. */
@@ -36,13 +39,22 @@ export interface StoreStatus {
   readonly store: metapb.Store
   readonly stats: pdpb.StoreStats | undefined
   readonly liveness: Liveness
-  /** The kind of its problem in the status, if it has one besides `liveness`. */
+  /**
+   * The kind of fault that the cluster status reports for the store, apart from missing heartbeats, which `liveness`
+   * shows.
+   */
   readonly fault?: RunningFaultKind | undefined
-  /** True if it runs, but counts for no quorum: its disk hangs, or it is cut off. */
+  /**
+   * True if the store is running but cannot contribute to any quorum, because its disk hangs or it is cut off from the
+   * network.
+   */
   readonly takesNoWrites?: boolean
-  /** True while it gets no leaders, because it has a fault or had one lately. */
+  /** True while the store gets no leaders, because it has a fault or recently had a fault. */
   readonly isAvoided?: boolean
-  /** Unix milliseconds; 0 before the first heartbeat. After a restart, the persisted time until the next heartbeat. */
+  /**
+   * The time of the last heartbeat in Unix milliseconds, or 0 if there was none. After the scheduler's restart, this is
+   * the persisted time until the next heartbeat arrives.
+   */
   readonly lastHeartbeatUnixMs: number
   readonly leaderCount: number
   readonly regionCount: number
@@ -55,7 +67,7 @@ export interface StoreStatus {
 
 /** The numbers of a region's last accepted heartbeat. */
 export interface RegionFigures {
-  /** 0 if unknown. */
+  /** The leader's Raft term, or 0 if it is unknown. */
   readonly term: number
   readonly approximateBytes: number
   readonly approximateKeys: number
@@ -72,7 +84,10 @@ export interface RegionFigures {
 
 /** A region, for control tools, as its last accepted heartbeat reported it. */
 export interface RegionStatus extends pdpb.Region, RegionFigures {
-  /** Keys per second, averaged over the last heartbeats; 0 until that is known. A region is hot by their sum. */
+  /**
+   * Keys read and written per second, averaged over the last heartbeats; 0 until that is known. The sum of both loads
+   * decides whether the region is hot.
+   */
   readonly readLoad?: number
   readonly writeLoad?: number
   /** False for a region loaded from disk, until its leader sends a heartbeat. */
@@ -94,7 +109,7 @@ export type OperatorRequest =
   | {
       readonly kind: "split-region"
       readonly regionId: RegionId
-      /** `usekey` splits at `keys`. With the other two the leader chooses the key. */
+      /** `usekey` splits at `keys`. With `scan` and `approximate`, the region's leader chooses the split key. */
       readonly policy: "scan" | "approximate" | "usekey"
       readonly keys: ReadonlyArray<Uint8Array>
     }
@@ -108,13 +123,13 @@ export interface OperatorStatus {
   readonly operatorId: number
   readonly regionId: RegionId
   readonly desc: string
-  /** Comma-separated, such as `leader,region`. */
+  /** The operator's kinds, separated by commas, such as `leader,region`. */
   readonly kind: string
   readonly state: OperatorState
   readonly steps: ReadonlyArray<string>
   /** Index of the current step; `steps.length` when all are done. */
   readonly currentStep: number
-  /** Why it ended, or why its current step waits. */
+  /** Why the operator ended, or why its current step is waiting. */
   readonly reason: string
   /** Unix milliseconds. */
   readonly createdUnixMs: number
@@ -125,7 +140,7 @@ export interface OperatorStatus {
 export interface SchedulerStatus {
   readonly name: string
   readonly enabled: boolean
-  /** Result of its last run: the operator, or the reason why there is none. */
+  /** The result of the last run: the operator that it started, or the reason why it started none. */
   readonly diagnostic: string
   /** True if its last run started an operator. */
   readonly isBusy: boolean
@@ -140,7 +155,10 @@ export interface ServiceSafePoint {
 
 /** The timestamps up to which no further commit can appear. */
 export interface ResolvedTimestamps {
-  /** The smallest of all stores that lead regions. It never falls, and is 0 until all of them have reported. */
+  /**
+   * The minimum over all stores that lead regions. It never decreases, and is 0 until all of these stores have
+   * reported.
+   */
   readonly cluster: bigint
   /** The last report of each store that leads regions; 0 before the first. */
   readonly stores: ReadonlyMap<StoreId, bigint>
@@ -166,7 +184,10 @@ export interface SchedulerServiceShape extends Records {
   readonly members: Effect.Effect<{
     readonly members: ReadonlyArray<pdpb.Member>
     readonly leader: pdpb.Member
-    /** In a group: the members that do not vote, and those that do not answer. */
+    /**
+     * The members of a scheduler group that do not vote (`learnerIds`), and the members that do not answer
+     * (`silentIds`).
+     */
     readonly learnerIds?: ReadonlyArray<MemberId>
     readonly silentIds?: ReadonlyArray<MemberId>
   }>
@@ -175,18 +196,26 @@ export interface SchedulerServiceShape extends Records {
   // Ids and time.
   /** Allocates the ids `(id - count, id]` and returns `id`. They are unique, also after restarts. */
   allocId(count?: number): Effect.Effect<number, SchedulerError>
-  /** Allocates `count` timestamps and returns the largest: `logical - count + 1 … logical` are the caller's. Always rising. */
+  /**
+   * Allocates `count` timestamps and returns the largest. The caller owns the logical parts from `logical - count + 1`
+   * to `logical`. Timestamps always increase.
+   */
   tso(count: number): Effect.Effect<Timestamp, SchedulerError>
-  /** `tso` for callers in the same process, without an Effect. Undefined if it would have to wait, or would fail. */
+  /**
+   * A synchronous `tso` for callers in the same process. Returns undefined if `tso` would have to wait, or would fail.
+   */
   tsoUnsafe(count: number): Timestamp | undefined
-  /** How far the time of timestamps is ahead of the wall clock. */
+  /** Returns how far the physical part of new timestamps is ahead of the wall clock. */
   leadMs?(): number
   /** Moves the time ahead, so that all later timestamps are greater than `above`. A restore needs this. */
   raiseTimestamps?(above: bigint): Effect.Effect<void, SchedulerError>
 
   // The cluster.
   readonly isBootstrapped: Effect.Effect<boolean>
-  /** Only one call ever succeeds. `region` must cover the whole key space and have a single peer, on `store`. */
+  /**
+   * Creates the cluster with its first store and region. Only one call ever succeeds. `region` must cover the whole key
+   * space and have a single peer, on `store`.
+   */
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
   readonly getClusterConfig: Effect.Effect<metapb.Cluster, SchedulerError>
   putClusterConfig(cluster: metapb.Cluster): Effect.Effect<void, SchedulerError>
@@ -204,15 +233,21 @@ export interface SchedulerServiceShape extends Records {
   }): Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>
   /** Registers a store, or changes its address, labels and version. Rejects an address that another live store has. */
   putStore(store: metapb.Store): Effect.Effect<void, SchedulerError>
-  /** Sets labels of a store; an empty value removes one. With `replace` all others are removed. */
+  /**
+   * Sets labels of a store. An empty value removes the label. With `replace`, all labels that are not given are
+   * removed.
+   */
   setStoreLabels(
     storeId: StoreId,
     labels: ReadonlyArray<metapb.StoreLabel>,
     options: { readonly replace: boolean }
   ): Effect.Effect<void, SchedulerError>
   /**
-   * Up → Offline: its replicas move to other stores, then it becomes a tombstone. With `force` a tombstone at once. It is refused if
-   * fewer than `maxReplicas` stores would be left; for the store of a node, `acceptsFewerReplicas` lowers that to one.
+   * Changes the store from Up to Offline. Its replicas then move to other stores, and it becomes a tombstone. With
+   * `force` it becomes a tombstone at once.
+   *
+   * The request is refused if fewer than `maxReplicas` stores would be left. If the store belongs to a node and
+   * `acceptsFewerReplicas` is set, one remaining store is enough.
    */
   removeStore(
     storeId: StoreId,
@@ -222,7 +257,10 @@ export interface SchedulerServiceShape extends Records {
   cancelRemoveStore(storeId: StoreId): Effect.Effect<void, SchedulerError>
   storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<{ readonly state: metapb.NodeState }, SchedulerError>
   readonly stores: Effect.Effect<ReadonlyArray<StoreStatus>>
-  /** The store will have no further commit at or before `ts`, in any region that it leads. A `report` is answered with orders. */
+  /**
+   * Records that no region that the store leads will have a further commit at or before `ts`. If the store includes a
+   * GC `report`, the result holds its instructions for GC.
+   */
   reportResolvedTs(
     storeId: StoreId,
     ts: bigint,
@@ -231,11 +269,15 @@ export interface SchedulerServiceShape extends Records {
   readonly resolvedTimestamps: Effect.Effect<ResolvedTimestamps>
 
   // Regions.
-  /** Accepted as a whole, or rejected with `stale` or `refused`. The next operator step is sent through `operatorSteps`. */
+  /**
+   * Handles a region's heartbeat, which is either accepted as a whole or rejected with `stale` or `refused`. The
+   * region's next operator step is not returned, but sent through `operatorSteps`.
+   */
   regionHeartbeat(heartbeat: pdpb.RegionHeartbeatRequest): Effect.Effect<void, SchedulerError>
   /**
-   * Operator steps for the regions that this store leads, sent after heartbeats and by timer, without `header`. Only the
-   * newest step of a region waits in the stream. The stream ends when the same store subscribes again.
+   * Subscribes to the operator steps for the regions that this store leads. Steps are sent after heartbeats and by a
+   * timer, and have no `header`. The stream buffers only the newest step of each region. It ends when the same store
+   * subscribes again.
    */
   operatorSteps(storeId: StoreId): Stream.Stream<pdpb.RegionHeartbeatResponse>
   askSplit(
@@ -250,13 +292,19 @@ export interface SchedulerServiceShape extends Records {
   /** The region before the one that contains the key. */
   getPrevRegion(key: Uint8Array): Effect.Effect<pdpb.Region | undefined, SchedulerError>
   getRegionById(regionId: RegionId): Effect.Effect<pdpb.Region | undefined, SchedulerError>
-  /** In key order, from the region that contains `startKey`. `limit <= 0`: no limit. Empty `endKey`: +∞. Skips gaps. */
+  /**
+   * Returns the regions in key order, beginning with the region that contains `startKey`. Ranges without a known region
+   * are skipped. `limit <= 0` means no limit, and an empty `endKey` means +∞.
+   */
   scanRegions(
     startKey: Uint8Array,
     endKey: Uint8Array,
     limit: number
   ): Effect.Effect<ReadonlyArray<pdpb.Region>, SchedulerError>
-  /** `limit` is for all ranges together. With `containAllKeyRange` a gap fails with REGIONS_NOT_CONTAIN_ALL_KEY_RANGE. */
+  /**
+   * Scans several ranges, and returns at most `limit` regions in total. With `containAllKeyRange`, the call fails with
+   * REGIONS_NOT_CONTAIN_ALL_KEY_RANGE if some part of a range has no known region.
+   */
   batchScanRegions(
     ranges: ReadonlyArray<pdpb.KeyRange>,
     limit: number,
@@ -278,8 +326,8 @@ export interface SchedulerServiceShape extends Records {
   readonly regions: Effect.Effect<ReadonlyArray<RegionStatus>>
   region(regionId: RegionId): Effect.Effect<RegionStatus | undefined>
   /**
-   * Calls `observer` with each region that is reported, and the ids of those that it has replaced, until the returned function
-   * is called. The observer must not throw or wait.
+   * Calls `observer` with each region that is reported, and with the ids of the regions that it has replaced. Returns a
+   * function that unsubscribes. The observer must not throw or block.
    */
   observeRegions(observer: (region: RegionStatus, replaced: ReadonlyArray<RegionId>) => void): () => void
   /** What is wrong now, most urgent first; empty if all is well. It looks at every region. */
@@ -292,8 +340,9 @@ export interface SchedulerServiceShape extends Records {
     keys: ReadonlyArray<Uint8Array>
   ): Effect.Effect<{ readonly finishedPercentage: number; readonly regionsId: ReadonlyArray<RegionId> }, SchedulerError>
   /**
-   * Returns when the operators are created. A region that cannot be scattered yet is retried for some seconds.
-   * `getOperator` returns the progress in both cases.
+   * Spreads the regions over the stores, and returns as soon as the operators are created. A region that cannot be
+   * scattered yet is retried for some seconds. `getOperator` shows the progress, including that of a region that waits
+   * for a retry.
    */
   scatterRegions(request: {
     readonly regionIds: ReadonlyArray<RegionId>
@@ -309,15 +358,21 @@ export interface SchedulerServiceShape extends Records {
   addOperator(request: OperatorRequest): Effect.Effect<OperatorStatus, SchedulerError>
   cancelOperator(regionId: RegionId): Effect.Effect<void, SchedulerError>
   readonly schedulers: Effect.Effect<ReadonlyArray<SchedulerStatus>>
-  /** `name`: `balance-leader`, `balance-region`, `balance-hot-region`, or `evict-leader` with a store. Persisted. */
+  /**
+   * Enables a balancer, and persists the change. `name` is `balance-leader`, `balance-region`, `balance-hot-region` or
+   * `evict-leader`. `evict-leader` also needs `storeId`.
+   */
   enableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
   disableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
 
-  // Safe points for GC: see gc/GcState.ts. They never fall. A value more than a minute in the future is refused.
+  // Safe points for GC: see gc/GcState.ts. They never decrease. A value more than a minute in the future is refused.
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
-  /** Returns the current safe point, which can be above the requested one. */
+  /** Raises the GC safe point. Returns the current safe point, which can be above the requested value. */
   updateGcSafePoint(safePoint: bigint): Effect.Effect<bigint, SchedulerError>
-  /** `ttlSeconds <= 0` removes the service. Returns the smallest safe point of all services, with its service. */
+  /**
+   * Sets a service's safe point, or removes the service if `ttlSeconds <= 0`. Returns the smallest safe point of all
+   * services, and the service that has it.
+   */
   updateServiceGcSafePoint(
     serviceId: string,
     ttlSeconds: bigint,
@@ -327,14 +382,20 @@ export interface SchedulerServiceShape extends Records {
     SchedulerError
   >
   readonly serviceSafePoints: Effect.Effect<ReadonlyArray<ServiceSafePoint>>
-  /** Whether the cluster moves its safe point by itself, and what holds it. */
+  /** Whether the cluster advances its safe point automatically, and what holds the safe point back. */
   readonly collection: Effect.Effect<CollectionStatus>
   /** Resumes automatic GC after a client has moved the safe point, until a client moves it again. */
   readonly forgetGcMover: Effect.Effect<void, SchedulerError>
-  /** The cluster's state, unless the keyspace has its own. The answer contains the requested scope. */
+  /**
+   * Returns the GC state of the keyspace if it has its own, and otherwise the cluster's GC state. The response contains
+   * the requested scope.
+   */
   getGcState(scope: pdpb.KeyspaceScope | undefined): Effect.Effect<pdpb.GCState, SchedulerError>
   readonly globalGcBarriers: Effect.Effect<ReadonlyArray<pdpb.GlobalGCBarrierInfo>, SchedulerError>
-  /** Raises the txn safe point to `target`, or to the smallest barrier below it, which `blockerDescription` names. */
+  /**
+   * Raises the txn safe point to `target`. If there are barriers below `target`, raises it only to the lowest barrier,
+   * and names that barrier in `blockerDescription`.
+   */
   advanceTxnSafePoint(
     target: bigint,
     keyspaceId?: number
@@ -346,7 +407,7 @@ export interface SchedulerServiceShape extends Records {
     },
     SchedulerError
   >
-  /** Rejects a target above the txn safe point. */
+  /** Raises the GC safe point to `target`. Rejects a target above the txn safe point. */
   advanceGcSafePoint(
     target: bigint,
     keyspaceId?: number
@@ -361,7 +422,7 @@ export interface SchedulerServiceShape extends Records {
     barrierId: string,
     options: { readonly global: boolean; readonly keyspaceId?: number | undefined }
   ): Effect.Effect<pdpb.GCBarrierInfo | undefined, SchedulerError>
-  /** Changes and lists the records of backups, and sets the hold of a continuous backup. */
+  /** Changes and lists the records of backups, and sets the timestamp at which a continuous backup holds back GC. */
   updateBackupState?(
     request: Omit<pdpb.UpdateBackupStateRequest, "header">
   ): Effect.Effect<Omit<pdpb.UpdateBackupStateResponse, "header">, SchedulerError>

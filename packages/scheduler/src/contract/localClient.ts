@@ -35,7 +35,9 @@ export interface LocalSchedulerClient {
   getStore(storeId: StoreId): Effect.Effect<metapb.Store, SchedulerError>
   readonly getAllStores: Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>
   storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<void, SchedulerError>
-  /** Never waits. If several heartbeats of a region are unsent, only the latest is sent. */
+  /**
+   * Queues the heartbeat and returns at once. If several heartbeats of a region are queued, only the latest is sent.
+   */
   regionHeartbeat(heartbeat: pdpb.RegionHeartbeatRequest): void
   operatorSteps(storeId: StoreId): Stream.Stream<pdpb.RegionHeartbeatResponse>
   askBatchSplit(region: metapb.Region, count: number): Effect.Effect<ReadonlyArray<pdpb.SplitID>, SchedulerError>

@@ -1,12 +1,12 @@
 /**
  * The part of etcd's v3 API that clients of TiKV and TiDB use: keys with revisions, transactions, leases and watches.
  *
- * Transactions run one after the other on KeyVersions. All that arrive during a write to the scheduler's log are
- * written together by the next one, with a single sync. Only then are they visible to reads and watches, and answered.
- * If the write fails, all of its transactions are undone. After a restart all keys, revisions, leases and the kept
- * history are there again.
+ * Transactions run one after the other on KeyVersions, and use group commit: all transactions that arrive during one
+ * write to the scheduler's log go into the next write, with a single sync. They are answered, and become visible to
+ * reads and watches, only after that sync. If the write fails, all of its transactions are undone. All keys, revisions,
+ * leases and the retained history survive a restart.
  *
- * Responses have headers with only the revision; the PD port adds the ids.
+ * Response headers contain only the revision; the PD port adds the ids.
  */
 import { etcdserverpb } from "@reefkv/wire"
 import { type Cause, Effect, Exit, Semaphore } from "effect"
@@ -22,7 +22,7 @@ import { type SendWatchResponse, WatchStream } from "./WatchStream.ts"
 
 /** The maximum size of all keys and values, with an overhead for each key. Above it, only deletes are accepted. */
 export const liveBytesMax = 256 * 1024 * 1024
-/** The maximum number of requests that wait for the write before them. As in etcd. */
+/** The maximum number of requests that may be queued for the next writes. As in etcd. */
 const waitingWritesMax = 5_000
 /** The maximum total size of the waiting requests. */
 export const waitingBytesMax = 256 * 1024 * 1024
@@ -36,7 +36,7 @@ const leaseCheckMs = 500
 type Answer<A> = Effect.Effect<A, EtcdRefusal | SchedulerError>
 
 export interface EtcdService {
-  /** The revision of the last transaction that changed a key. It never falls, also over restarts. */
+  /** The revision of the last transaction that changed a key. It never decreases, even across restarts. */
   readonly revision: () => number
   /** The bytes of all keys and values, with an overhead for each key. */
   readonly liveBytes: () => number
@@ -48,12 +48,12 @@ export interface EtcdService {
   leaseGrant(request: etcdserverpb.LeaseGrantRequest): Answer<etcdserverpb.LeaseGrantResponse>
   /** Deletes the keys of the lease, all at one revision. */
   leaseRevoke(id: bigint): Answer<etcdserverpb.LeaseRevokeResponse>
-  /** Returns the TTL in seconds, or 0 if there is no such lease. Nothing is written. */
+  /** Renews the lease, in memory only. Returns its TTL in seconds, or 0 if there is no such lease. */
   leaseRenew(id: bigint): Answer<bigint>
   leaseTimeToLive(request: etcdserverpb.LeaseTimeToLiveRequest): Answer<etcdserverpb.LeaseTimeToLiveResponse>
   /** The ids of all leases. */
   readonly leases: () => ReadonlyArray<bigint>
-  /** To be closed with `unwatch`. */
+  /** Opens a watch stream, which the caller must close with `unwatch`. */
   watch(send: SendWatchResponse): WatchStream
   unwatch(stream: WatchStream): void
 }
@@ -66,7 +66,7 @@ export interface OwnEtcd extends EtcdService {
 
 interface WaitingWrite {
   readonly bytes: number
-  /** Returns the other records that belong to the same write. */
+  /** Applies the request in memory. Returns the scheduler's other records that must be persisted in the same write. */
   apply(): ReadonlyArray<Command>
   undo(): void
   fail(cause: Cause.Cause<SchedulerError>): void
@@ -76,10 +76,10 @@ const allKeys = { start: "", end: undefined }
 export interface EtcdOptions {
   readonly log: Pick<CommandLog, "write" | "sync">
   readonly persisted: Persisted["etcd"]
-  /** Monotonic. */
+  /** Returns the time on a monotonic clock. */
   readonly nowMs: () => number
   readonly nextDouble: () => number
-  /** Runs the timer of leases until the scheduler stops. */
+  /** Starts the timer that expires leases, in a fiber that ends when the scheduler stops. */
   readonly fork: (timer: Effect.Effect<void>) => void
 }
 
@@ -88,7 +88,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   const leases = new Leases(nowMs)
   const streams = new Set<WatchStream>()
   const writing = Semaphore.makeUnsafe(1)
-  /** In the order of their requests, without those that are being written. */
+  /** The queued requests in the order of their arrival. Requests that are being written are no longer in the set. */
   const waiting = new Set<WaitingWrite>()
   let waitingBytes = 0
   let persistedCompaction = persisted.compactedRevision
@@ -116,7 +116,10 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     keys.publish()
     for (const stream of streams) stream.pump()
   }
-  /** The batch may have reached the disk anyway. `unsaved` is kept, so the next write corrects that. */
+  /**
+   * Undoes a batch in memory after its write has failed. The batch may have reached the disk anyway. The `unsaved` sets
+   * are therefore kept, so that the next write overwrites it.
+   */
   const revert = (batch: ReadonlyArray<WaitingWrite>, cause: Cause.Cause<SchedulerError>): void => {
     keys.abort()
     for (const { fail, undo } of batch.toReversed()) {
@@ -147,9 +150,11 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     return Effect.matchCause(written, { onSuccess: publish, onFailure: (cause) => revert(batch, cause) })
   })
   /**
-   * If `change` returns a refusal, it must not have changed anything. If `change` ran, `undo` reverts its effects other
-   * than those on the keys. The first waiting request writes the whole batch, and sets the answers of the other
-   * requests in that batch.
+   * Queues a request, and returns its answer once it is on disk. The first queued request writes the whole batch, and
+   * sets the answers of all requests in that batch.
+   *
+   * `change` applies the request in memory. If it returns a refusal, it must not have changed anything. After a failed
+   * write, `undo` must revert all effects of `change` except the changes to keys.
    */
   const write = <A>(
     change: () => A | EtcdRefusal,
@@ -176,7 +181,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
       }
       waiting.add(own)
       waitingBytes += bytes
-      // Earlier requests may fill a whole batch.
+      // Keep writing batches until this request is answered, because earlier requests may fill a whole batch.
       const untilAnswered: Effect.Effect<void> = Effect.suspend(() =>
         answer === undefined && waiting.has(own)
           ? Effect.andThen(Effect.uninterruptible(writeBatch), untilAnswered)
@@ -190,7 +195,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
         )
     })
 
-  /** The operations of one transaction. A single operation is a transaction without comparisons. */
+  /** Runs one transaction. A single operation is run as a transaction without comparisons. */
   const transact = <A>(
     refusal: EtcdRefusal | undefined,
     request: etcdserverpb.TxnRequest,
@@ -226,7 +231,10 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
       others
     )
 
-  /** `which` decides again when the write starts: the lease may have been renewed since it was found expired. */
+  /**
+   * Deletes the lease and its keys if the predicate `which` accepts the lease. The predicate runs when the write
+   * starts, because a lease that was found expired may have been renewed since.
+   */
   const revoke = (id: bigint, which: (lease: Lease) => boolean): Answer<etcdserverpb.LeaseRevokeResponse> => {
     let removed: Lease | undefined
     return write(
@@ -246,7 +254,8 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   const revokeExpired = (id: bigint) => revoke(id, (lease) => leases.isExpired(lease))
 
   /**
-   * If `mustWait`, runs `look` between two writes, because a running write may fail and lose its changes to the lease.
+   * Runs `look`, which reads a lease. If `mustWait` returns true, first waits for the running write to end, because
+   * that write may fail and undo its changes to the lease.
    */
   const whenSaved = <A>(mustWait: () => boolean, look: () => Answer<A>): Answer<A> =>
     Effect.suspend(() => (mustWait() ? Effect.flatten(writing.withPermit(Effect.sync(look))) : look()))
@@ -329,7 +338,8 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
         () => {
           const lease = leases.get(id)
           if (lease === undefined) return Effect.succeed(0n)
-          // The client must not learn that its lease is gone while the keys are still there.
+          // Revoke an expired lease before answering: the client must not learn that its lease is gone while the keys
+          // still exist.
           if (leases.isExpired(lease)) {
             return Effect.as(revokeExpired(id), 0n).pipe(
               Effect.catchIf(

@@ -1,6 +1,6 @@
 /**
- * Ranges of etcd's keys. A key is held as Latin-1 text with one character per byte: such texts compare in byte order, and
- * a Map finds them.
+ * Ranges of etcd's keys. A key is held as a Latin-1 string with one character per byte, because such strings compare in
+ * byte order and can be the keys of a Map.
  */
 import { etcdserverpb } from "@reefkv/wire"
 
@@ -15,7 +15,7 @@ export const nameOf = (key: Uint8Array): string =>
 
 const isZeroByte = (bytes: Uint8Array): boolean => bytes.length === 1 && bytes[0] === 0
 
-/** From a request's fields: an empty `rangeEnd` means only `key`, and a single zero byte means +∞. */
+/** Converts a request's fields to a range. An empty `rangeEnd` selects only `key`, and a single zero byte means +∞. */
 export const rangeOf = (key: Uint8Array, rangeEnd: Uint8Array): KeyRange => {
   const start = nameOf(key)
   if (rangeEnd.length === 0) return { start, end: `${start}\0` }

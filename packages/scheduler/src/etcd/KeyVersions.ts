@@ -3,13 +3,14 @@
  *
  * - The revision rises by one with each transaction that changed a key. All changes of a transaction have its revision.
  * - A deletion is a version too: a tombstone, with `version` 0 and no value.
- * - Transactions run before they are on disk, so that one write can hold many. `put` and `delete` belong to the open one,
- *   which `seal` ends. Other reads do not see them until `publish` raises `revision`; `abort` removes them instead.
- * - After `compact(r)`, reads and watches from revision `r` on still work, and older ones fail. Of older versions, only
- *   those that a read at `r` returns are kept.
+ * - Transactions run before they are on disk, so that one write can hold many transactions. `put` and `delete` add to
+ *   the open transaction, and `seal` ends it. Reads outside transactions see sealed transactions only after `publish`
+ *   has raised `revision`. `abort` removes the unpublished transactions instead.
+ * - After `compact(r)`, reads and watches at revision `r` or later still work, and fail at older revisions. A version
+ *   older than `r` is kept only if a read at `r` returns it.
  *
- * `unsaved` has the revisions whose changes in memory differ from those on disk. It is not changed by `abort`: the
- * write may have reached the disk although it failed, and the next write corrects that.
+ * `unsaved` holds the revisions whose changes in memory may differ from the disk. `abort` does not clear it, because a
+ * failed write may still have reached the disk, and the next write must correct that.
  */
 
 import { mvccpb } from "@reefkv/wire"
@@ -33,16 +34,16 @@ export class KeyVersions {
   private sealedRevision = 1
   /** The oldest revision that can be read. */
   compactedRevision = 0
-  /** The size of the newest versions, without tombstones. */
+  /** The total size of the newest version of each key, without tombstones. */
   liveBytes = 0
-  /** The size of all other versions. */
+  /** The total size of replaced versions and tombstones. */
   historyBytes = 0
   readonly unsaved = new Set<number>()
-  /** All keys that have a version, in order. Inserting moves the following keys by one, which is 8 bytes each. */
+  /** All keys that have a version, sorted. An insertion shifts the following elements, which copies 8 bytes per key. */
   private names: Array<string> = []
-  /** By key, oldest first. */
+  /** The versions of each key, oldest first. */
   private readonly versions = new Map<string, Array<mvccpb.KeyValue>>()
-  /** By revision, in the order of the transaction. */
+  /** The changes of each revision, in the order in which its transaction made them. */
   private readonly changes = new Map<number, Set<mvccpb.KeyValue>>()
 
   /** Loads what is on disk. `revisions` must be in ascending order. */
@@ -60,7 +61,10 @@ export class KeyVersions {
     for (const name of [...this.names]) this.prune(name, compactedRevision)
   }
 
-  /** The revision at which the open transaction reads: it sees its own changes, and all sealed ones. */
+  /**
+   * The revision at which the open transaction reads. It sees its own changes and the changes of all sealed
+   * transactions.
+   */
   get openRevision(): number {
     return this.changes.has(this.sealedRevision + 1) ? this.sealedRevision + 1 : this.sealedRevision
   }
@@ -88,7 +92,7 @@ export class KeyVersions {
     return [...(this.changes.get(revision) ?? [])]
   }
 
-  /** Part of the open transaction. The arrays are kept. */
+  /** Writes a key in the open transaction. `key` and `value` are kept without a copy. */
   put(key: Uint8Array, value: Uint8Array, lease: bigint): void {
     const name = nameOf(key)
     const modRevision = this.sealedRevision + 1
@@ -97,13 +101,13 @@ export class KeyVersions {
     if (!this.versions.has(name)) this.names.splice(this.position(name), 0, name)
     this.push({ key, value, createRevision, modRevision, version: (before?.version ?? 0) + 1, lease })
   }
-  /** Part of the open transaction. Returns the deleted versions. */
+  /** Deletes a range in the open transaction, and returns the deleted versions. */
   delete(range: KeyRange): ReadonlyArray<mvccpb.KeyValue> {
     const deleted = this.scan(range, this.openRevision)
     for (const { key } of deleted) this.push(mvccpb.KeyValue.create({ key, modRevision: this.sealedRevision + 1 }))
     return deleted
   }
-  /** Ends the open transaction, and returns its changes. Without changes it has no revision. */
+  /** Ends the open transaction, and returns its changes. A transaction without changes does not use up a revision. */
   seal(): ReadonlyArray<mvccpb.KeyValue> {
     const changes = this.changesAt(this.sealedRevision + 1)
     this.sealedRevision = this.openRevision
@@ -121,7 +125,7 @@ export class KeyVersions {
     this.sealedRevision = this.revision
   }
 
-  /** `to` must be above `compactedRevision`, and not above `revision`. */
+  /** Discards the history before revision `to`, which must be above `compactedRevision` and not above `revision`. */
   compact(to: number): void {
     for (let revision = this.compactedRevision; revision <= to; revision++) {
       for (const { key } of this.changesAt(revision)) this.prune(nameOf(key), to)

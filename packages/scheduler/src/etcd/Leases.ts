@@ -1,22 +1,22 @@
 /**
- * The leases of etcd's clients, in memory. A lease expires when it is not renewed for its TTL; the service then deletes it
- * and its keys. After a restart each lease starts with its full TTL, as in etcd after a change of leader.
+ * The leases of etcd's clients, in memory. A lease expires when it is not renewed for its TTL; the service then deletes
+ * it and its keys. After a restart each lease starts with its full TTL, as in etcd after a change of leader.
  *
- * `unsaved` has the leases that differ from those on disk, as in KeyVersions.
+ * `unsaved` holds the ids of the leases whose state in memory may differ from the disk.
  */
 import type { mvccpb } from "@reefkv/wire"
 import { nameOf } from "./KeyRange.ts"
 
 /** A shorter TTL is raised to this value, as in etcd with its default election timeout. */
 export const leaseTtlSecondsMin = 2
-/** As in etcd. */
+/** The longest TTL that a lease may have, as in etcd. */
 export const leaseTtlSecondsMax = 9_000_000_000
 export const leasesMax = 100_000
 
 export interface Lease {
   readonly id: bigint
   readonly ttlSeconds: number
-  /** On the monotonic clock. */
+  /** When the lease expires, on the monotonic clock. */
   expiresMs: number
   readonly keys: Set<string>
 }
@@ -36,7 +36,7 @@ export class Leases {
   get size(): number {
     return this.leases.size
   }
-  /** Without the changes that are being written. */
+  /** The ids of the persisted leases. Grants and revocations that are still being written are not reflected. */
   get ids(): ReadonlyArray<bigint> {
     return [...this.saved]
   }
@@ -76,7 +76,7 @@ export class Leases {
     this.unsaved.add(lease.id)
   }
 
-  /** `keys` must contain every existing key. */
+  /** Rebuilds the record of which keys belong to which lease. `keys` must contain every existing key. */
   attachAll(keys: ReadonlyArray<mvccpb.KeyValue>): void {
     this.leaseOfKey.clear()
     for (const lease of this.leases.values()) lease.keys.clear()
