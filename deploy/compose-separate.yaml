@@ -8,7 +8,8 @@ name: reefkv
 
 x-reefkv: &reefkv
   image: reefkv
-  build: { context: .., dockerfile: deploy/Dockerfile }
+  # Only the scheduler builds the image, because concurrent builds of one tag can fail. No registry has it.
+  pull_policy: never
 
 x-server: &server
   <<: *reefkv
@@ -24,6 +25,7 @@ x-server: &server
 services:
   scheduler:
     <<: *server
+    build: { context: .., dockerfile: deploy/Dockerfile }
     hostname: scheduler
     command: >-
       scheduler --server.addr 0.0.0.0:2379 --server.advertise-addr scheduler:2379

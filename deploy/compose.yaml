@@ -8,7 +8,8 @@ name: reefkv
 
 x-reefkv: &reefkv
   image: reefkv
-  build: { context: .., dockerfile: deploy/Dockerfile }
+  # Only node-1 builds the image, because concurrent builds of one tag can fail. No registry has it.
+  pull_policy: never
 
 x-node: &node
   <<: *reefkv
@@ -24,6 +25,7 @@ x-node: &node
 services:
   node-1:
     <<: *node
+    build: { context: .., dockerfile: deploy/Dockerfile }
     hostname: node-1
     command: node --data /var/lib/reefkv --host node-1 --peers node-1,node-2,node-3
     # This port is published for the dashboard.

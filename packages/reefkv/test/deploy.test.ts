@@ -1,0 +1,22 @@
+/** The rules of systemd and Compose for the files in deploy/. executable.system.test.ts runs their commands. */
+import { expect, test } from "bun:test"
+import { readdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+
+const deploy = join(import.meta.dir, "../../../deploy")
+const filesLike = (name: RegExp) => readdirSync(deploy).filter((one) => name.test(one))
+const read = (name: string) => readFileSync(join(deploy, name), "utf8")
+
+test.each(filesLike(/\.service$/))("systemd never gives up restarting %s", (name) => {
+  const section = read(name)
+    .split(/^\[/m)
+    .find((text) => text.startsWith("Unit]"))
+  expect(section).toMatch(/^StartLimitIntervalSec=0$/m)
+})
+
+test.each(filesLike(/^compose.*\.yaml$/))("one service of %s builds the image, and none pulls it", (name) => {
+  const services = Object.values(Bun.YAML.parse(read(name)).services)
+  // A service with a profile would not be built by `up`.
+  expect(services.filter(({ build }) => build).map(({ profiles }) => profiles)).toEqual([undefined])
+  for (const service of services) expect(service).toMatchObject({ image: "reefkv", pull_policy: "never" })
+})
