@@ -4,10 +4,9 @@
  *
  * Source: Linux's proc_stat(5) and proc_pid_status(5), and its documents on cgroup v2 and on CFS bandwidth control.
  */
-import { readFileSync } from "node:fs"
 import { cpus } from "node:os"
-import { posix } from "node:path"
 import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
+import { controlGroups, readSystemFile } from "@reefkv/wire/internal/controlGroups"
 import { Layer } from "effect"
 
 /** All times are milliseconds since some start. */
@@ -29,14 +28,7 @@ const thisMachine: CpuSource = {
     return (system + user) / 1000
   },
   idleMs: () => cpus().reduce((sum, { times }) => sum + times.idle, 0),
-  read: (path) => {
-    try {
-      return readFileSync(path, "latin1")
-    } catch {
-      // Which of these files exist depends on the system, and a sandbox may forbid them.
-      return undefined
-    }
-  }
+  read: readSystemFile
 }
 
 /** /proc/stat counts in hundredths of a second. */
@@ -77,30 +69,22 @@ const quotaOf = (quota: number, period: number, readUsedMs: () => number): Quota
   return Number.isFinite(usedMs) ? { cores: quota / period, usedMs } : undefined
 }
 
-const withParents = (path: string): ReadonlyArray<string> =>
-  path === "/" ? [""] : [path, ...withParents(posix.dirname(path))]
-
-/**
- * The quota of each parent group applies too. A container may see its own group as the root, under another path than
- * /proc/self/cgroup names. The walk to the root finds that group as well.
- */
+/** The quota of each parent group applies too. */
 const findQuotas = ({ read }: CpuSource): ReadonlyArray<ReadQuota> => {
   const quotas: Array<ReadQuota> = []
-  for (const [, controllers = "", path = "/"] of (read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
-    for (const group of withParents(path)) {
-      const [v1, v2] = [`/sys/fs/cgroup/cpu${group}`, `/sys/fs/cgroup${group}`]
-      if (controllers === "" && read(`${v2}/cpu.max`) !== undefined) {
-        const usedMs = () => Number(/^usage_usec (\d+)/m.exec(read(`${v2}/cpu.stat`) ?? "")?.[1]) / 1e3
-        quotas.push(() => {
-          const [quota, period] = (read(`${v2}/cpu.max`) ?? "").split(" ")
-          return quotaOf(Number(quota), Number(period), usedMs)
-        })
-      } else if (controllers.split(",").includes("cpu") && read(`${v1}/cpu.cfs_quota_us`) !== undefined) {
-        const usedMs = () => Number(read(`/sys/fs/cgroup/cpuacct${group}/cpuacct.usage`)) / 1e6
-        quotas.push(() =>
-          quotaOf(Number(read(`${v1}/cpu.cfs_quota_us`)), Number(read(`${v1}/cpu.cfs_period_us`)), usedMs)
-        )
-      }
+  for (const { controllers, path: group } of controlGroups(read)) {
+    const [v1, v2] = [`/sys/fs/cgroup/cpu${group}`, `/sys/fs/cgroup${group}`]
+    if (controllers === undefined && read(`${v2}/cpu.max`) !== undefined) {
+      const usedMs = () => Number(/^usage_usec (\d+)/m.exec(read(`${v2}/cpu.stat`) ?? "")?.[1]) / 1e3
+      quotas.push(() => {
+        const [quota, period] = (read(`${v2}/cpu.max`) ?? "").split(" ")
+        return quotaOf(Number(quota), Number(period), usedMs)
+      })
+    } else if (controllers?.includes("cpu") && read(`${v1}/cpu.cfs_quota_us`) !== undefined) {
+      const usedMs = () => Number(read(`/sys/fs/cgroup/cpuacct${group}/cpuacct.usage`)) / 1e6
+      quotas.push(() =>
+        quotaOf(Number(read(`${v1}/cpu.cfs_quota_us`)), Number(read(`${v1}/cpu.cfs_period_us`)), usedMs)
+      )
     }
   }
   return quotas

@@ -1,5 +1,6 @@
 /** How the setting `memory` becomes the sizes of caches and batches. `bench memory --only container` measures the result. */
 import { Context } from "effect"
+import { groupMemoryLimit, readSystemFile } from "./controlGroups.ts"
 
 const mib = 1024 * 1024
 /** An open database without data takes most of this. */
@@ -31,12 +32,21 @@ export const planFor = (memoryBytes: number): MemoryPlan => {
 }
 
 /**
+ * Node's `constrainedMemory` reads only the process's own control group, but a systemd slice or a task of several
+ * containers has its limit on a parent. Without a limit, it is 2^64, 0 or undefined in Node, and the machine's memory in Bun.
+ */
+const memoryLimit = (): number => {
+  // Deno could prompt for the permission to read the files.
+  const ofGroups =
+    process.versions?.["deno"] === undefined ? groupMemoryLimit(readSystemFile) : Number.POSITIVE_INFINITY
+  return Math.min(process.constrainedMemory?.() || Number.POSITIVE_INFINITY, ofGroups)
+}
+
+/**
  * The plan without a setting. A limit only lowers the usual sizes, because the rest of a large container is its application's.
  * It is never refused: it may be a soft one.
- *
- * Without a limit, `constrainedMemory` is 2^64, 0 or undefined in Node, and the machine's memory in Bun.
  */
-export const containerPlan = (processes = 1, limitBytes = process.constrainedMemory?.()): MemoryPlan => {
+export const containerPlan = (processes = 1, limitBytes = memoryLimit()): MemoryPlan => {
   const plan = limitBytes ? planFor(limitBytes / processes) : usualPlan
   return plan.cacheBytes < usualCacheBytes ? plan : usualPlan
 }
