@@ -14,6 +14,8 @@ export const nodeAt = (value: unknown, ...path: ReadonlyArray<string>): Node =>
   path.reduce<Node>((node, name) => Object(node[name]), Object(value))
 export const listOf = (nodes: unknown): ReadonlyArray<Node> => (Array.isArray(nodes) ? nodes : [])
 export const called = (getter: unknown): unknown => (typeof getter === "function" ? getter() : getter)
+const invoke = (node: unknown, method: string, ...args: ReadonlyArray<unknown>): Node =>
+  Reflect.apply(Object(nodeAt(node)[method]), node, args)
 
 interface Reader {
   readonly of: (node: unknown) => LazyPart
@@ -99,27 +101,34 @@ const zodStructure = (kind: string, def: Node, values: unknown): Part => {
   return inner.length === 0 ? { kind } : around(inner)
 }
 
-/**
- * Matches the source text of zod's own string helpers, such as `trim`. Only the source text distinguishes them from an
- * `overwrite` of the program.
- */
-const tidying = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
+const isConditionalRefinement = ({ check, when }: Node): boolean => check === "custom" && when !== undefined
 
 const overwritesIn = (def: Node): ReadonlyArray<Node> =>
   listOf(def["checks"])
     .map((check) => nodeAt(check, "_zod", "def"))
     .filter(({ check }) => check === "overwrite")
 
-const isConditionalRefinement = ({ check, when }: Node): boolean => check === "custom" && when !== undefined
+/**
+ * Whether a method of the zod schema makes this overwrite. Zod does not mark its own, and a trial call could run a
+ * function of the program. A comparison with what the method makes holds for any version, and after a minifier.
+ */
+const isMadeBy = (method: string, node: Node, { tx }: Node): boolean =>
+  typeof node[method] === "function" &&
+  String(overwritesIn(nodeAt(invoke(node, method), "_zod", "def")).at(-1)?.["tx"]) === String(tx)
 
-const slugifying = /^\(?(\w+)\)? ?=> ?util\.slugify\(\1\)$/
+const tidyingMethods = ["trim", "toLowerCase", "toUpperCase", "normalize"]
+/** For zod/mini, whose schemas lack these methods. */
+const tidyingSource = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
+
+const isTidying = (node: Node, overwrite: Node): boolean =>
+  tidyingSource.test(String(overwrite["tx"])) || tidyingMethods.some((method) => isMadeBy(method, node, overwrite))
 
 /**
  * Returns whether a zod schema has an `overwrite` of the program. Zod's own overwrites do not count, because they all
  * return a string.
  */
-export const hasCustomOverwrite = (def: Node): boolean =>
-  overwritesIn(def).some(({ tx }) => !tidying.test(String(tx)) && !slugifying.test(String(tx)))
+export const hasCustomOverwrite = (node: Node): boolean =>
+  overwritesIn(nodeAt(node, "_zod", "def")).some((one) => !isTidying(node, one) && !isMadeBy("slugify", node, one))
 
 /** Reads zod schemas. Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {
@@ -134,9 +143,8 @@ const zod: Reader = readerWith((node) => {
     ...structure,
     schema: Object(node),
     isMade: transforms || def["out"] !== undefined,
-    isTidied: kind === "string" && overwritesIn(def).every(({ tx }) => tidying.test(String(tx))),
-    // A refinement with `when` also runs on a value of another type, so in a union it can see the input that is meant
-    // for another member.
+    isTidied: kind === "string" && overwritesIn(def).every((one) => isTidying(node, one)),
+    // With `when`, a check also runs on a value of another type, which can be the input of a union.
     readsInput:
       kind !== "object" && listOf(def["checks"]).some((check) => isConditionalRefinement(nodeAt(check, "_zod", "def"))),
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
@@ -347,8 +355,6 @@ export const partOf: (schema: Schema) => Part = memoized((schema) => {
 
 type Names = ReadonlySet<unknown>
 
-const invoke = (node: unknown, method: string, ...args: ReadonlyArray<unknown>): Node =>
-  Reflect.apply(Object(nodeAt(node)[method]), node, args)
 const cloneWith = (node: unknown, changes: Node): Node =>
   Object.create(Object(node), Object.getOwnPropertyDescriptors(changes))
 const withFields = (shape: unknown, names: Names, change: (field: Node) => Node): Node =>

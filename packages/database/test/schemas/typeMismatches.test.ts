@@ -355,3 +355,20 @@ test("zod's slugify excuses nothing, and an intersection with an overwrite still
   expect(pathsIn(both, { cents: Number.NaN, name: "tea" })).toEqual(["cents"])
   expect(pathsIn(both, { name: "tea" })).toEqual([])
 })
+
+test("zod's own overwrites are known whatever their source is, and no overwrite is called", () => {
+  // A minifier or a new version of zod changes the source.
+  const renamed = (text: string) => `${text}`.trim()
+  const slug = z.string().overwrite(renamed)
+  expect(pathsIn(z.object({ slug }), {})).toEqual([])
+  const ofOtherZod = z.string().overwrite(renamed)
+  Object.defineProperty(ofOtherZod, "slugify", { value: () => z.string().overwrite(renamed) })
+  expect(pathsIn(z.object({ slug: ofOtherZod }), {})).toEqual(["slug"])
+  const ofProgram = z.string().overwrite(() => expect.unreachable())
+  expect(pathsIn(z.object({ slug: ofProgram.slugify() }), {})).toEqual([])
+})
+
+test("the overwrites of zod/mini excuse nothing", () => {
+  const name = mini.string().check(mini.trim(), mini.toLowerCase(), mini.toUpperCase(), mini.normalize())
+  expect(pathsIn(mini.object({ name }), {})).toEqual(["name"])
+})
