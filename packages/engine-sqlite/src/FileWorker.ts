@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
-import { canStartThread } from "@reefkv/disk/internal"
+import { canStartThread, startThread } from "@reefkv/disk/internal"
 import type { Database } from "better-sqlite3"
 import { defaults } from "./options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
@@ -137,10 +137,8 @@ export class FileWorker {
       // The thread opens the draft of a shrink itself, and may delete it.
       if (this.triedAt > 0) this.here.close()
       this.triedAt = 0
-      // Loaded lazily, because Node takes 5 ms to load this module, and a small store never starts a thread.
-      const threads = process.getBuiltinModule("node:worker_threads")
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
-      const worker = new threads.Worker(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
+      const worker = startThread(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", () => this.onLost(worker))
       worker.on("exit", () => this.onLost(worker))

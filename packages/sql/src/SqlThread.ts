@@ -2,10 +2,10 @@
  * Sends requests to the SQLite thread in the order of the calls. Only one is in the thread at a time, so a statement
  * whose caller has given up never starts. A failed write ends the thread, so no later request sees what it has left.
  */
-import { Worker } from "node:worker_threads"
+import type { Worker } from "node:worker_threads"
 import { errorIn } from "@reefkv/database/internal"
 import type { Clock } from "@reefkv/database/internal/rows"
-import { canStartThread } from "@reefkv/disk/internal"
+import { canStartThread, startThread } from "@reefkv/disk/internal"
 import { runtimeProblem } from "@reefkv/engine"
 import type { Call } from "./Calls.ts"
 import type { Answer, BoundStatement, Failure, FileCalls, FileOptions, Request } from "./protocol.ts"
@@ -47,18 +47,13 @@ const cannotStart = (why: unknown): Error =>
 const startWorker = (workerData: FileOptions): Worker => {
   if (!canStartThread())
     throw errorIn("sql", "the SQLite thread cannot start, because the process has too many open files", "unavailable")
-  // On an old Node, loading better-sqlite3 would crash the whole process.
-  if (runtimeProblem() !== undefined)
-    throw errorIn(
-      "sql",
-      `SQLite needs Node 22.14, 23.6 or later, or Bun; this is Node ${process.versions.node}`,
-      "refused"
-    )
+  // On an old Node or Bun, better-sqlite3 would crash the whole process.
+  const problem = runtimeProblem()
+  if (problem !== undefined) throw errorIn("sql", problem.replace("a store with a directory", "SQLite"), "refused")
   const program = findThreadProgram()
   if (program === undefined) throw cannotStart("its program sqlWorker.js is missing")
   try {
-    // The program's own flags, such as --input-type or --import, are not meant for this thread.
-    return new Worker(program, { workerData, execArgv: [], resourceLimits })
+    return startThread(program, { workerData, resourceLimits })
   } catch (error) {
     throw cannotStart(error)
   }

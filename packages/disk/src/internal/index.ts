@@ -21,5 +21,6 @@ export {
   refuseForeignLinks
 } from "../ownership.ts"
 export { isShortage } from "../shortage.ts"
+export { startThread } from "../startThread.ts"
 export { syncDirectoryLater, syncFileLater } from "../sync.ts"
 export { isBehindBrokenLink, vanishedAdvice, vanishedText } from "../vanished.ts"

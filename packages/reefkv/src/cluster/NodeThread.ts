@@ -5,9 +5,11 @@
  */
 
 import { existsSync } from "node:fs"
-import { Worker } from "node:worker_threads"
+import type { Worker } from "node:worker_threads"
 import { errorIn } from "@reefkv/database/internal"
 import type { KvError, OnEvent } from "@reefkv/database/internal/api"
+import { startThread } from "@reefkv/disk/internal"
+import { isEngineKind } from "@reefkv/engine/internal"
 import { batchSize } from "@reefkv/wire/internal/memory"
 import { answerFor, withoutFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
@@ -62,10 +64,9 @@ export class NodeThread {
     let failure: KvError | undefined
     let hasReported = false
     let hasExited = false
-    // The application's flags, such as --import or --input-type, are not meant for this program.
-    this.worker = new Worker(findProgram(), {
+    this.worker = startThread(findProgram(), {
       workerData: withoutFunction(start),
-      execArgv: [],
+      runsApplicationCode: !isEngineKind(flags["storage.engine"] ?? "sqlite"),
       resourceLimits: limitsOf(start)
     })
     const onExit = (): void => {
