@@ -8,3 +8,14 @@ test("a Node without version 10 of Node-API is refused, also if it is a Node 22"
   expect(runtimeProblem({ node: "22.0.0", napi: "8", deno: "2.0.0" })).toBeUndefined()
   expect(runtimeProblem()).toBeUndefined()
 })
+
+test.each(["0.8.1", "1.3.14", "1.4.0", "1.4.0-canary.7"])(
+  "Bun %s is refused with the oldest version that works",
+  (bun) => {
+    expect(runtimeProblem({ bun, napi: "10" })).toEndWith(`needs Bun 1.4.1 or later; this is Bun ${bun}`)
+  }
+)
+
+test.each(["1.4.1", "1.4.10", "1.5.0", "1.10.0", "1.30.0", "2.0.0"])("Bun %s is accepted", (bun) => {
+  expect(runtimeProblem({ bun })).toBeUndefined()
+})

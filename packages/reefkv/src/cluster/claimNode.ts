@@ -4,7 +4,9 @@
  */
 import { existsSync, readFileSync, rmdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
+import { errorIn } from "@reefkv/database/internal"
 import { codeOf, ensureFile, lockDescriptor, makeDirectory, writeWholeFile } from "@reefkv/disk/internal"
+import { runtimeProblem } from "@reefkv/engine"
 
 export interface NodeRecord {
   readonly host: string
@@ -53,15 +55,19 @@ const takeDescriptorLock: TakeLock = (path) => {
 
 const loadLock = (): Promise<TakeLock> =>
   import("@reefkv/process/internal/lock").then(
-    ({ takeLock }): TakeLock =>
-      (path) => {
+    ({ takeLock }): TakeLock => {
+      // This lock is SQLite's, which would crash an old runtime.
+      const problem = runtimeProblem()
+      if (problem !== undefined) throw errorIn("open", problem, "refused")
+      return (path) => {
         try {
           return takeLock(path)
         } catch (error) {
           if (error instanceof Error && "reason" in error && error.reason === "locked") return undefined
           throw error
         }
-      },
+      }
+    },
     () => takeDescriptorLock
   )
 

@@ -375,6 +375,22 @@ const withNewNodes = (name: string, body: (path: string) => unknown) =>
     },
     installTimeoutMs
   )
+
+withNewNodes("a preload runs only in the application's thread, and every thread of the package works", (path) => {
+  const runs = join(mkdtempSync(join(root, "preload-")), "runs")
+  for (const name of ["a.mjs", "b.cjs", "c.mjs", "d.cjs"]) {
+    const program = `process.getBuiltinModule("node:fs").appendFileSync(${JSON.stringify(runs)}, "${name[0]}")`
+    writeFileSync(join(user, `preload-${name}`), program)
+  }
+  // Node refuses a flag of the whole process, such as --title, in a thread's own environment.
+  const env = { ...process.env, NODE_OPTIONS: "--import ./preload-a.mjs --title=user --require ./preload-b.cjs" }
+  const flags = ["--import", "./preload-c.mjs", "-r", "./preload-d.cjs"]
+  const command = [path, ...flags, "threads.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1)]
+  const { stdout } = Bun.spawnSync(command, { cwd: user, env, stderr: "inherit", timeout: answerTimeoutMs })
+  expect(stdout.toString()).toBe("storage true\nsql 1\nnode written\noptions kept true\n")
+  expect([...readFileSync(runs, "utf8")].sort()).toEqual(["a", "b", "c", "d"])
+})
+
 /** A map also lists the sources whose code was split off into another module. */
 const sourcesOf = (path: string): ReadonlyArray<string> => {
   if (!existsSync(`${path}.map`)) return []
@@ -509,6 +525,25 @@ withTools("reefkv/drizzle and its declarations work with the oldest drizzle-orm 
   checkTypes(tools, "drizzle.ts", { skipLibCheck: true })
   for (const runtime of [[node22], [tool("deno/deno"), "run", "--allow-all"]])
     expect(run([...runtime, "drizzle.ts"], tools)).toBe("9007199254740993 0,255 5\n")
+})
+
+withTools("drizzleOf refuses drizzle-orm 1.0 by name", () => {
+  const program = `import { collection, open, unchecked } from "reefkv"
+    import { drizzleOf } from "reefkv/drizzle"
+    import { openSql } from "reefkv/sql"
+    drizzleOf(openSql(await open(), [collection("rows", { key: [Number], value: unchecked() })]))`
+  writeFileSync(join(tools, "drizzle1.mjs"), program)
+  const flags = ["--bundle", "--platform=node", "--format=esm", "--log-level=error", "--alias:drizzle-orm=drizzle1"]
+  run([tool(".bin/esbuild"), "drizzle1.mjs", ...flags, "--outfile=bundle/drizzle1.mjs"], tools)
+  expect(() => run([node22, "bundle/drizzle1.mjs"], tools)).toThrow(/^KvError: drizzleOf: drizzle-orm 1.0 is not/m)
+})
+
+withTools("Bun 1.3 runs a database in memory and connects, and is refused for all that needs SQLite", async () => {
+  const bun = tool("bun13/bin/bun")
+  const refused = ["directory", "cluster", "sql"].map((name) => `${name} needs Bun 1.4.1 or later\n`)
+  expect(await outputOf([bun], "oldBun.mjs")).toBe(`memory works\n${refused.join("")}`)
+  expect(existsSync(join(user, "unused"))).toBe(false)
+  await connects([bun], "program.mjs")
 })
 
 withTools("each entry can be bundled for a browser or an edge runtime, and says there that it needs a server", () => {
