@@ -1,10 +1,10 @@
 /**
- * The watches of one client's stream. A watch has no queue: it holds the next revision that the client has not seen, and
- * reads the changes from KeyVersions. So a slow client costs no memory. If its next revision is compacted meanwhile, the
- * watch is canceled with `compactRevision`, and the client decides how to go on.
+ * The watches of one client's stream. A watch has no queue: it holds the next revision that the client has not seen,
+ * and reads the changes from KeyVersions. A slow client therefore costs no memory. If a watch's next revision is
+ * compacted meanwhile, the watch is canceled with `compactRevision`, and the client decides how to continue.
  *
- * All changes of a revision are in one response, because clients resume after the last revision that they received.
- * Source: etcd `server/etcdserver/api/v3rpc/watch.go`.
+ * All changes of a revision are sent in one response, because clients resume after the last revision that they
+ * received. Source: etcd `server/etcdserver/api/v3rpc/watch.go`.
  */
 import { etcdserverpb, mvccpb } from "@reefkv/wire"
 import { isTombstone } from "../records/changesRecord.ts"
@@ -15,10 +15,10 @@ const watchesPerStreamMax = 10_000
 /** A response ends with the revision that reaches one of these limits. */
 export const watchResponseEvents = 1_000
 const watchResponseBytes = 1024 * 1024
-/** How long a watch with `progressNotify` stays without a response. As in etcd. */
+/** A watch with `progressNotify` gets a progress notification after this long without a response. As in etcd. */
 export const watchProgressMs = 600_000
 
-/** The watch id of responses that are for no single watch. */
+/** The watch id in responses that do not belong to a particular watch. */
 const noWatch = -1
 
 interface Watch {
@@ -29,14 +29,17 @@ interface Watch {
   respondedMs: number
 }
 
-/** Sends a response. False: it was sent, but there is no space for more until `onWritable`. */
+/**
+ * Sends a response. Returns false to signal backpressure: the response was sent, but no further events should be sent
+ * until `onWritable` is called.
+ */
 export type SendWatchResponse = (response: etcdserverpb.WatchResponse) => boolean
 
 export class WatchStream {
   private readonly watches = new Map<number, Watch>()
   private nextId = 0
   private hasSpace = true
-  /** A progress request waits until all watches have seen the newest revision. */
+  /** True while a progress request is unanswered. It is answered once all watches have reached the newest revision. */
   private progressRequested = false
   private readonly keys: KeyVersions
   private readonly nowMs: () => number
@@ -79,7 +82,9 @@ export class WatchStream {
       : undefined
   }
 
-  /** An unknown id is ignored, as in etcd: its watch may have been canceled at the same time. */
+  /**
+   * Cancels a watch. An unknown id is ignored, as in etcd, because the server may have just canceled that watch itself.
+   */
   cancel(id: number): void {
     if (this.watches.delete(id)) this.send(id, { canceled: true })
   }
@@ -101,7 +106,10 @@ export class WatchStream {
     }
   }
 
-  /** Sends all changes that the client has not seen, as far as there is space. To be called after each transaction. */
+  /**
+   * Sends the changes that the client has not seen, until the stream signals backpressure. Call it after each
+   * transaction.
+   */
   pump(): void {
     for (const watch of this.watches.values()) {
       while (this.hasSpace && watch.nextRevision <= this.keys.revision) this.sendNext(watch)
@@ -114,7 +122,7 @@ export class WatchStream {
     const { compactedRevision, revision } = this.keys
     if (watch.nextRevision < compactedRevision) {
       this.watches.delete(watch.id)
-      // Ends the loop over its revisions.
+      // Skip to the end, so that the loop in `pump` stops for this watch.
       watch.nextRevision = revision + 1
       this.send(watch.id, { canceled: true, compactRevision: compactedRevision })
       return

@@ -38,7 +38,10 @@ const first = <A>(all: ReadonlyArray<A>, check: (one: A) => EtcdRefusal | undefi
   return undefined
 }
 
-/** An inner transaction may have as many operations as the outer one left over. */
+/**
+ * Checks the number of operations, and then each operation. A nested transaction may have only as many operations as
+ * its outer transaction leaves unused of `opsMax`.
+ */
 const whyNotOps = (request: etcdserverpb.TxnRequest, opsMax: number): EtcdRefusal | undefined => {
   const { compare, failure, success } = request
   const ops = Math.max(compare.length, success.length, failure.length)
@@ -65,8 +68,8 @@ interface Writes {
 }
 
 /**
- * What the operations may write, or undefined if one key could be written twice. Only one branch of an inner
- * transaction runs, so both branches may put the same key.
+ * Returns the keys and ranges that the operations may write, or undefined if a key could be written twice. Both
+ * branches of a nested transaction may put the same key, because only one branch runs.
  */
 const writesOf = (ops: Ops): Writes | undefined => {
   const puts = new Set<string>()

@@ -21,7 +21,10 @@ export const whyNotRevision = (keys: KeyVersions, revision: number, newest: numb
   return revision > 0 && revision < keys.compactedRevision ? refuse("compacted") : undefined
 }
 
-/** `newest`: the newest revision that the caller may read. The requested revision must have been checked. */
+/**
+ * Executes a range request whose revision has passed `whyNotRevision`. `newest` is the newest revision that the caller
+ * may read.
+ */
 export const readRange = (
   keys: KeyVersions,
   request: etcdserverpb.RangeRequest,

@@ -1,9 +1,13 @@
 /**
- * A transaction of etcd on the open transaction of KeyVersions, in three steps: `planTxn` compares, and so chooses the
- * operations; `whyNotPlan` checks them; `applyPlan` executes them, and cannot fail. All comparisons, also those of inner
- * transactions, read the state before the transaction. The operations read the changes of those before them.
+ * Runs an etcd transaction within the open transaction of KeyVersions, in three steps:
  *
- * A single put or delete is a transaction with one operation. Source: etcd `server/etcdserver/apply.go`.
+ * 1. `planTxn` evaluates the comparisons, which choose the operations.
+ * 2. `whyNotPlan` checks these operations.
+ * 3. `applyPlan` executes them, and cannot fail.
+ *
+ * All comparisons, including those of nested transactions, read the state before the transaction. Each operation sees
+ * the changes of the operations before it. A single put or delete is a transaction with one operation. Source: etcd
+ * `server/etcdserver/apply.go`.
  */
 import { etcdserverpb, mvccpb } from "@reefkv/wire"
 import { type EtcdRefusal, refuse } from "./EtcdRefusal.ts"
@@ -51,7 +55,10 @@ const fits = (compare: etcdserverpb.Compare, kv: mvccpb.KeyValue): boolean => {
       return true
   }
 }
-/** Below 0 if the key's property is below the one in the comparison. An absent number in the comparison is 0. */
+/**
+ * Compares a field of the key with the value in `compare`. The result is negative if the key's field is smaller. A
+ * number that `compare` omits counts as 0.
+ */
 const orderOf = ({ target, targetUnion }: etcdserverpb.Compare, kv: mvccpb.KeyValue): number => {
   if (target === etcdserverpb.Compare_CompareTarget.VALUE) {
     return Buffer.compare(kv.value, targetUnion?.case === "value" ? targetUnion.value : new Uint8Array(0))
@@ -75,7 +82,10 @@ const numberOf = (target: etcdserverpb.Compare_CompareTarget, kv: mvccpb.KeyValu
   }
 }
 
-/** All puts are checked before the first range, as in etcd. */
+/**
+ * Returns a refusal if an operation of the plan cannot be executed. All puts are checked before any range request, as
+ * in etcd.
+ */
 export const whyNotPlan = (
   keys: KeyVersions,
   hasLease: (id: bigint) => boolean,
@@ -97,8 +107,9 @@ export const whyNotPlan = (
   return undefined
 }
 /**
- * One range returns at most all the data of the server, but a transaction can read that data many times over. The sizes
- * are taken before the transaction, which itself adds little.
+ * Refuses a transaction whose range requests would return more than `bytesMax` in total. A single range request needs
+ * no check, because it returns at most all the server's data, but a transaction can read that data many times. The
+ * sizes are measured before the transaction's own writes, which add little.
  */
 export const whyNotResponse = (keys: KeyVersions, plan: Plan, bytesMax: number): EtcdRefusal | undefined => {
   const ranges = requestsOf(plan).flatMap((request) => (request.case === "requestRange" ? [request.value] : []))
@@ -115,7 +126,10 @@ const requestsOf = (plan: Plan): ReadonlyArray<Step["request"]> =>
 
 export const hasPut = (plan: Plan): boolean => requestsOf(plan).some((request) => request.case === "requestPut")
 
-/** The header of each response has only the revision. That of an inner transaction is empty, as in etcd. */
+/**
+ * Executes the plan. The header of each operation's response contains only the revision. The header of a nested
+ * transaction is empty, as in etcd.
+ */
 export const applyPlan = (keys: KeyVersions, { steps, succeeded }: Plan): etcdserverpb.TxnResponse => ({
   header: etcdserverpb.ResponseHeader.create(),
   succeeded,
@@ -137,7 +151,7 @@ const applyStep = (keys: KeyVersions, { inner, request }: Step): NonNullable<etc
 
 const put = (keys: KeyVersions, request: etcdserverpb.PutRequest): etcdserverpb.PutResponse => {
   const before = keys.at(nameOf(request.key), keys.openRevision)
-  // Copied, because the request's arrays are parts of a network frame.
+  // Copy the key and the value, because the request's arrays are views of a network frame.
   const value = request.ignoreValue ? before?.value : new Uint8Array(request.value)
   const lease = request.ignoreLease ? before?.lease : request.lease
   if (value === undefined || lease === undefined) throw new Error("etcd: a put of an unknown key was not checked")

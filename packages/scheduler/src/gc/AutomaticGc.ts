@@ -1,11 +1,12 @@
 /**
- * Advances the cluster's safe point automatically when stores report (docs/decisions/0031-garbage-collection.md). It
- * does not do so if
+ * Advances the cluster's safe point automatically when stores report (docs/decisions/0031-garbage-collection.md). The
+ * safe point is not advanced in these cases:
  *
- * - a program has moved the safe point, or a TiDB runs: that program stays in charge until the operator sets the life
- *   time again;
- * - the cluster is from an earlier release, and its operator has not set the life time;
- * - a running store sends no reports, like the stores of earlier releases: its clients' reads would be unknown.
+ * - A client program has moved the safe point, or a TiDB is running. That program stays in charge of GC until the
+ *   administrator sets the GC life time again.
+ * - An earlier release created the cluster, and the administrator has not set the GC life time.
+ * - A running store sends no GC reports, like the stores of earlier releases. The reads of its clients would be
+ *   unknown.
  */
 
 import { type pdpb, physicalMsOf, type StoreId } from "@reefkv/wire"
@@ -80,7 +81,11 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     const found = Effect.catchTag(etcd.range(request), "EtcdRefusal", Effect.die)
     return Effect.map(found, ({ kvs }) => kvs.map((kv) => nameOf(kv.key)))
   }
-  /** TiDB has its own GC life time, and first moves the safe point only some minutes after its start. */
+  /**
+   * True if a TiDB server runs that uses the cluster's safe point. TiDB is detected by its etcd keys, because it first
+   * moves the safe point only some minutes after its start. Until then, automatic GC would ignore TiDB's own GC life
+   * time.
+   */
   const hasTidb = Effect.gen(function* () {
     if ((yield* keysBelow(tidbPrefix)).length > 0) return true
     return (yield* keysBelow(keyspacesEtcdPrefix)).some((key) => {
@@ -96,7 +101,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     else yield* state.advanceBoth(ts)
     lastFailure = ""
   }).pipe(
-    // The next report tries again, and the status reports a safe point that does not advance.
+    // A failure is only logged. The next report retries, and the status shows a safe point that does not advance.
     Effect.catch(({ message }) => {
       const isNew = message !== lastFailure
       lastFailure = message
@@ -126,11 +131,14 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
       }
     }),
 
-    /** A client wants to move a safe point to `ts`. That stops automatic GC, also if the safe point is already above `ts`. */
+    /**
+     * Called before a client moves a safe point to `ts`. A move of the cluster's safe point turns automatic GC off,
+     * even if the safe point is already above `ts`.
+     */
     beforeMove: (moved: GcStateService, ts: bigint): Effect.Effect<void, SchedulerError> =>
       changing.withPermit(
         Effect.suspend(() => {
-          // 0 only asks for the safe point.
+          // A request with `ts` 0 only reads the safe point.
           if (moved !== state || ts === 0n || isFuture(ts, tso.physicalMs())) return Effect.void
           if (mover !== undefined && tso.nowMs() - mover.unixMs < moverSaveMs) return Effect.void
           return setMover({ name: mover?.name ?? "a client", unixMs: tso.nowMs() })

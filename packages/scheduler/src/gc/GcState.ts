@@ -1,14 +1,15 @@
 /**
- * The safe points of a cluster or a keyspace, with what clients of PD can do to them. SafePoints.ts has the basic rules. A
- * change is on disk before the answer.
+ * The safe points of a cluster or a keyspace, and the operations that clients of PD can perform on them. SafePoints.ts
+ * has the basic rules. Each change is persisted before it is answered.
  *
- * A client raises the txn safe point first, and the GC safe point after it. The txn safe point is limited by barriers, and by
- * the start timestamps of running transactions, which TiDB servers write to etcd.
+ * A client raises the txn safe point first, and the GC safe point after it. The txn safe point is limited by barriers,
+ * and by the start timestamps of running transactions, which TiDB servers write to etcd.
  *
- * Service safe points are the older form of the txn safe point and of barriers: that of `gc_worker` is the txn safe
- * point, and any other is a barrier. Even older clients raise only the GC safe point. The txn safe point is then raised
- * with it, because deleted versions must not be read. A keyspace can have safe points of its own: see gc/Scopes.ts.
- * Source: PD `pkg/gc/gc_state_manager.go`.
+ * Older clients use service safe points instead: the service safe point of `gc_worker` is the txn safe point, and every
+ * other service safe point is a barrier. Even older clients raise only the GC safe point. The txn safe point is then
+ * raised with it, because deleted versions must not be read.
+ *
+ * A keyspace can have safe points of its own: see gc/Scopes.ts. Source: PD `pkg/gc/gc_state_manager.go`.
  */
 
 import { type etcdserverpb, pdpb } from "@reefkv/wire"
@@ -25,9 +26,12 @@ import type { ScopeCommands } from "./gcRecords.ts"
 import { refuseFuture, SafePoints, type SafePointTarget } from "./SafePoints.ts"
 import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
 
-/** The service safe point of the garbage collector itself. No barrier can have this id. */
+/** The service id of the garbage collector itself. No barrier can have this id. */
 export const gcWorker = "gc_worker"
-/** Backups, by TiDB's tool or by `ctl backup`. Their service safe point is a global barrier: it holds all keyspaces. */
+/**
+ * True for the service id of a backup by TiDB's BR or by `ctl backup`. A backup's service safe point is a global
+ * barrier, which holds back GC in all keyspaces.
+ */
 const isBackup = (serviceId: string): boolean => serviceId === "native_br" || serviceId.startsWith("reefkv-backup-")
 /** The maximum number of barriers of each kind. */
 const gcHoldsMax = 1_024
@@ -44,19 +48,23 @@ export interface GcStateService {
   txnSafePoint(): bigint
   /** The lowest barrier that has not expired, global barriers included. */
   lowestBarrier(): GcHold | undefined
-  /** Raises both safe points as far towards `target` as barriers allow. The caller knows that no lock is below it. */
+  /**
+   * Raises both safe points as far towards `target` as barriers allow. The caller must ensure that no lock is older
+   * than `target`.
+   */
   advanceBoth(target: bigint): Effect.Effect<void, SchedulerError>
   updateGcSafePoint(ts: bigint): Effect.Effect<bigint, SchedulerError>
   advanceGcSafePoint(target: bigint): ReturnType<SchedulerServiceShape["advanceGcSafePoint"]>
   advanceTxnSafePoint(target: bigint): ReturnType<SchedulerServiceShape["advanceTxnSafePoint"]>
   /**
-   * A client's put of the etcd key, which advances the txn safe point. A lower value leaves the safe point as it is. A value
-   * that is in the future, or that a barrier forbids, is refused: the client would go on to delete versions.
+   * Handles a client's put of the etcd key that mirrors the txn safe point, and advances the safe point to the new
+   * value. A lower value leaves the safe point unchanged. A value that is in the future, or that a barrier forbids, is
+   * refused, because the client would otherwise go on to delete versions.
    */
   putSaved(request: etcdserverpb.PutRequest): Effect.Effect<etcdserverpb.PutResponse, EtcdRefusal | SchedulerError>
   /**
-   * Corrects the etcd key at the start. If an earlier release wrote the key and the record separately, their values can
-   * differ.
+   * Sets the etcd key that mirrors the txn safe point to the persisted safe point. Runs at startup, because the two can
+   * differ if an earlier release wrote them separately.
    */
   readonly repairSaved: Effect.Effect<void>
   readonly updateService: SchedulerServiceShape["updateServiceGcSafePoint"]
@@ -81,9 +89,12 @@ const whyNotBarrierId = (id: string): string | undefined => {
 export interface SharedGc {
   readonly log: CommandLog
   readonly tso: Tso
-  /** One change at a time: a change compares with the state before its write, and sets it after the write. */
+  /**
+   * Serializes changes. Each change is validated against the state before its write, and updates that state only after
+   * the write.
+   */
   readonly changing: Semaphore.Semaphore
-  /** Only the cluster's state changes them. */
+  /** The global barriers by id. Only the cluster's GC state changes this map. */
   readonly globalBarriers: Map<string, GcHold>
   readonly highestTxnSafePoint: () => bigint
 }
@@ -158,7 +169,8 @@ export const makeGcState = (
     const oldest = yield* oldestStart
     if (oldest !== undefined) limit("transaction of TiDB server", oldest.server, oldest.startTs)
     for (const { id, ts } of live("global-barrier")) limit("global barrier", id, ts)
-    // A transaction may have been reported, and a barrier set, after the safe point passed it.
+    // Never return less than the current safe point. A transaction may have been reported, or a barrier set, after the
+    // safe point had passed its timestamp.
     return { newTxnSafePoint: later(newTxnSafePoint, points.txn), blockerDescription, blockerId }
   })
 
@@ -247,7 +259,8 @@ export const makeGcState = (
     repairSaved: Effect.gen(function* () {
       if (!(yield* saved.is(points.txn))) yield* save({ txn: points.txn })
     }).pipe(
-      // A scheduler with a full disk still starts. The next advance writes the key.
+      // Only log the failure, so that a scheduler with a full disk still starts. The next advance of the safe point
+      // writes the key.
       Effect.catch(({ message }) => Effect.logWarning(`the etcd key of the txn safe point is out of date: ${message}`))
     ),
     updateService: (serviceId, ttlSeconds, safePoint) =>

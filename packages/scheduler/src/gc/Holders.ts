@@ -17,12 +17,18 @@ export interface Lives {
 
 export type Holder =
   | { readonly kind: "life-time" | "reads" }
-  /** A lock at or after `key`, or a region there that no store has resolved. */
+  /**
+   * The safe point is held back by the range that starts at `key`: the range has an old lock, or a region that no store
+   * has reported as resolved.
+   */
   | { readonly kind: "range"; readonly key: Uint8Array }
 
 const before = (nowMs: number, ms: number): bigint => composeTimestamp(Math.max(0, Math.floor(nowMs - ms)), 0)
 
-/** A read holds the safe point at least for this many reports of its store, however short the life time is. */
+/**
+ * A read holds back the safe point for at least this many report intervals of its store, however short the GC life time
+ * is.
+ */
 const useReportsMin = 3
 
 interface Use {
@@ -31,16 +37,25 @@ interface Use {
   readonly holdMsMin: number
 }
 
-/** The life time can change, so the end of the hold is computed each time. */
+/**
+ * True if the read still holds back the safe point. The expiry is computed on each call, because the GC life time can
+ * change.
+ */
 const isHolding = ({ holdMsMin, usedMs }: Use, nowMs: number, { gcLifeTimeMs }: Lives): boolean =>
   nowMs - usedMs < Math.max(gcLifeTimeMs, holdMsMin)
 
 export class Holders {
   private readonly lockFree = new TimestampRanges()
-  /** In the order of their timestamps; each was used later than those before it. */
+  /**
+   * The reads that may hold back the safe point, ascending by timestamp. They also ascend by the time of their last
+   * use: a read is dropped if a read at an older timestamp was in use at least as recently.
+   */
   private uses: ReadonlyArray<Use> = []
 
-  /** `settledMs`: the time that `limit` is called with, if it differs from `nowMs`. */
+  /**
+   * Records the lock-free ranges and the reads in a store's report. `settledMs` is the time that the caller passes to
+   * `limit`, if that differs from `nowMs`.
+   */
   note({ intervalMs, ranges, uses }: pdpb.GcReport, nowMs: number, lives: Lives, settledMs = nowMs): void {
     this.lockFree.raise(ranges, ({ safeTs }) => safeTs)
     const holdMsMin = useReportsMin * intervalMs
@@ -55,7 +70,7 @@ export class Holders {
       })
   }
 
-  /** The highest safe point that is allowed now, and what forbids a higher one. */
+  /** Returns the highest safe point that is allowed now, and what keeps it from being higher. */
   limit(nowMs: number, lives: Lives): { readonly ts: bigint; readonly holder: Holder } {
     const { gcHoldMaxMs, gcLifeTimeMs } = lives
     let ts = before(nowMs, gcLifeTimeMs)
@@ -79,7 +94,7 @@ export const hasOldVersions = (nowMs: number, foundedMs: number | undefined, { g
 export const isStep = (safePoint: bigint, ts: bigint, { gcLifeTimeMs }: Lives): boolean =>
   ts > safePoint && physicalMsOf(ts) - physicalMsOf(safePoint) >= stepMsOf(gcLifeTimeMs)
 
-/** Tells the stores which locks to resolve, because those locks hold the safe point. */
+/** Returns the thresholds by which stores resolve the old locks that hold back the safe point. */
 export const lockOrders = (nowMs: number, { gcHoldMaxMs, gcLifeTimeMs }: Lives) => ({
   lifeTimeMs: gcLifeTimeMs,
   lockTs: before(nowMs, gcLifeTimeMs),

@@ -1,10 +1,11 @@
 /**
- * The rules for safe points, which the scheduler of a cluster and that of an embedded store share. An embedded store loads this
- * file at its start, so it must not import etcd, keyspaces or the cluster's state.
+ * The rules for safe points, which the scheduler of a cluster and the scheduler of an embedded store share. An embedded
+ * store loads this file at its start, so the file must not import etcd, keyspaces or the cluster's state.
  *
  * - No transaction may start or read below the txn safe point.
- * - Versions that only reads below the GC safe point can see may be deleted. So the txn safe point rises with it.
- * - Neither of them ever falls.
+ * - Versions that are visible only to reads below the GC safe point may be deleted. Raising the GC safe point therefore
+ *   raises the txn safe point too.
+ * - Neither safe point ever decreases.
  */
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -15,10 +16,16 @@ import type { Persisted } from "../records/persist.ts"
 /** How far a safe point may be ahead of the newest timestamp, because some clients compute it from their own clock. */
 const aheadMsMax = 60_000
 
-/** `physicalMs` is the physical part of a timestamp that is allocated now. */
+/**
+ * True if `ts` is more than `aheadMsMax` in the future. `physicalMs` is the physical part of a timestamp that is
+ * allocated now.
+ */
 export const isFuture = (ts: bigint, physicalMs: number): boolean => physicalMsOf(ts) - physicalMs > aheadMsMax
 
-/** Safe points never fall, so one in the future would stop all transactions until that time. */
+/**
+ * Fails if `ts` is in the future. Safe points never decrease, so a safe point in the future would stop all transactions
+ * until that time.
+ */
 export const refuseFuture = (ts: bigint, physicalMs: number): Effect.Effect<void, SchedulerError> => {
   if (!isFuture(ts, physicalMs)) return Effect.void
   const seconds = Math.round((physicalMsOf(ts) - physicalMs) / 1_000)

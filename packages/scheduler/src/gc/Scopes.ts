@@ -32,13 +32,13 @@ const hasOwnGc = ({ config }: keyspacepb.KeyspaceMeta): boolean => config.get("g
 
 export interface Scopes {
   readonly cluster: GcStateService
-  /** By keyspace id, the cluster's with `nullKeyspaceId`. */
+  /** All GC states by keyspace id. The cluster's state has the key `nullKeyspaceId`. */
   readonly all: ReadonlyMap<number, GcStateService>
-  /** Returns the cluster's state for a keyspace that has no state of its own. */
+  /** Returns the keyspace's GC state, or the cluster's state if the keyspace has no state of its own. */
   of(keyspaceId: number | undefined): GcStateService
   /**
-   * Fails for a keyspace that has no state of its own: moving the cluster's safe point would delete versions that other
-   * keyspaces still read.
+   * Returns the GC state whose safe points a client may move. Fails for a keyspace that has no state of its own,
+   * because moving the cluster's safe point would delete versions that other keyspaces still read.
    */
   toMove(keyspaceId: number | undefined): Effect.Effect<GcStateService, SchedulerError>
   safePoints(): Array<pdpb.KeyspaceSafePoint>
@@ -79,7 +79,8 @@ export const makeScopes = Effect.fnUntraced(function* (parts: {
 
   const cluster = add(nullKeyspaceId, persisted)
   for (const keyspaceId of parts.keyspaces.filter(hasOwnGc).map(idOfKeyspace)) {
-    // An earlier release has deleted versions of this keyspace up to the cluster's safe point.
+    // A keyspace without saved safe points starts with the cluster's, because an earlier release has deleted its
+    // versions up to the cluster's safe point.
     const inherited = {
       ...noKeyspaceRecords(),
       gcSafePoint: persisted.gcSafePoint,
@@ -87,7 +88,8 @@ export const makeScopes = Effect.fnUntraced(function* (parts: {
     }
     add(keyspaceId, records.keyspaces.get(keyspaceId) ?? inherited)
     if (records.keyspaces.has(keyspaceId)) continue
-    // A scheduler with a full disk still starts, and then the cluster's safe point does not move either.
+    // Only log a failed write, so that a scheduler with a full disk still starts. That is safe, because the cluster's
+    // safe point cannot move while the disk is full.
     yield* Effect.catch(log.write(firstCommands(keyspaceId, inherited), { sync: true }), ({ message }) =>
       Effect.logWarning(`the safe points of keyspace ${keyspaceId} are not saved: ${message}`)
     )
@@ -100,7 +102,7 @@ export const makeScopes = Effect.fnUntraced(function* (parts: {
     of: (keyspaceId = nullKeyspaceId) => all.get(keyspaceId) ?? cluster,
     toMove: (keyspaceId = nullKeyspaceId) =>
       Effect.suspend(() => {
-        // PD takes every id above the largest one for "no keyspace".
+        // PD treats every id above `KEYSPACE_ID_MAX` as "no keyspace".
         const state = keyspaceId > KEYSPACE_ID_MAX ? cluster : all.get(keyspaceId)
         if (state !== undefined) return Effect.succeed(state)
         const message = `keyspace ${keyspaceId} has no safe points of its own: advance those of the whole cluster, without a keyspace`

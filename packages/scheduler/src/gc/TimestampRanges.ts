@@ -1,10 +1,11 @@
 /**
- * A timestamp for each key, which only rises. Stores report timestamps for ranges of keys and not for regions. So a report stays
- * true when its regions split, merge or get another leader, and no key is missed between the reports of two stores.
+ * Maps every key to a timestamp that only increases. Stores report timestamps for key ranges rather than for regions. A
+ * report therefore stays true when its regions split, merge or change their leader, and no key is missed between the
+ * reports of two stores.
  */
 import { compareBytes, EMPTY } from "@reefkv/wire"
 
-/** A piece reaches from `start` to the start of the next piece. */
+/** A key range with one timestamp. It reaches from `start` to the start of the next piece. */
 interface Piece {
   readonly start: Uint8Array
   ts: bigint
@@ -16,19 +17,25 @@ interface Bounds {
 }
 
 export class TimestampRanges {
-  /** The piece with the lowest timestamp; 0n until every key has one. */
+  /** The piece with the lowest timestamp. That timestamp is 0n until every key has been reported. */
   lowest: Readonly<Piece> = { start: EMPTY, ts: 0n }
   private pieces: ReadonlyArray<Piece> = [{ ...this.lowest }]
 
-  /** `ranges` must be in order and must not overlap. An empty end is +∞. */
+  /**
+   * Raises each range to at least its timestamp. `ranges` must be sorted and must not overlap. An empty end key is +∞.
+   */
   raise<Range extends Bounds>(ranges: ReadonlyArray<Range>, tsOf: (range: Range) => bigint): void {
-    // `merge` visits the pieces of all stores. Most reports have the same bounds as the previous report, and do not need it.
+    // Try to update the pieces in place first, because `merge` visits the pieces of all stores. That works for most
+    // reports, which have the same bounds as the previous report.
     const unknown = ranges.filter((range) => !this.raiseInPlace(range, tsOf(range)))
     if (unknown.length > 0) this.merge(unknown, tsOf)
     this.lowest = { ...this.pieces.reduce((lowest, piece) => (piece.ts < lowest.ts ? piece : lowest)) }
   }
 
-  /** False if a bound of the range is inside a piece. */
+  /**
+   * Raises the pieces that make up the range. Returns false, and changes nothing, if a bound of the range lies inside a
+   * piece.
+   */
   private raiseInPlace({ endKey, startKey }: Bounds, ts: bigint): boolean {
     const from = this.positionOf(startKey, 0)
     if (from === undefined) return false
@@ -72,7 +79,7 @@ export class TimestampRanges {
         newTs = (reported[j++] as Piece).ts
       }
       const ts = oldTs > newTs ? oldTs : newTs
-      // A copy, because a reported key is a view of its whole request.
+      // Copy a reported key, because it is a view that would keep its whole request in memory.
       if (merged.at(-1)?.ts !== ts) merged.push({ start: order <= 0 ? start : start.slice(), ts })
     }
     this.pieces = merged

@@ -1,6 +1,7 @@
 /**
- * What backups keep in a database beside its data: small named records, and the hold of a continuous backup on old versions.
- * A cluster and an embedded store share these rules. The records are `backup/<name>`, and the hold is a global GC barrier.
+ * The state that backups keep in a database beside its data: small named records, and the hold by which a continuous
+ * backup keeps GC from deleting old versions. A cluster and an embedded store share this code. The records have the
+ * keys `backup/<name>`, and the hold is a global GC barrier.
  */
 import type { pdpb } from "@reefkv/wire"
 import { DATA_DAMAGED } from "@reefkv/wire/internal"
@@ -35,7 +36,10 @@ export type BackupStateRequest = Omit<pdpb.UpdateBackupStateRequest, "header">
 export type BackupStateResponse = Omit<pdpb.UpdateBackupStateResponse, "header">
 export type UpdateBackupState = (request: BackupStateRequest) => Effect.Effect<BackupStateResponse, SchedulerError>
 
-/** `setHold` removes the barrier if the TTL is 0. It places a barrier that would be below the safe point at the safe point. */
+/**
+ * Makes the handler of UpdateBackupState. The callback `setHold` sets the barrier, or removes it if the TTL is 0. If
+ * `ts` is below the safe point, `setHold` places the barrier at the safe point.
+ */
 export const makeBackupState = (
   log: CommandLog,
   setHold: (id: string, ts: bigint, ttlSeconds: bigint) => Effect.Effect<void, SchedulerError>
@@ -59,7 +63,8 @@ export const makeBackupState = (
       if (refusal !== undefined) return yield* refusal
       commands.push({ type: "record", ...record })
     }
-    // The records come first: they say from where the writer continues, and the hold must never be above that.
+    // Write the records before moving the hold. They contain the checkpoint from which the backup resumes, and the hold
+    // must never be above that checkpoint.
     if (commands.length > 0) yield* onlyIf ? writeIf(onlyIf, commands) : log.write(commands, { sync: true })
     if (hold !== undefined) yield* setHold(holdPrefix + hold.id, hold.ts, hold.ttlSeconds)
     const found = yield* Effect.forEach(listPrefixes, (prefix) => log.records(recordPrefix + prefix, recordsMax))

@@ -61,7 +61,7 @@ export const noKeyspaceRecords = (): KeyspaceRecords => ({
 })
 
 export interface GcRecords {
-  /** Undefined for a cluster of an earlier release. */
+  /** When the cluster was bootstrapped, in Unix milliseconds. Undefined if an earlier release created the cluster. */
   foundedMs: number | undefined
   mover: Mover | undefined
   resolvedTs: bigint
@@ -91,7 +91,7 @@ const addRecord = (all: GcRecords, key: string, text: string): void => {
   if (name === "safe-point") keyspace.gcSafePoint = BigInt(text)
   else if (name === "txn-safe-point") keyspace.txnSafePoint = BigInt(text)
   else if (name.startsWith("barrier/")) {
-    // JSON has null for Infinity.
+    // JSON stores Infinity as null.
     const { expiresUnixMs, ts } = JSON.parse(text)
     const hold = { id: name.slice("barrier/".length), ts: BigInt(ts), expiresUnixMs: expiresUnixMs ?? Infinity }
     keyspace.gcHolds.barrier.push(hold)

@@ -1,6 +1,7 @@
 /**
- * The etcd that clients see. The key of a txn safe point is changed only by a plain put, which has the checks of GcState.ts.
- * Otherwise the key could fall below the safe point, and clients that read it would not notice that their versions are gone.
+ * Wraps etcd for clients, to protect the keys that mirror txn safe points. Only a plain put may change such a key, and
+ * it must pass the checks of GcState.ts. Without this guard the key could fall below the safe point, and clients that
+ * read it would not notice that their versions are gone.
  */
 import type { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -39,7 +40,7 @@ export const guardedEtcd = (
       const name = nameOf(request.key)
       const found = name.endsWith(SAVED_SAFE_POINT_KEY) ? find((key) => key === name) : undefined
       if (found === undefined) return etcd.put(request)
-      // An unknown lease gets the error of etcd.
+      // Refuse only a lease that exists. With an unknown lease, the put fails later with etcd's own error.
       if (etcd.leases().includes(request.lease)) return refuse(found.key, "it cannot have a lease")
       const before = Effect.flatMap(safePointIn(request), (ts) => beforeMove(found.state, ts))
       return Effect.andThen(before, found.state.putSaved(request))
@@ -47,7 +48,7 @@ export const guardedEtcd = (
     deleteRange: (request) => {
       const range = rangeOf(request.key, request.rangeEnd)
       const found = find((key) => includes(range, key))
-      // Before the first move there is no such key.
+      // Allow the delete if the safe point has never moved, because the key does not exist yet.
       return found === undefined || found.state.txnSafePoint() === 0n
         ? etcd.deleteRange(request)
         : refuse(found.key, "leave it out of the range to delete")

@@ -1,7 +1,7 @@
 /**
- * The start timestamp of the oldest running transaction of all TiDB servers. Each server writes its own to a key with a
- * lease, at `/tidb/server/minstartts/<server>`, as decimal text. 0 means that it has none.
- * Source: PD `pkg/storage/endpoint/gc_states.go`, CompatibleLoadTiDBMinStartTS.
+ * Reads the start timestamp of the oldest running transaction of all TiDB servers. Each server writes its oldest start
+ * timestamp, as decimal text, to the leased key `/tidb/server/minstartts/<server>`. 0 means that the server has no
+ * running transaction. Source: PD `pkg/storage/endpoint/gc_states.go`, CompatibleLoadTiDBMinStartTS.
  */
 
 import { Effect } from "effect"
@@ -12,7 +12,10 @@ import type { ReportedStart } from "./GcState.ts"
 
 const fromText = new TextDecoder()
 
-/** Fails if a value is not a timestamp: its server may have a transaction of any age. */
+/**
+ * Returns an effect that finds the oldest start timestamp. It fails if a value is not a timestamp, because that server
+ * may then have a transaction of any age.
+ */
 export const makeOldestStart = (
   etcd: EtcdService,
   keyspacePrefix: string

@@ -1,11 +1,11 @@
 /**
- * The resolved timestamps that stores report: no further commit can appear at or before them. Clients read there
- * without asking a leader. The cluster's resolved timestamp is on disk before a client receives it, so it does not fall
- * at a restart or a failover.
+ * Collects the resolved timestamps that stores report. No further commit can appear at or before a resolved timestamp,
+ * so clients can read at it without asking a leader. The cluster's resolved timestamp is persisted before a client
+ * receives it, so it does not decrease at a restart or a failover.
  *
- * ReefKV's stores report ranges of keys, and the cluster's timestamp is the lowest of all keys. TiKV reports one number
- * for a store. Then the cluster's timestamp can be too high after a leader has moved: such stores check each read
- * themselves.
+ * ReefKV's stores report key ranges, and the cluster's timestamp is the minimum over all keys. TiKV reports one number
+ * per store. With TiKV, the cluster's timestamp can therefore be too high after a leader has moved, but TiKV's stores
+ * check each read themselves.
  *
  * Source: pd `server/cluster/cluster.go` CheckAndUpdateMinResolvedTS.
  */
@@ -26,7 +26,10 @@ export const makeResolvedReports = (parts: Parts, loaded: bigint) => {
   let ranges: TimestampRanges | undefined
   let saved = loaded
 
-  /** A store without leaders has no commits of its own, and does not hold up the others. */
+  /**
+   * Computes the resolved timestamps of the cluster and its stores. A store that leads no region is left out, because
+   * it commits nothing itself.
+   */
   const timestamps = Effect.gen(function* (): Effect.fn.Return<ResolvedTimestamps> {
     const leading = cluster.stores.filter(
       (store) => !isTombstone(store) && cluster.regions.onStore(store.meta.id).leaders.size > 0
@@ -35,7 +38,7 @@ export const makeResolvedReports = (parts: Parts, loaded: bigint) => {
     let smallest: bigint | undefined
     for (const ts of stores.values()) if (smallest === undefined || ts < smallest) smallest = ts
     const lowest = ranges?.lowest.ts ?? smallest ?? 0n
-    // If the new timestamp cannot be written, the last one is still valid.
+    // If the new timestamp cannot be persisted, return the previous timestamp, which is still valid.
     if (lowest > saved && (yield* Effect.isSuccess(parts.log.write([resolvedCommand(lowest)], { sync: true })))) {
       saved = lowest
     }

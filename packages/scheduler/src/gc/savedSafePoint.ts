@@ -1,7 +1,7 @@
 /**
- * The etcd key from which older clients and the GC test suites read the txn safe point, as decimal text. In PD this key is
- * the txn safe point. Here the GC state has a record of its own, and one atomic write changes both.
- * Source: client-go `tikv/safepoint.go`; PD `pkg/utils/keypath`.
+ * The etcd key from which older clients and the GC test suites read the txn safe point, as decimal text. PD stores the
+ * txn safe point only in this key. This scheduler also has a separate record for it, and changes the key and the record
+ * in one atomic write. Source: client-go `tikv/safepoint.go`; PD `pkg/utils/keypath`.
  */
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -35,7 +35,10 @@ export interface SavedSafePoint {
   ): Effect.Effect<etcdserverpb.PutResponse, EtcdRefusal | SchedulerError>
 }
 
-/** `prefix`: that of a keyspace's keys, or none for the cluster. */
+/**
+ * Gives access to the key of one keyspace, or of the cluster. `prefix` is the prefix of the keyspace's etcd keys, and
+ * is empty for the cluster.
+ */
 export const makeSavedSafePoint = (etcd: OwnEtcd, prefix: string, commands: ScopeCommands): SavedSafePoint => {
   const key = toText.encode(prefix + SAVED_SAFE_POINT_KEY)
   return {

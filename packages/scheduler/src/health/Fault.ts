@@ -1,11 +1,17 @@
-/** The input and the result of the verdict. A subject is a store, or a member of a group of schedulers. */
+/**
+ * The input and the result of the health check (Verdict.ts). A subject is what the check judges: a store, or a member
+ * of a scheduler group.
+ */
 import type { metapb } from "@reefkv/wire"
 
 export interface Subject {
   readonly id: number
-  /** Its last report. Earlier releases and TiKV send none. */
+  /** The subject's last health report. Earlier releases and TiKV send no such reports. */
   readonly report: metapb.HealthReport | undefined
-  /** The time since its last heartbeat, or since its last answer to a greeting. Undefined if none has arrived yet. */
+  /**
+   * The time since the store's last heartbeat, or since the member last answered another member's periodic greeting.
+   * Undefined if nothing has arrived yet.
+   */
   readonly ageMs: number | undefined
   readonly isSilent: boolean
 }
@@ -18,18 +24,21 @@ export interface Floors {
 
 export type Fault =
   | { readonly kind: "silent" }
-  /** `isHung`: one write has not returned for `ms`. */
+  /** Writes to the disk take `ms`. With `isHung`, a single write has not returned for that long. */
   | { readonly kind: "slow-disk"; readonly ms: number; readonly isHung: boolean }
   | { readonly kind: "slow-process"; readonly ms: number }
   | {
       readonly kind: "unreachable"
       /**
-       * With `inbound`, the subject receives nothing from `peerIds`. With `scheduler`, those peers receive the
-       * subject's messages, but the schedulers' leader does not.
+       * Which messages are lost. With `inbound`, the subject receives nothing from `peerIds`. With `scheduler`, the
+       * peers in `peerIds` receive the subject's messages, but the leader of the scheduler group does not.
        */
       readonly direction: "inbound" | "outbound" | "both" | "scheduler"
       readonly peerIds: ReadonlyArray<number>
-      /** Only its links to `peerIds` fail, so the cause may as well be on their side. */
+      /**
+       * True if only the subject's links to `peerIds` fail, so that the cause may just as well be on the side of those
+       * peers.
+       */
       readonly isShared: boolean
     }
   | {
@@ -49,7 +58,7 @@ export const takesNoWrites = (fault: Fault | undefined): boolean =>
     ? fault.isHung
     : fault?.kind === "unreachable" && !fault.isShared && fault.direction !== "scheduler"
 
-/** The faults of a subject that runs. */
+/** The faults that a subject can have while it is running, which are all except `silent`. */
 export const runningFaultKinds = ["slow-disk", "slow-process", "unreachable", "bad-network", "lagging-store"] as const
 export type RunningFaultKind = (typeof runningFaultKinds)[number]
 

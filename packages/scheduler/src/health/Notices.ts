@@ -1,7 +1,7 @@
 /**
- * Problems that only a process itself can see, such as a certificate that expires soon. Any part of a store or a
- * scheduler adds a source. The notices travel with the store's heartbeats, or with the member's greetings, and the
- * status shows them with the machine's name.
+ * Notices are problems that only the affected process can see, such as a certificate that expires soon. Any component
+ * of a store or a scheduler can register a callback that returns its notices. A store sends them with its heartbeats,
+ * and a member of a scheduler group with its periodic greetings. The status shows them with the machine's name.
  */
 import { Context, Effect, Layer, type Scope } from "effect"
 
@@ -27,8 +27,8 @@ export interface Notice {
 
 interface NoticeBoard {
   /**
-   * Until the scope closes, `source` is asked a few times per second for its current notices. It must not wait or
-   * throw.
+   * Registers `source` until the scope closes. The callback is polled a few times per second for its current notices,
+   * and must not block or throw.
    */
   readonly add: (source: () => ReadonlyArray<Notice>) => Effect.Effect<void, never, Scope.Scope>
   readonly all: () => ReadonlyArray<Notice>
@@ -37,7 +37,10 @@ interface NoticeBoard {
 /** The maximum number of notices that one process reports. */
 export const noticesMax = 8
 
-/** Without `layerNotices`, as in an embedded store, there is no status to show them. */
+/**
+ * The process's registry of notices. Without `layerNotices` it discards them, as in an embedded store, which has no
+ * status to show them in.
+ */
 export const Notices = Context.Reference<NoticeBoard>("@reefkv/scheduler/Notices", {
   defaultValue: () => ({ add: () => Effect.void, all: () => [] })
 })
