@@ -1,13 +1,14 @@
 /**
- * Finds the feeds whose store has lost its region and cannot say so, because it is frozen, cut off, or waits for its disk. One
- * monitor serves all watches of a client, so its requests do not grow with their number.
+ * Detects feeds whose store has lost the leadership of their region but cannot report that, because it is frozen,
+ * partitioned or waiting for its disk. One monitor serves all watches of a client, so its requests do not grow with
+ * their number.
  *
  *   no new resolved timestamp for one tick ─┬─ the store does not answer ─────────┬─▶ read at the other voters
- *                                           └─ the scheduler names another leader ─┘     └─ one serves it ─▶ the feeds move
+ *                                           └─ the scheduler names another leader ─┘ └─ one serves it ─▶ the feeds move
  *
- * Idle regions and those with a long transaction resolve nothing either, and the scheduler can be out of date. So a feed moves only
- * when another store has proved that it leads. Until then the feed stays registered, and no hibernating region is woken without
- * one of the two signs.
+ * Idle regions and regions with a long transaction send no resolved timestamps either, and the scheduler can be out of
+ * date. So a feed moves only when another store has proved that it is the leader, and stays registered until then. A
+ * hibernating region is woken only if its store does not answer, or the scheduler names another leader.
  */
 import { GrpcCode } from "@reefkv/grpc"
 import {
@@ -29,28 +30,36 @@ import type { StoreConnection } from "../store/Stores.ts"
 import { getAtPeer } from "../txn/getAtPeer.ts"
 
 const tickMs = 400
-/** For the question whether a store is there. The next tick asks again. */
+/** The timeout of the probe that checks whether a store is alive. The next tick probes again. */
 const answerMsMax = 500
-/** A call that times out makes the whole client search for the scheduler's leader, so this one waits longer. */
+/**
+ * The timeout of requests to the scheduler. It is longer, because a timeout makes the whole client search for the
+ * scheduler's leader again.
+ */
 const schedulerMsMax = 3_000
-/** The scheduler is asked for so many regions of each store in one tick, and for the others in the next ones. */
+/**
+ * The number of regions of each store that are looked up at the scheduler in one tick. Later ticks look up the
+ * remaining regions.
+ */
 const sampleRegions = 16
 const regionsAtOnce = 64
 
 const GetHealthFeedback = services.Tikv.methods.GetHealthFeedback
 
-/** A registration that has got no new resolved timestamp since the last tick. */
+/** A registration that has received no new resolved timestamp since the last tick. */
 export interface QuietFeed {
   readonly region: CachedRegion
   readonly connection: StoreConnection
   /** A key of the region that the client may read. */
   readonly key: Uint8Array
-  /** Registers again. It does nothing if the registration has ended meanwhile. */
+  /**
+   * Registers the feed again, at the region's current leader. It does nothing if the registration has ended meanwhile.
+   */
   readonly move: () => void
 }
 
 export interface Monitored {
-  /** Called once in each tick. */
+  /** Returns the registrations that have made no progress. It is called once in each tick. */
   quietFeeds(): Iterable<QuietFeed>
 }
 
@@ -70,7 +79,7 @@ export class FeedMonitor {
   }
 
   add(watch: Monitored): void {
-    // The store of an embedded database is the only one.
+    // An embedded database has only one store, so there is no other leader to move to.
     if (this.routing.stores.answersAll === true) return
     this.watches.add(watch)
     if (this.isRunning) return
@@ -81,7 +90,10 @@ export class FeedMonitor {
     this.watches.delete(watch)
   }
 
-  /** True if the store has not answered the last question. It may then hold no versions for its feeds. */
+  /**
+   * Returns true if the store did not answer the last probe. It may then no longer protect the versions that its feeds
+   * need.
+   */
   isSilent(storeId: StoreId): boolean {
     return this.silent.has(storeId)
   }
@@ -100,7 +112,7 @@ export class FeedMonitor {
     for (const watch of this.watches) {
       for (const feed of watch.quietFeeds()) {
         const { connection, region } = feed
-        // The store has a new address, or is reached through another store.
+        // Move the feed at once if its store has a new address, or is now reached through another store.
         if ((stores.connected(connection.storeId) ?? connection) !== connection) {
           feed.move()
           continue
@@ -125,7 +137,7 @@ export class FeedMonitor {
       const answer = yield* Effect.result(
         call(GetHealthFeedback, kvrpcpb.GetHealthFeedbackRequest.create(), answerMsMax)
       )
-      // A refusal is an answer too, such as that of a store without this method.
+      // A refusal also proves that the store is alive, for example from a store that lacks this method.
       const code = Result.isFailure(answer) ? answer.failure.code : undefined
       if (code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded) {
         this.silent.delete(storeId)
@@ -152,7 +164,7 @@ export class FeedMonitor {
       const ranges = sample
         .filter(({ start }, i) => i === 0 || compareBytes(start, sample[i - 1]!.start) !== 0)
         .map(({ start }) => ({ start, end: nextKey(start) }))
-      // Without the scheduler only the other sign is left.
+      // If the scheduler does not answer, rely on the probe of the stores alone.
       const named = yield* Effect.orElseSucceed(
         pd.batchScanRegions(ranges, ranges.length, runner.nowMs() + schedulerMsMax),
         () => []
@@ -161,7 +173,8 @@ export class FeedMonitor {
         const { storeId } = feeds[0].connection
         const found = named.find(({ region }) => keyInRange(start, region.startKey, region.endKey))
         if (found?.leader === undefined || found.leader.storeId === storeId) return Effect.void
-        // A store that has lost one region without a word has probably lost the others too. The reads wake those that hibernate.
+        // A store that has silently lost one region has probably lost its other regions too, so check them all. Those
+        // reads wake any that hibernate.
         return Effect.flatMap(this.follow(feeds, found.region), (hasMoved) =>
           hasMoved && all.length > 1 ? this.sweep(storeId, all) : Effect.void
         )
@@ -170,7 +183,7 @@ export class FeedMonitor {
     }
   )
 
-  /** One at a time for each store. */
+  /** Checks all quiet regions of a store for a new leader. Only one sweep runs at a time for each store. */
   private readonly sweep = Effect.fnUntraced({ self: this }, function* (storeId: StoreId, all: ReadonlyArray<Feeds>) {
     if (this.swept.has(storeId)) return
     this.swept.add(storeId)
@@ -182,7 +195,7 @@ export class FeedMonitor {
     this.swept.delete(storeId)
   })
 
-  /** Moves the feeds if another voter of `region` leads it, and then returns true. */
+  /** Moves the feeds if another voter of `region` is its leader. Returns true if they were moved. */
   private follow(feeds: Feeds, region: metapb.Region): Effect.Effect<boolean> {
     const [feed] = feeds
     const others = region.peers.filter((peer) => !isLearner(peer) && peer.storeId !== feed.connection.storeId)
@@ -197,7 +210,10 @@ export class FeedMonitor {
     })
   }
 
-  /** Fails unless the peer serves a read, which only a leader does. Any peer would refuse an old timestamp by itself. */
+  /**
+   * Succeeds only if the peer serves a read, which proves that it is the leader. The read uses `TIMESTAMP_MAX`, because
+   * even a follower would answer an old timestamp with a refusal of its own.
+   */
   private readAt({ key, region: cached }: QuietFeed, region: metapb.Region, peer: metapb.Peer) {
     return Effect.flatMap(getAtPeer(this.routing, { cached, region, key, ts: TIMESTAMP_MAX }, peer), (reply) =>
       reply !== undefined && reply.regionError === undefined ? Effect.succeed(peer) : Effect.fail("no leader")

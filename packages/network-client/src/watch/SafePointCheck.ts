@@ -1,4 +1,7 @@
-/** Reads the safe point after the scans of registrations, one read at a time. What was scanned has every change after it. */
+/**
+ * Fetches the GC safe point after a registration's initial scan, with one request at a time. The scan is known to have
+ * found every change after that safe point.
+ */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Routing } from "../routing/makeRouting.ts"

@@ -1,11 +1,12 @@
 /**
  * Lets the watches of one range share one Watcher, so that the stores send each change once to this client.
  *
- * - The fastest reader takes changes from the Watcher, and the others get them into their backlogs.
- * - A reader whose backlog is full is parked. It holds its versions, and starts again when it has read its backlog. So a
- *   slow reader never delays another one.
- * - A reader that starts before the position of the shared Watcher gets its own. When that has caught up, the two merge.
- *   So does a parked reader with log positions, because only a new registration lets the stores check them.
+ * - The fastest reader takes changes from the Watcher, and they are appended to the backlogs of all other readers.
+ * - A reader whose backlog is full is parked: it leaves the Watcher, protects the versions that it needs, and starts
+ *   again when it has read its backlog. So a slow reader never delays another reader.
+ * - A reader that starts before the position of the shared Watcher gets its own Watcher. When that has caught up, the
+ *   two Watchers merge. A parked reader with log positions also gets its own Watcher, because the stores only check
+ *   those positions in a new registration.
  */
 import { mapKey, physicalMsOf } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
@@ -35,7 +36,7 @@ const idOf = ({ end, start }: Range): string => `${start.length} ${mapKey(start)
 
 export class SharedWatchers {
   private readonly parts: SharingParts
-  /** All readers. One that is parked or has failed has no group. */
+  /** The group of each reader. A reader that is parked or has failed has no group. */
   private readonly groups = new Map<WatchReader, Group | undefined>()
   /** For each range, the group that new readers try to join. */
   private readonly joinable = new Map<string, Group>()
@@ -65,8 +66,8 @@ export class SharedWatchers {
   }
 
   /**
-   * Calls `onTaken` once: with the next changes of the reader, with its error, or with no changes if the reader is removed.
-   * One call at a time for each reader.
+   * Calls `onTaken` exactly once: with the reader's next changes, with its error, or with no changes if the reader is
+   * removed. Only one call may be pending for each reader.
    */
   take(reader: WatchReader, onTaken: (taken: ReadonlyArray<OrderedRow> | KvError) => void): void {
     const attempt = (): void => {
@@ -109,7 +110,7 @@ export class SharedWatchers {
     notify(reader, group)
   }
 
-  /** The reader keeps its position, so that it can continue with another Watcher. */
+  /** Removes a reader from its group. The reader keeps its position, so that it can continue with another Watcher. */
   private detach(reader: WatchReader): void {
     const group = this.groups.get(reader)
     if (group === undefined) return
@@ -138,14 +139,15 @@ export class SharedWatchers {
   private deliver(group: Group): void {
     const { watcher } = group
     const taken = watcher.take(() => {
-      // Without a waiting reader the changes stay in the Watcher, which bounds their memory.
+      // If no reader is waiting, leave the changes in the Watcher, which bounds their memory.
       if ([...group.readers].some(({ wake }) => wake !== undefined)) this.deliver(group)
     })
     if (taken === undefined) return
     const readers = [...group.readers]
     if (taken instanceof KvError) {
       for (const reader of readers) {
-        // The deleted changes may all be older than those that this reader wants.
+        // Give a reader that is ahead of the Watcher another chance, because the deleted changes may all be older than
+        // its position.
         if (taken.reason === "too-old" && reader.sinceTs > watcher.takenTs) this.park(reader)
         else this.fail(reader, taken)
       }
@@ -156,11 +158,14 @@ export class SharedWatchers {
       }
       this.maybeMerge(group)
     }
-    // A woken reader can call `take` or `remove` at once, so this comes last.
+    // Wake the readers last, because a woken reader can call `take` or `remove` synchronously.
     for (const reader of readers) reader.wake?.()
   }
 
-  /** The Watcher that is behind takes the readers of the other one. They skip the changes that they already have. */
+  /**
+   * Merges two groups for the same range once both have caught up. The Watcher that is behind takes over the other
+   * Watcher's readers, which skip the changes that they already have.
+   */
   private maybeMerge(group: Group): void {
     const other = this.joinable.get(group.rangeId)
     if (other === group || !group.watcher.isServed) return
@@ -175,7 +180,7 @@ export class SharedWatchers {
       this.join(reader, behind)
     }
     this.joinable.set(group.rangeId, behind)
-    // Those that wait must ask their new Watcher.
+    // Wake the moved readers that are waiting, so that they ask their new Watcher.
     for (const reader of moved) reader.wake?.()
   }
 }

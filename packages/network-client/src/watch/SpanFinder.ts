@@ -1,4 +1,7 @@
-/** Finds the region of each span and a connection to the store that leads it, again after every error. */
+/**
+ * Finds the region of each span (a part of a watched range) and a connection to its leader. The search is repeated
+ * after every error.
+ */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Routing } from "../routing/makeRouting.ts"
@@ -8,7 +11,7 @@ import type { StoreConnection } from "../store/Stores.ts"
 import { Backoff, type BackoffSchedule, backoffs } from "../time/backoff.ts"
 import type { Span } from "./ChangeOrder.ts"
 
-/** After this many failed searches for the region of one span, the finder distrusts the cache of regions. */
+/** After this many failed searches for the region of one span, the whole region cache is dropped. */
 const missesMax = 12
 
 export interface SpanFinderParts {
@@ -16,13 +19,13 @@ export interface SpanFinderParts {
   readonly random: () => number
   readonly fork: (effect: Effect.Effect<void>) => void
   readonly onFound: (span: Span, region: CachedRegion, connection: StoreConnection) => void
-  /** The scheduler refuses to answer. */
+  /** Called if the scheduler fails with an error that is not retried. */
   readonly onFailure: (error: KvError) => void
 }
 
 export class SpanFinder {
   private readonly parts: SpanFinderParts
-  /** The newest attempt of each span. Earlier ones are void. */
+  /** The token of each span's newest search. The results of earlier searches are ignored. */
   private readonly attempts = new WeakMap<Span, object>()
   private readonly backoffOf = new WeakMap<Span, Backoff>()
   private readonly forgotten = new WeakSet<Span>()
@@ -34,7 +37,10 @@ export class SpanFinder {
     this.parts = parts
   }
 
-  /** Not recursive: `onFound` may call it for the rest of a range, which can have thousands of regions. */
+  /**
+   * Starts the search for a span. It uses a queue instead of recursion, because `onFound` may call it for the rest of a
+   * range, which can have thousands of regions.
+   */
   find(span: Span): void {
     this.waiting.push(span)
     if (this.waiting.length > 1) return
@@ -54,13 +60,13 @@ export class SpanFinder {
     this.parts.fork(Effect.map(Effect.sleep(waitMs), again))
   }
 
-  /** The next error of the span is a new one. */
+  /** Resets the span's backoff and its count of misses after a successful registration. */
   succeeded(span: Span): void {
     this.backoffOf.delete(span)
     this.misses.delete(span)
   }
 
-  /** Another span has taken its place. */
+  /** Stops searching for a span that another span has replaced. */
   forget(span: Span): void {
     this.forgotten.add(span)
   }
@@ -70,8 +76,9 @@ export class SpanFinder {
   }
 
   /**
-   * The cache refuses a region that is older than an overlapping one. So after a return to a copy from before a split,
-   * the span would never reach the store that can report the loss.
+   * Counts a failed search, and drops the region cache after `missesMax` of them. The cache refuses a region that is
+   * older than an overlapping cached region. So if the cluster was reset to a copy from before a split, the span would
+   * otherwise never reach the store that can report the loss.
    */
   private onMiss(span: Span): void {
     const { routing } = this.parts
@@ -103,7 +110,7 @@ export class SpanFinder {
 
   private toStore(span: Span, region: CachedRegion, attempt: object): void {
     const { onFound, routing } = this.parts
-    // The first request of a stream depends on the kind of the store.
+    // Detect the kind of the stores first, because the first request of a stream depends on it.
     if (stateOfAbility(routing, "plainFeed") === "unknown") {
       const learned = Effect.result(
         learnAbility(routing, "plainFeed", routing.runner.nowMs() + routing.settings.timeoutMs)

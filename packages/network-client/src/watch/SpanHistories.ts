@@ -1,9 +1,10 @@
 /**
- * The log positions up to which the spans of a Watcher have read, and what the stores have proven about them. See
- * docs/feed-history.md.
+ * Tracks the Raft log positions up to which the spans of a Watcher have read, and whether the stores have proved that
+ * they still have them. See docs/feed-history.md.
  *
- * All that a stream has sent is either covered by a position that a span still has, or the stream is unproven. A store
- * can go back to an older copy only by ending its streams, so the end of an unproven stream raises a doubt.
+ * Either everything that a stream has sent is covered by positions that the spans still hold, or the stream is marked
+ * unproven. A store cannot go back to an older copy without ending its streams. So when an unproven stream ends, its
+ * changes may have been lost, and `isInDoubt` is set.
  */
 import { compareBytes, compareEnds, type metapb } from "@reefkv/wire"
 import type { Range } from "../contract/keys.ts"
@@ -29,11 +30,11 @@ const isSameTerm = (a: metapb.LogPosition, b: metapb.LogPosition): boolean =>
   a.regionId === b.regionId && a.term === b.term
 
 export class SpanHistories {
-  /** See `CommitFeed.wasInterrupted`. */
+  /** True if a stream that had accepted a span has ended. See `CommitFeed.wasInterrupted`. */
   wasInterrupted = false
-  /** See `CommitFeed.hasLostStore`. */
+  /** True if an unproven stream has ended. See `CommitFeed.hasLostStore`. */
   isInDoubt = false
-  /** In key order. Their ranges are disjoint parts of the span. */
+  /** The positions of each span, in key order. Their ranges are disjoint parts of the span. */
   private readonly positions = new WeakMap<Span, ReadonlyArray<ReadPosition>>()
 
   constructor(whole: Span, earlier: ReadonlyArray<ReadPosition>) {
@@ -44,7 +45,7 @@ export class SpanHistories {
     return spans.flatMap((span) => this.positions.get(span) ?? [])
   }
 
-  /** The positions that the span's next registration returns to the store. */
+  /** Returns the positions that the span's next registration sends to the store for checking. */
   toCheck(span: Span): Array<metapb.LogPosition> {
     return this.of([span])
       .slice(0, positionsMax)
@@ -70,11 +71,14 @@ export class SpanHistories {
     if (replaced.length > 0) this.positions.set(joined, this.of(replaced))
   }
 
-  /** A store has accepted the span. `isKept`: it has proven all positions of the request. */
+  /**
+   * Records that a store has accepted the span. `isKept` is true if the store has proved all positions in the request.
+   */
   onAccepted(span: Span, stream: StreamHistory, position: metapb.LogPosition | undefined, isKept: boolean): void {
     stream.hasServed = true
     for (const [i, earlier] of this.of([span]).entries()) {
-      // A virtual machine that is set back with its memory continues its term, and can reach the same index again.
+      // A position in the same term from another stream proves nothing. A virtual machine that is restored together
+      // with its memory continues its term, and can reach the same index again.
       const mayBeResumed = earlier.stream !== stream && position !== undefined && isSameTerm(earlier.position, position)
       if (!isKept || i >= positionsMax || mayBeResumed) this.distrust(earlier.stream)
     }

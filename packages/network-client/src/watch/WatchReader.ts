@@ -9,19 +9,22 @@ import { keyIn } from "./Watcher.ts"
 
 export class WatchReader implements Holder {
   readonly range: Range
-  /** See `onUnordered` in makeWatch.ts. */
+  /** The callback for commits that have arrived but are not ordered yet. See `onUnordered` in makeWatch.ts. */
   readonly onUnordered: OnUnordered | undefined
-  /** The reader wants no further changes up to this timestamp. Its Watcher can be behind or ahead of it. */
+  /** The reader wants only changes after this timestamp. Its Watcher can be behind or ahead of it. */
   sinceTs: bigint
-  /** The reader has left its Watcher because its backlog is full, and continues at `sinceTs` when it has read that. */
+  /**
+   * True if the reader has left its Watcher because its backlog is full. It continues from `sinceTs` once it has read
+   * the backlog.
+   */
   isParked = false
-  /** Those of the Watcher that the parked reader has left. Its next Watcher checks them. */
+  /** The log positions of the Watcher that the parked reader has left. Its next Watcher has the stores check them. */
   positions: ReadonlyArray<ReadPosition> = []
   backlogBytes = 0
   failure: KvError | undefined
-  /** Set while the program waits for changes. */
+  /** The callback that wakes the program. It is only set while the program waits for changes. */
   wake: (() => void) | undefined
-  /** Pages of whole commits. Other readers can have the same rows. */
+  /** The unread changes, in pages of whole commits. Other readers may share the same row objects. */
   private backlog: Array<{ readonly rows: ReadonlyArray<OrderedRow>; readonly isShared: boolean }> = []
 
   constructor(range: Range, sinceTs: bigint, onUnordered?: OnUnordered) {
@@ -41,7 +44,7 @@ export class WatchReader implements Holder {
     for (const row of rows) this.backlogBytes += bytesOf(row)
   }
 
-  /** The program may change the bytes that it gets, so shared rows are copied. */
+  /** Removes and returns the backlog. Shared rows are copied, because the program may change the bytes that it gets. */
   takeBacklog(): ReadonlyArray<OrderedRow> {
     const taken = this.backlog.flatMap(({ isShared, rows }) => (isShared ? rows.map(copyOf) : rows))
     this.backlog = []
@@ -49,7 +52,10 @@ export class WatchReader implements Holder {
     return taken
   }
 
-  /** The reader needs old versions for a value that the feed has not sent, and for the changes after it was parked. */
+  /**
+   * Returns the timestamp to protect from garbage collection. The reader needs old versions to fetch a value that the
+   * feed has not sent, and to resume after being parked.
+   */
   held(): Held | undefined {
     for (const { rows } of this.backlog) {
       const unread = rows.find(lacksValue)

@@ -1,4 +1,4 @@
-/** The errors with which a store's answer ends a watch. */
+/** Builds the errors that end a watch because of a store's response. */
 
 import type { cdcpb } from "@reefkv/wire"
 import { codeOfText, droppedText } from "@reefkv/wire/internal"
@@ -7,7 +7,7 @@ import type { Registration } from "./Registration.ts"
 
 const remedy = "Read the data again, and watch from the timestamp of that snapshot"
 
-/** Undefined if the span can register again. */
+/** Returns the error that ends the watch, or undefined if the span can simply register again. */
 export const finalError = ({ span, stream }: Registration, error: cdcpb.Error): KvError | undefined => {
   if (error.rangeDeleted !== undefined) return rangeDeletionError(span.resolvedTs)
   if (error.commitsDropped)
@@ -35,12 +35,15 @@ export const collectedError = (sinceTs: bigint, safePoint: bigint): KvError =>
     message: `watch: the stores have deleted changes after revision ${sinceTs}; they have those after ${safePoint}. ${remedy}`
   })
 
-/** Its reason is `too-old`, because the remedy is the same. TiKV's feed skips range deletions, so a watch there misses them. */
+/**
+ * Creates the error for a range deletion. Its reason is `too-old`, because the remedy is the same as for collected
+ * history. TiKV's feed does not report range deletions, so a watch on TiKV misses them.
+ */
 const rangeDeletionError = (sinceTs: bigint): KvError =>
   new KvError({
     reason: "too-old",
     code: "range-deleted",
-    // Programs written for 0.4 have no code to compare.
+    // Programs written for 0.4 recognize this error by its `cause`, because errors had no code then.
     cause: "range deletion",
     message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. ${remedy}`
   })

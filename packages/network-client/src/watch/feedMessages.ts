@@ -1,4 +1,4 @@
-/** The requests with which a span begins and ends its registration, and the changes in a store's rows. */
+/** Builds the requests that register and deregister a span, and converts a store's rows to changes. */
 import { cdcpb, type metapb } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
 import type { Routing } from "../routing/makeRouting.ts"
@@ -30,15 +30,16 @@ export const deregisterRequest = ({ region, requestId }: Registration): cdcpb.Ch
   ChangeDataRequest.create({ regionId: region.id, requestId, request: { case: "deregister", value: {} } })
 
 /**
- * Undefined unless the row is a commit. `isCopied` is for a program, which may change the bytes that it gets, or keep
- * one row and with it the memory of a whole message.
+ * Converts a row to a change, or returns undefined if the row is not a commit. With `isCopied`, the key and value are
+ * copied. A program needs that, because it may change the bytes, or keep one row and thereby the memory of a whole
+ * message.
  */
 export const changeIn = ({ codec }: Routing, row: cdcpb.Event_Row, isCopied: boolean): ChangeRow | undefined => {
   const { commitTs, opType, startTs, type } = row
   if (type !== Event_LogType.COMMIT && type !== Event_LogType.COMMITTED) return undefined
   const isPut = opType === Event_Row_OpType.PUT
   const key = codec.decodeKey(row.key)
-  // TiKV's COMMIT can lack a long value, which is then read.
+  // TiKV's COMMIT row can lack a long value. It is left undefined here, and read from the store later.
   const value = isPut && (type === Event_LogType.COMMITTED || row.value.length > 0) ? row.value : undefined
   return {
     type: isPut ? "put" : "delete",

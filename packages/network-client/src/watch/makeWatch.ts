@@ -1,4 +1,4 @@
-/** `TxnClient.watch`: a reader of SharedWatchers.ts as a stream. */
+/** Implements `TxnClient.watch`, which exposes a reader of SharedWatchers.ts as a stream. */
 import { isOverLimit, kvrpcpb, printable } from "@reefkv/wire"
 import { Cause, Effect, Exit, Fiber, Option, Random, References, Schedule, type Scope, Stream } from "effect"
 import { rangeOf, sinceOf } from "../contract/arguments.ts"
@@ -20,32 +20,40 @@ import { SharedWatchers } from "./SharedWatchers.ts"
 import { Watcher } from "./Watcher.ts"
 import type { WatchReader } from "./WatchReader.ts"
 
-/** Locks in one answer of a store. */
+/** The number of locks that one ScanLock request asks for. */
 const locksAtOnce = 1_024
 const againLater = Schedule.spaced(200)
-/** For all watches of a client together. */
+/** The minimum time between two warnings, for all watches of a client together. */
 const warnEveryMs = 60_000
 
 const printWarning = (message: string): void => globalThis.process?.emitWarning(`reefkv: ${message}`)
 
-/** Returns the next changes of a watch, or none after its scope was closed. One call at a time. Rejects with KvError. */
+/**
+ * Returns the next changes of a watch, or an empty list after its scope was closed. Only one call may be pending at a
+ * time. Rejects with KvError.
+ */
 export type NextChanges = () => Promise<ReadonlyArray<Change>>
 type OpenWatch = (options: WatchOptions) => Effect.Effect<NextChanges, KvError, Scope.Scope>
 
 const withPromises = new WeakMap<TxnClientService["watch"], OpenWatch>()
-/** The same watches for callers that use promises. Undefined if a program has supplied its own `watch`. */
+/** Returns the promise-based form of the client's `watch`, or undefined if a program has supplied its own `watch`. */
 export const openWatchOf = ({ watch }: TxnClientService): OpenWatch | undefined => withPromises.get(watch)
 
 const commitFeeds = new WeakMap<TxnClientService["watch"], OpenCommitFeed>()
-/** Undefined if a program has supplied its own `watch`. */
+/**
+ * Returns the function that opens the client's commit feeds, or undefined if a program has supplied its own `watch`.
+ */
 export const openCommitFeedOf = ({ watch }: TxnClientService): OpenCommitFeed | undefined => commitFeeds.get(watch)
 
-/** Options whose `since` the client has taken from this database. Such a watch sees a later restore as ordinary changes. */
+/**
+ * Marks watch options whose `since` the client itself obtained from this database. Such a watch skips the check for a
+ * restore, and sees a later restore as ordinary changes.
+ */
 export const withOwnSince = new WeakSet<WatchOptions>()
 
 /**
- * The key of an option for a watch that wakes a loop, and so needs no order. On TiKV its function is called as soon as a commit
- * arrives. The change itself follows with the next resolved timestamp.
+ * The key of an internal option for a watch that only wakes a loop, and so needs no ordering. On TiKV, the option's
+ * callback is called as soon as a commit arrives. The change itself follows with the next resolved timestamp.
  */
 export const onUnordered = Symbol("onUnordered")
 interface Unordered {
@@ -66,16 +74,20 @@ export const makeWatch = Effect.fnUntraced(function* (
   const random = yield* Random.Random
   const deadlineMs = (): number => runner.nowMs() + settings.timeoutMs
 
-  /** One answer for each region. What is left is found the next time. */
+  /**
+   * Resolves the locks that one ScanLock request finds in the range's first region. Any remaining locks are found by
+   * the next call.
+   */
   const clearRange = Effect.fnUntraced(function* (range: Range, ts: bigint) {
     const { reply } = yield* runner.runUntil(scanLockCommand(codec, range, ts, locksAtOnce), deadlineMs())
     const { error, locks } = reply.value
     if (error !== undefined) {
-      // TiKV answers with a lock while a commit in one phase is being written.
+      // TiKV answers with a lock error while a one-phase commit is being written, which is temporary.
       const reason = error.locked === undefined ? "refused" : "unavailable"
       return yield* new KvError({ reason, message: `watch: a store does not list its locks: ${error.abort}` })
     }
-    // Pessimistic locks hold a range back only by their number.
+    // Ignore pessimistic locks unless there are very many. They hold back a resolved timestamp only if the store has
+    // too many locks to scan.
     const inTheWay =
       locks.length < locksAtOnce ? locks.filter(({ lockType }) => lockType !== kvrpcpb.Op.PessimisticLock) : locks
     return (yield* clearLocks(inTheWay, 0n, deadlineMs())).held
@@ -85,7 +97,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     if (runner.nowMs() < warnAgainMs) return
     warnAgainMs = runner.nowMs() + warnEveryMs
     const message = `changes have waited ${Math.floor(waitedMs / 1_000)} s for transaction ${lockVersion}, which is committing and has locked ${printable(codec.decodeKey(key))}. Watches and live queries continue when it ends`
-    // An exception of the program's listener must not end the fiber that clears locks.
+    // Call the program's listener in its own fiber, so that an exception cannot end the fiber that resolves locks.
     routing.fork(
       Effect.tapDefect(
         Effect.sync(() => (settings.onWatchWarning ?? printWarning)(message)),
@@ -125,7 +137,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     return new SnapshotReads(parts, clearLocks, new ReadTimestamp(parts, deadlineMs, commitTs), deadlineMs)
       .get(key)
       .pipe(
-        // As the rest of a watch, it waits for stores that are away.
+        // Retry without limit while stores are unavailable, like every other part of a watch.
         Effect.retry({
           while: ({ reason }) => reason === "unavailable" || reason === "deadline",
           schedule: againLater
@@ -148,7 +160,10 @@ export const makeWatch = Effect.fnUntraced(function* (
     return unread.length === 0 ? Effect.succeed(changes) : Effect.as(read, changes)
   }
 
-  /** No key can have a prefix that is too long for a key. Only the stores know their limit, so a read finds that out. */
+  /**
+   * Refuses a prefix that is longer than any key can be. Only the stores know their limit, so a long prefix is tested
+   * with a read.
+   */
   const checkPrefix = Effect.fnUntraced(function* (prefix: Uint8Array, ts: bigint): Effect.fn.Return<void, KvError> {
     if (prefix.length <= usualKeyBytesMax) return
     const problem = yield* runner.runUntil(getCommand(codec, prefix, plainRead(ts)), deadlineMs()).pipe(

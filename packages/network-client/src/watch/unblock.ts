@@ -1,6 +1,6 @@
 /**
- * Helps the stores when a change waits for their resolved timestamps. Two things can hold those back at a leader that is well: the
- * locks of a client that has stopped, and a store that cannot get timestamps from the scheduler.
+ * Helps the stores when a change is waiting for their resolved timestamps. At a healthy leader, two things can hold
+ * those back: the locks of a crashed client, and a store that cannot get timestamps from the scheduler.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -8,26 +8,28 @@ import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
-/** A change that waits for so long counts as blocked. */
+/** A change that has waited this long counts as blocked. */
 const blockedMs = 200
 const clearAgainMs = 1_000
 const timestampMsMax = 1_000
-/** Longer than the locks of most stopped clients last. */
+/** The wait after which `onLongWait` is called. It is longer than the TTL of most locks from crashed clients. */
 export const longWaitMs = 5_000
 
 export interface Blocked {
   readonly routing: Routing
-  /** The ranges that have not resolved the change. */
+  /** Returns the ranges whose resolved timestamp is still below the change. */
   readonly ranges: () => ReadonlyArray<Range>
-  /** Ends the locks of transactions that do not run any more. Returns a lock that stays. */
+  /** Resolves the locks of transactions that are no longer running. Returns a lock that remains, if any. */
   readonly clearLocks: (range: Range) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
-  /** Called in each iteration in which the change has waited long, and a running transaction holds it back. */
+  /** Called in each iteration once the change has waited for `longWaitMs`, if a running transaction holds it back. */
   readonly onLongWait: ((lock: kvrpcpb.LockInfo, waitedMs: number) => void) | undefined
-  /** Sends a new timestamp of the scheduler to the stores of those ranges. */
+  /** Sends a new timestamp from the scheduler to the stores of the ranges that are behind. */
   readonly offer: (ts: bigint) => void
 }
 
-/** Returns when no range is left. What fails is repeated in the next iteration. */
+/**
+ * Resolves locks and offers timestamps until no range is behind. Anything that fails is retried in the next iteration.
+ */
 export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongWait, ranges, routing }: Blocked) {
   const sinceMs = routing.runner.nowMs()
   yield* Effect.sleep(blockedMs)
@@ -37,7 +39,8 @@ export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongW
     for (;;) {
       for (const range of ranges()) {
         const waitedMs = routing.runner.nowMs() - sinceMs
-        // Before 0.5, every lock of the region holds the range back.
+        // After a while, check the whole region too, because before release 0.5 any lock of the region holds the range
+        // back.
         const region = waitedMs < clearAgainMs ? undefined : routing.cache.locate(range.start)
         const held = (yield* heldIn(range)) ?? (region && (yield* heldIn(region)))
         if (held !== undefined && waitedMs >= longWaitMs) onLongWait?.(held, waitedMs)

@@ -1,9 +1,11 @@
 /**
- * What a Watcher does on TiKV to keep its spans moving. TiKV resolves timestamps every `cdc.min-ts-interval`, and cannot be asked to.
+ * The workarounds that keep a Watcher's spans making progress on TiKV. TiKV sends resolved timestamps every
+ * `cdc.min-ts-interval`, and cannot be asked for one.
  *
- * With API version 1, its feed takes the writes of keys that begin with "r" for raw ones. It sends no rows for them, misses their
- * locks, and mostly ends all registrations of their region with RegionNotFound. Only the scan at the start of a registration has
- * them. So these keys get spans of their own, which are polled: they register again in each interval.
+ * With API version 1, TiKV's feed mistakes writes of keys that begin with "r" for raw writes. It sends no rows for
+ * them, misses their locks, and usually ends all registrations of their region with RegionNotFound. Only the initial
+ * scan of a registration finds those writes. So these keys get their own spans, which are polled: they register again
+ * in each interval.
  *
  * Source: tikv `components/cdc/src/delegate.rs` (`sink_put`, `on_min_ts`).
  */
@@ -19,7 +21,9 @@ import { longWaitMs } from "../unblock.ts"
 const polled: Range = { start: Uint8Array.of(0x72), end: Uint8Array.of(0x73) }
 const before: Range = { start: EMPTY, end: polled.start }
 const after: Range = { start: polled.end, end: EMPTY }
-/** A span is starved after so many RegionNotFound in a row, over so long a time, without progress. */
+/**
+ * A span counts as starved after this many consecutive RegionNotFound errors without progress, over at least this time.
+ */
 export const starved = { errors: 20, ms: 30_000 }
 
 export class TikvSpans {
@@ -32,7 +36,10 @@ export class TikvSpans {
     this.parts = parts
   }
 
-  /** The keys of `region` that can be in one span with its first key. */
+  /**
+   * Returns the part of `region` that can be in one span with the span's first key. Polled keys never share a span with
+   * other keys.
+   */
   boundsOf({ range }: Span, region: Range): Range {
     const zone = this.zoneOf(range.start)
     return zone === undefined ? region : clip(region, zone)
@@ -43,8 +50,9 @@ export class TikvSpans {
   }
 
   /**
-   * Returns a timestamp up to which a later scan finds each commit of the span, or its lock. The search for locks makes that true
-   * for commits in one phase too: the store raises its `max_ts`, and fails while such a commit is being written.
+   * Returns a timestamp up to which a later scan finds either each commit of the span or its lock. Scanning for locks
+   * makes that true for one-phase commits too, because the store then raises its `max_ts`, and fails the request while
+   * such a commit is being written.
    */
   readonly fence = Effect.fnUntraced({ self: this }, function* (span: Span) {
     const { pd, runner, settings } = this.parts.routing
@@ -53,19 +61,25 @@ export class TikvSpans {
     return ts
   })
 
-  /** For a resolved timestamp that has not risen. TiKV never ends the locks of a dead client. What fails is repeated with the next one. */
+  /**
+   * Resolves the locks that may keep a span's resolved timestamp from advancing, because TiKV never removes the locks
+   * of a dead client by itself. After a failure, the next unchanged resolved timestamp triggers another attempt.
+   */
   unlock({ region, resolvedTs, span }: Registration): Effect.Effect<void> {
     if (this.clearing.has(span)) return Effect.void
     this.clearing.add(span)
     const heldIn = (range: Range) => Effect.orElseSucceed(this.parts.clearLocks(range, resolvedTs), () => undefined)
     return Effect.gen({ self: this }, function* () {
-      // In older versions every lock of the region holds the span back.
+      // Check the whole region too, because in older TiKV versions any lock of the region holds the span back.
       this.onHeld(span, (yield* heldIn(span.range)) ?? (yield* heldIn(region)))
       this.clearing.delete(span)
     })
   }
 
-  /** Call it with each error of a registration. Returns an error if writes of polled keys starve the span. */
+  /**
+   * Counts an error of a registration, and must be called for each of them. Returns an error if writes of polled keys
+   * starve the span.
+   */
   starvation({ region, span }: Registration, isRegionNotFound: boolean): KvError | undefined {
     const known = this.lost.get(span)
     this.lost.delete(span)

@@ -1,6 +1,7 @@
 /**
- * The one stream to a TiKV store, which all Watchers of a client share: a connection has at most `server.grpc-concurrent-stream`
- * calls. Each Watcher sees a stream of its own, in the form of ReefKV's. Source: tikv `components/cdc/src/{service,delegate}.rs`.
+ * Multiplexes all Watchers of a client over one stream to a TiKV store, because a connection allows at most
+ * `server.grpc-concurrent-stream` calls. Each Watcher sees its own stream, which behaves like a stream from a ReefKV
+ * store. Source: tikv `components/cdc/src/{service,delegate}.rs`.
  */
 import type { GrpcError } from "@reefkv/grpc"
 import { cdcpb, EMPTY, encodeMemcomparable, mapKey, type RegionId } from "@reefkv/wire"
@@ -10,19 +11,28 @@ import type { StoreConnection } from "../../store/Stores.ts"
 
 const { ChangeDataRequest, Event, Event_LogType } = cdcpb
 
-/** It switches on resolved timestamps in batches, and the check of the cluster id. */
+/**
+ * The TiCDC version that the client claims to be. It makes TiKV batch its resolved timestamps, and check the cluster
+ * id.
+ */
 const ticdcVersion = "7.5.0"
-/** TiKV's `storage.max-key-size` is 8 KiB. An end below the start would end its process. */
+/**
+ * Returns a key above all keys, given that TiKV's `storage.max-key-size` is 8 KiB. It is never below `start`, because
+ * an end below the start would crash TiKV.
+ */
 const aboveAllKeys = (start: Uint8Array) => new Uint8Array(Math.max(8_193, start.length)).fill(0xff)
-/** A COMMIT has a value up to this length. A longer one is only in the PREWRITE. */
+/** The longest value that a COMMIT row contains. A longer value is only in the PREWRITE row. */
 const shortValueBytesMax = 255
-/** For values that wait for their COMMIT. Beyond it the oldest are dropped, and the watch reads them from the store. */
+/**
+ * The memory limit for prewritten values that wait for their COMMIT row. Beyond it the oldest are dropped, and the
+ * watch reads them from the store instead.
+ */
 export const prewrittenBytesMax = 8 * 1_048_576
 
 /** One registration. */
 interface Route {
   readonly user: User
-  /** The Watcher's request id. */
+  /** The request id that the Watcher uses. `requestId` is the id that is sent to TiKV. */
   readonly ownId: number
   readonly requestId: number
   readonly regionId: RegionId
@@ -31,7 +41,7 @@ interface Route {
 
 interface User {
   readonly listener: FeedListener
-  /** By `ownId`. */
+  /** The Watcher's registrations, indexed by `ownId`. */
   readonly routes: Map<number, Route>
 }
 
@@ -54,7 +64,8 @@ class TikvStream {
     this.connection = connection
     this.header = { clusterId, ticdcVersion }
     streams.set(connection, this)
-    // Without this feature a batch does not say which registration of a region it resolves.
+    // Ask for `stream-multiplexing`. Without it, a batch of resolved timestamps does not say which registration of a
+    // region it belongs to.
     this.requests = connection.feed(
       { message: (message) => this.onMessage(message), ended: (error) => this.onEnded(error) },
       "stream-multiplexing"
@@ -64,7 +75,8 @@ class TikvStream {
   add(listener: FeedListener): FeedRequests {
     const user: User = { listener, routes: new Map() }
     this.users.add(user)
-    // TiKV batches the regions of one request id. A region never gets an id twice, so late events of an old registration are dropped.
+    // Reuse one request id for many regions, because TiKV batches resolved timestamps by request id. A region never
+    // gets the same id twice, so that late events of an old registration are dropped.
     let requestId = ++this.lastId
     const regions = new Set<RegionId>()
     return {
@@ -83,7 +95,7 @@ class TikvStream {
           ...request,
           header: this.header,
           requestId,
-          // TiKV cannot decode an empty bound, and then drops both.
+          // Replace empty bounds, because TiKV cannot decode an empty bound and then ignores both bounds.
           startKey: startKey.length > 0 ? startKey : encodeMemcomparable(EMPTY),
           endKey: endKey.length > 0 ? endKey : encodeMemcomparable(aboveAllKeys(startKey))
         })
@@ -143,7 +155,10 @@ class TikvStream {
     }
   }
 
-  /** Before INITIALIZED, rows of the scan can follow newer ones. After it, the last PREWRITE of a key has the committed value. */
+  /**
+   * Adds to a COMMIT row the long value from its PREWRITE row. That is only done after INITIALIZED, when the last
+   * PREWRITE of a key has the committed value. Before that, rows of the initial scan can arrive after newer rows.
+   */
   private withValue(route: Route, row: cdcpb.Event_Row): cdcpb.Event_Row {
     const { key, startTs, type, value } = row
     if (type === Event_LogType.INITIALIZED) route.isInitialized = true
