@@ -1,31 +1,52 @@
 /**
- * The verdict over time. judge.ts sees one moment; this keeps the result from flapping.
+ * Tracks the health of each subject, which is a store or a member of a scheduler group. judge.ts finds the faults at
+ * one moment, and this file adds hysteresis so that the result does not flap. A subject changes its state as follows:
  *
- *   unmeasured ── a report without a fault, and working links ──▶ well ── a fault lasts `confirmMs` ──▶ at fault
- *   at fault ── no fault for its hold ──▶ well, but it leads nothing until its probation ends
+ * 1. It starts as unmeasured, and becomes healthy once it reports no fault and its links work.
+ * 2. It becomes faulty when a fault has lasted for `confirmMs`.
+ * 3. It becomes healthy again when no fault has been seen for its hold time, `holdMs`. It is then on probation, and
+ *    gets no leaders until the probation ends.
  *
- * A fault during the probation doubles the hold, so a machine with an intermittent fault stays at fault.
+ * A fault during the probation doubles the hold time, so a machine with an intermittent fault stays faulty.
  */
 import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
 import { hasWorkingLinks, judge, slowProcessMs } from "./judge.ts"
 
-/** Longer than the heartbeat interval, so that a single report cannot put a machine at fault. */
+/**
+ * How long a fault must last to be confirmed. This is longer than the heartbeat interval, so that a single report
+ * cannot mark a machine as faulty.
+ */
 const confirmMs = 1_400
-/** A thread or a disk that is only a few times above its threshold may just be busy for a moment. */
+/**
+ * The longer confirmation time for a thread or a disk that is below `mildFactor` times its threshold, because it may
+ * just be busy for a moment.
+ */
 const busyConfirmMs = 5_400
 const mildFactor = 5
 const holdMsMin = 3_000
 const holdMsMax = 60_000
-/** Slowness comes back when the load does, as on a cloud disk whose credits are used up. */
+/**
+ * How long a slow subject gets no leaders after its fault was last seen. The time is long because slowness tends to
+ * return with the load, as on a cloud disk that has used up its burst credits.
+ */
 const slowProbationMs = 180_000
-/** A restart can look like a network partition for a moment, and must not keep leaders away for minutes. */
+/**
+ * How long an unreachable subject gets no leaders after its fault was last seen. The time is short because a restart
+ * can look like a network partition for a moment, and must not keep leaders away for minutes.
+ */
 const cutProbationMs = 10_000
 /** A process whose timers are often this late has no CPU time left. */
 export const busyPauseMs = 50
-/** A process that starts with little CPU time is busy for a minute, with short breaks. */
+/**
+ * How long a subject's longest timer delay is remembered. The time must bridge the short idle moments of a process that
+ * starts with little CPU time and is busy for a minute.
+ */
 const pauseMemoryMs = 15_000
 const recoveryMs = 120_000
-/** Repeated restarts extend a recovery up to this length. It is then followed by as long a time without one. */
+/**
+ * The longest recovery period (see `isRecovering`), however often restarts extend it. After a period of this length, no
+ * new period begins for the same time.
+ */
 const recoveryMsMax = 600_000
 
 interface State {
@@ -36,7 +57,7 @@ interface State {
   lastSeenMs: number
   holdMs: number
   probationEndsMs: number
-  /** The last confirmed fault may be due to the work of leading. */
+  /** True if the last confirmed fault was a mildly slow process, which the work of leading regions may have caused. */
   wasBusy?: boolean
   longestPause?: { readonly ms: number; readonly atMs: number }
 }
@@ -57,14 +78,17 @@ export class Verdict {
   faultOf(id: number): Fault | undefined {
     return this.states.get(id)?.fault
   }
-  /** False from the scheduler's start, and after a silence, until the subject has shown that it works. */
+  /**
+   * True once the subject has shown that it works. False after the scheduler's start, and again after the subject has
+   * restarted or stopped sending heartbeats.
+   */
   isMeasured(id: number): boolean {
     return this.states.get(id)?.isMeasured ?? false
   }
   /**
-   * True if the subject is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the
-   * schedulers, every existing fault begins in this state. A silent subject counts too, because a restarted store is
-   * alive before the next `update`.
+   * True if the subject is not measured yet, or shows a fault that is not confirmed yet. After a failover of the
+   * scheduler, every existing fault begins in this state. A subject with the fault `silent` is suspected too, because a
+   * restarted store counts as alive before the next `update` has judged it.
    */
   isSuspected(id: number): boolean {
     const state = this.states.get(id)
@@ -75,11 +99,11 @@ export class Verdict {
   recentPauseMs(id: number): number {
     return this.states.get(id)?.longestPause?.ms ?? 0
   }
-  /** True for some time after a subject has started or fallen silent. */
+  /** True during the recovery period that follows when any subject has started or stopped sending heartbeats. */
   isRecovering(nowMs: number): boolean {
     return nowMs < Math.min(this.changedMs + recoveryMs, this.recoveryBeganMs + recoveryMsMax)
   }
-  /** The subjects that should lead nothing. They are a minority. */
+  /** The subjects that should not be leaders. They are always a minority of all subjects. */
   get avoidedIds(): ReadonlyArray<number> {
     return this.avoided
   }
@@ -98,7 +122,7 @@ export class Verdict {
     state.probationEndsMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Call it a few times per second, with all subjects. */
+  /** Judges the subjects and updates their states. Call it a few times per second, with all subjects. */
   update(subjects: ReadonlyArray<Subject>, floors: Floors, nowMs: number): void {
     const seen = judge(subjects, floors)
     this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), floors, nowMs)]))
@@ -129,9 +153,11 @@ export class Verdict {
       const fault = this.faultOf(id)
       return fault !== undefined && probationMsOf(fault) > 0
     }
-    // If all are slow, moving leaders only adds work.
+    // Avoid no subject if all of them are slow, because moving leaders would only add work.
     if (running.every(({ id }) => isSick(id))) return []
-    // If the slowness has followed the leaders, they do not return to the store that they have left while it is busy.
+    // Only a minority can be avoided, so rank the candidates. A store that is already avoided and still busy ranks
+    // above a store that has just become busy. Leaders thus do not move back and forth if they cause the slowness
+    // themselves.
     const rank = (id: number): number => {
       const { wasBusy } = this.states.get(id)!
       const isStillBusy = wasBusy && this.isRecovering(nowMs) && this.recentPauseMs(id) >= busyPauseMs
@@ -155,18 +181,20 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
     holdMs: holdMsMin,
     probationEndsMs: Number.NEGATIVE_INFINITY
   }
-  // These two faults need no hold. Silence has its own timeout, and ends with the first heartbeat. The signs of lag are
-  // already old when they are reported.
+  // The faults `silent` and `lagging-store` end without a hold time. `silent` has its own timeout, and ends with the
+  // first heartbeat. The signs of lag are already old when they are reported.
   const endsAtOnce = state.fault?.kind === "silent" || state.fault?.kind === "lagging-store"
   if (seen === undefined || seen.kind === "silent") {
     state.seenSinceMs = undefined
     if (seen !== undefined || endsAtOnce || nowMs - state.lastSeenMs >= state.holdMs) state.fault = seen
     return state
   }
-  // A bad network can also silence a machine for a moment. Its fault then needs no new confirmation.
+  // A bad network can also interrupt a machine's heartbeats for a moment. If the fault is still there afterwards, it
+  // needs no new confirmation.
   const resumes = nowMs < state.probationEndsMs && nowMs - state.lastSeenMs < state.holdMs
   if (state.fault?.kind === "silent") state.fault = resumes ? seen : undefined
-  // A fault of another kind must also be confirmed: the links of a store whose disk has just recovered still look bad.
+  // A change to another kind of fault must be confirmed too. For example, the links of a store still look bad right
+  // after its disk has recovered.
   if (state.seenSinceMs === undefined || (state.fault !== undefined && isSameKind(state.fault, seen))) {
     state.seenSinceMs = nowMs
   }

@@ -1,7 +1,10 @@
 import type { EngineError } from "@reefkv/engine"
 import type { Notice } from "./Notices.ts"
 
-/** For a scheduler that keeps running on damaged records (records/verifyRecords.ts). */
+/**
+ * Makes the status notice of a scheduler that keeps running although its records are damaged
+ * (records/verifyRecords.ts).
+ */
 export const damageNotice = ({ isUnreadable, message }: EngineError): Notice => ({
   kind: "damaged-replica",
   text: `the scheduler's records ${isUnreadable ? "may be" : "are"} damaged: ${message}`,

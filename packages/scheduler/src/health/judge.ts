@@ -1,7 +1,8 @@
 /**
- * Which subjects are at fault at this moment, and how (docs/decisions/0037-measured-health.md). A pure function of the
- * reports. A subject gets one fault, the first of: silent, slow disk, slow process, bad links, lagging. Each of these
- * causes the symptoms of the later ones.
+ * Decides which stores or scheduler members are faulty at this moment, as a pure function of their health reports
+ * (docs/decisions/0037-measured-health.md). Each gets at most one fault, the first that applies in this order: silent,
+ * slow disk, slow process, bad links, lagging. The order matters because each fault also causes the symptoms of the
+ * later faults.
  */
 import type { metapb } from "@reefkv/wire"
 import type { Fault, Floors, Subject } from "./Fault.ts"
@@ -10,7 +11,10 @@ import { cutAfterMs, judgeLinks, linkOf, standsOut } from "./links.ts"
 /** A write that has not returned for this long is hung. */
 const hungMs = 2_000
 export const slowProcessMs = 300
-/** If a process has exited, its peers received its last message at most this long after its last heartbeat. */
+/**
+ * A process that exits can send messages to its peers for at most this long after its last heartbeat. A later message
+ * proves that it is still running.
+ */
 const heardAfterEndMsMax = 2_000
 
 export const judge = (subjects: ReadonlyArray<Subject>, floors: Floors): ReadonlyMap<number, Fault> => {
@@ -49,7 +53,10 @@ const whySilent = (subject: Subject, running: ReadonlyArray<Subject>): Fault => 
   return { kind: "unreachable", direction: isDeaf ? "inbound" : "scheduler", peerIds, isShared: false }
 }
 
-/** A busy thread learns late that a sync has ended. */
+/**
+ * Returns the disk's sync latency minus the thread's timer delay, because a busy thread notices late that a sync has
+ * ended.
+ */
 const diskMsOf = ({ pauseMs, syncMs }: metapb.HealthReport): number => Math.max(0, syncMs - pauseMs)
 
 const whySlow = (
@@ -69,7 +76,10 @@ const whySlow = (
   return undefined
 }
 
-/** True if probes have gone both ways on each link to these peers. Until then a report without faults proves nothing. */
+/**
+ * True if probes have travelled in both directions on each link between the subject and `peers`. Until then, a report
+ * without faults does not prove that the subject works.
+ */
 export const hasWorkingLinks = (subject: Subject, peers: ReadonlyArray<Subject>): boolean =>
   subject.report === undefined ||
   peers.every((peer) => {
@@ -80,17 +90,19 @@ export const hasWorkingLinks = (subject: Subject, peers: ReadonlyArray<Subject>)
   })
 
 /**
- * The faults that a process can detect without the others, for `/ready`. It cannot tell a network partition from the
- * death of all its peers.
+ * Returns the faults that a process can detect from its own report alone, for the `/ready` endpoint. The process cannot
+ * distinguish a network partition from the failure of all its peers.
  */
 export const ownFaults = (report: metapb.HealthReport | undefined): ReadonlyArray<string> => {
   if (report === undefined) return []
   const limitMs = cutAfterMs(report)
-  // Peers of earlier releases send no probes, and so have no round trip.
+  // Count missing probes only on a link with a measured round trip, because peers of earlier releases never send
+  // probes.
   const isCut = ({ roundTripMs, unconfirmedMs, unheardMs }: metapb.LinkReport) =>
     unconfirmedMs >= limitMs || (roundTripMs > 0 && unheardMs >= limitMs)
   const { links } = report
-  // A single silent peer may be a dead learner, without which the process serves.
+  // Missing probes from the only peer are not enough: that peer may be a dead learner, which the process does not need
+  // to serve requests.
   const isCutOff = links.every(isCut) && (links.length > 1 || links.some((link) => link.unconfirmedMs >= limitMs))
   return [
     ...(report.diskWaitMs >= hungMs ? [`the disk hangs: a write has not returned for ${report.diskWaitMs} ms`] : []),

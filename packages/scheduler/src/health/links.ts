@@ -1,4 +1,7 @@
-/** Finds the bad links in the reports, and decides which end is to blame. Every bad link has two ends, and usually one is a victim. */
+/**
+ * Finds the bad network links in the health reports, and decides which end of each link is faulty. Both ends report a
+ * bad link, but usually only one end causes it.
+ */
 import type { metapb } from "@reefkv/wire"
 import type { Fault, Floors, Subject } from "./Fault.ts"
 
@@ -9,7 +12,10 @@ const lostPercentMin = 12
 /** A value is bad if it is above its threshold, and this many times the best value. */
 const outlierFactor = 4
 
-/** At `certainFactor` times the threshold, a value is bad even if all other values are as high. */
+/**
+ * True if the value reaches the threshold `floor` and is an outlier compared with `best`. From `certainFactor` times
+ * the threshold, a value is bad even if all other values are as high.
+ */
 export const standsOut = (value: number, best: number, floor: number, certainFactor = 5): boolean =>
   value >= floor && (value >= best * outlierFactor || value >= floor * certainFactor)
 
@@ -21,7 +27,7 @@ export const cutAfterMs = (...reports: ReadonlyArray<metapb.HealthReport | undef
 
 interface Pair {
   readonly ends: readonly [Subject, Subject]
-  /** For each end: it receives nothing from the other one. */
+  /** For each of the two ends, true if it receives nothing from the opposite end. */
   readonly isDeaf: readonly [boolean, boolean]
   readonly roundTripMs: number
   readonly lostPercent: number
@@ -31,19 +37,23 @@ const receivesNothing = (to: Subject, from: Subject): boolean => {
   const limitMs = cutAfterMs(to.report, from.report)
   const [ofReceiver, ofSender] = [linkOf(to, from), linkOf(from, to)]
   if (ofSender === undefined) return false
-  // A store answers every probe, so one that lists no link to the sender has received none.
+  // A store tracks and answers every probe. If the receiver lists no link to the sender, it has therefore received no
+  // probe from it.
   if (ofReceiver === undefined) return ofSender.unheardMs >= limitMs
   return ofReceiver.unheardMs >= limitMs || ofSender.unconfirmedMs >= limitMs
 }
 
-/** A subject without a report sends no probes, so its links are unknown. */
+/**
+ * Combines the reports of both ends of each link. A subject without a report is left out, because it sends no probes
+ * and its links are unknown.
+ */
 const pairsOf = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Pair> =>
   subjects.flatMap((a, at) =>
     subjects.slice(at + 1).flatMap((b): ReadonlyArray<Pair> => {
       if (a.report === undefined || b.report === undefined) return []
       const links = [linkOf(a, b), linkOf(b, a)].filter((link) => link !== undefined)
       if (links.length === 0) return []
-      // A busy thread reads its messages late.
+      // Subtract the timer delays of both ends from the round trip, because a busy thread reads its messages late.
       const busyMs = 2 * (a.report.pauseMs + b.report.pauseMs)
       return [
         {
@@ -59,8 +69,8 @@ const pairsOf = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Pair> =>
 const isCut = ({ isDeaf }: Pair): boolean => isDeaf[0] || isDeaf[1]
 
 /**
- * `subjects` must have no other fault, because a store that is dead or waits for its disk answers late even on a good
- * network.
+ * Returns the network faults by subject id. `subjects` must have no other fault, because a store that is dead or waits
+ * for its disk answers late even on a good network.
  */
 export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): ReadonlyMap<number, Fault> => {
   const pairs = pairsOf(subjects)
@@ -75,8 +85,8 @@ export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): Re
   )
   const faults = new Map<number, Fault>()
   const touching = (all: ReadonlyArray<Pair>, subject: Subject) => all.filter(({ ends }) => ends.includes(subject))
-  // The subjects with the most bad links are to blame, if these are most of their links. Those links then do not count
-  // against any other subject.
+  // Blame the subjects with the most bad links, provided that more than half of their links are bad. Their bad links
+  // then no longer count against any other subject.
   while (bad.length > 0) {
     const suspects = subjects
       .map((subject) => ({ subject, own: touching(bad, subject) }))
@@ -87,7 +97,7 @@ export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): Re
     for (const { own, subject } of blamed) faults.set(subject.id, faultOf(subject, own, false))
     bad = bad.filter(({ ends }) => !ends.some(({ id }) => faults.has(id)))
   }
-  // Each remaining link is reported once, at the end that receives nothing if there is one.
+  // Report each remaining bad link at only one of its ends. If only one end receives nothing, choose that end.
   const byEnd = Map.groupBy(bad, ({ ends, isDeaf }) => (isDeaf[1] && !isDeaf[0] ? ends[1] : ends[0]))
   for (const [subject, own] of byEnd) faults.set(subject.id, faultOf(subject, own, true))
   return faults

@@ -1,7 +1,7 @@
 /**
  * Keyspaces of API V2: each is a name for a key prefix, with an id of three bytes and a state. DEFAULT with id 0 always
- * exists. The others are records of the scheduler, one for each keyspace. There are few, so they are always read
- * together.
+ * exists. Every other keyspace is stored as one record of the scheduler. There are few keyspaces, so all are always
+ * read together.
  *
  * State changes: enabled ⇄ disabled → archived → tombstone. Source: pd `pkg/keyspace/util.go`.
  */
@@ -32,7 +32,10 @@ export const keyspaceStateName = (state: number): string =>
 export interface Keyspaces {
   /** All keyspaces, in the order of their ids. */
   readonly all: Effect.Effect<ReadonlyArray<keyspacepb.KeyspaceMeta>, SchedulerError>
-  /** An empty name means DEFAULT. Fails with ENTRY_NOT_FOUND. */
+  /**
+   * Finds a keyspace by its name, where an empty name means DEFAULT. Fails with ENTRY_NOT_FOUND if there is no such
+   * keyspace.
+   */
   byName(name: string): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
   byId(id: number): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
   create(name: string, config: ReadonlyMap<string, string>): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
@@ -46,7 +49,10 @@ const recordKey = (id: number): string => RECORD_PREFIX + id.toString(16).padSta
 
 const defaultKeyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id", value: 0 }, name: DEFAULT_KEYSPACE })
 
-/** `create` writes a new keyspace in place of `records`, for a caller that adds records of its own. */
+/**
+ * Makes the keyspace service on top of `records`. If the callback `create` is given, it writes each new keyspace
+ * instead, so that the caller can add its own records to the same write.
+ */
 export const makeKeyspaces = (
   records: Records,
   create?: (keyspace: keyspacepb.KeyspaceMeta, command: Command) => Effect.Effect<void, SchedulerError>

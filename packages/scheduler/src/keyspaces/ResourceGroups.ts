@@ -1,9 +1,10 @@
 /**
- * Resource groups: named budgets that TiDB gives to its users and sessions. Each keyspace has its own, and always one that is
- * called `default`, which has no limit until it is changed.
+ * Resource groups: named budgets that TiDB assigns to its users and sessions. Each keyspace has its own groups. These
+ * always include `default`, which has no limit until it is changed.
  *
- * A group is a key of etcd, because clients watch these keys. What groups have consumed is in records of the scheduler, which
- * are written at intervals: a crash loses the last minute, as in PD. Tokens are not kept over a restart.
+ * Each group is stored as an etcd key, because clients watch these keys. The consumption of each group is stored in a
+ * record of the scheduler, which is written at intervals: a crash loses the last minute, as in PD. Tokens do not
+ * survive a restart.
  *
  * Source: pd `pkg/mcs/resourcemanager/server/keyspace_manager.go`, `pkg/utils/keypath`.
  */
@@ -36,14 +37,17 @@ const defaultGroup = ResourceGroup.create({
 type Answer<A> = Effect.Effect<A, EtcdRefusal | SchedulerError>
 
 export interface ResourceGroups {
-  /** Sorted by name. `withUsage` adds each group's consumption. */
+  /** Returns the keyspace's groups, sorted by name. `withUsage` adds each group's consumption. */
   list(keyspaceId: number, options: { readonly withUsage: boolean }): Answer<Array<resource_manager.ResourceGroup>>
   get(
     keyspaceId: number,
     name: string,
     options: { readonly withUsage: boolean }
   ): Answer<resource_manager.ResourceGroup>
-  /** Replaces a group of the same name: a client that got no answer sends its request again. */
+  /**
+   * Creates a group. An existing group with the same name is replaced, so that a client can retry a request that got no
+   * answer.
+   */
   add(keyspaceId: number, group: resource_manager.ResourceGroup): Answer<void>
   modify(keyspaceId: number, group: resource_manager.ResourceGroup): Answer<void>
   remove(keyspaceId: number, name: string): Answer<void>
@@ -51,7 +55,7 @@ export interface ResourceGroups {
   acquire(request: resource_manager.TokenBucketsRequest): Answer<resource_manager.TokenBucketsResponse>
 }
 
-/** The keyspace of a request. Older clients name none. */
+/** Returns the keyspace id of a request, or `nullKeyspaceId` for older clients, which name no keyspace. */
 export const keyspaceIdOf = (
   named: resource_manager.KeyspaceIDValue | undefined
 ): Effect.Effect<number, SchedulerError> =>
@@ -161,7 +165,10 @@ export const makeResourceGroups = (etcd: EtcdService, records: Records): Resourc
     usage.writtenMs = now
     yield* records.putRecord(usageKey(keyspaceId, name), encode(Consumption, usage.total))
   })
-  /** Undefined if the group does not exist, or the request is only a report. */
+  /**
+   * Handles the request for one group: records its consumption, and grants tokens. Returns undefined if the group does
+   * not exist, or if the request only reports consumption.
+   */
   const acquireOne = Effect.fnUntraced(function* (
     { clientUniqueId, targetRequestPeriodMs }: resource_manager.TokenBucketsRequest,
     request: resource_manager.TokenBucketRequest

@@ -1,16 +1,20 @@
 /**
- * The tokens of one resource group. They come in at a steady rate, and the group saves them up to its burst limit.
+ * The token bucket of one resource group. Tokens are added at a steady rate, and accumulate up to the burst limit.
  * Clients ask for the tokens of the next period, usually five seconds, and spend them on their requests.
  *
- * A client that needs more than the group has saved borrows the tokens that are added during the period, and has to
- * spread them over that time. Clients share these tokens evenly, but the first client to ask can get all of them, and
- * the others then wait for a period. So the group never spends more than its rate in the long run.
+ * A client that needs more than the bucket holds borrows tokens that will be added during the period, and must spread
+ * its use of them over that period. Borrowed tokens are divided evenly among the known clients. The first client to ask
+ * can get all of them, and later clients then wait for one period. In the long run, the group therefore never spends
+ * more than its rate.
  *
- * Source of the protocol: pd `pkg/mcs/resourcemanager/server/token_buckets.go`, which shares by demand.
+ * Source of the protocol: pd `pkg/mcs/resourcemanager/server/token_buckets.go`, which divides tokens by demand instead.
  */
 import type { resource_manager } from "@reefkv/wire"
 
-/** As in PD: the rate of a group whose settings have none, and what a group of burst limit -2 gets above its rate. */
+/**
+ * `DEFAULT_RATE` applies to a group whose settings have no rate. `MODERATE_EXTRA_RATE` is added to the rate of a group
+ * with burst limit -2. Both are as in PD.
+ */
 const DEFAULT_RATE = 10_000
 const MODERATE_EXTRA_RATE = 10_000
 const UNLIMITED = -1
@@ -18,9 +22,15 @@ const MODERATE = -2
 
 const PERIOD_MS_DEFAULT = 5_000
 const PERIOD_MS_MAX = 60_000
-/** A client without a request for this long gets no share. Active clients ask at least once in a period. */
+/**
+ * A client that has sent no request for this long no longer gets a share of the borrowed tokens. Active clients send at
+ * least one request per period.
+ */
 const CLIENT_SILENT_MS = 30_000
-/** The maximum number of clients that a group tracks. Above it the one with the oldest request is forgotten. */
+/**
+ * The maximum number of clients that a group tracks. Beyond that number, the client with the oldest request is
+ * forgotten.
+ */
 const CLIENTS_MAX = 10_000
 
 export interface TokenRequest {
@@ -31,14 +41,14 @@ export interface TokenRequest {
 
 export interface GrantedTokens {
   readonly tokens: number
-  /** 0: to be spent at once. */
+  /** The time over which the client must spread the tokens. With 0, it may spend them at once. */
   readonly trickleMs: number
   readonly burstLimit: number
 }
 
 type Settings = Pick<resource_manager.TokenLimitSettings, "fillRate" | "burstLimit">
 
-/** Tokens per second, and the maximum number of saved tokens. Undefined: no limit. */
+/** Returns the tokens per second and the maximum number of saved tokens, or undefined for a group without a limit. */
 const limitsOf = ({ burstLimit, fillRate }: Settings) => {
   if (burstLimit === UNLIMITED) return undefined
   const rate = (fillRate || DEFAULT_RATE) + (burstLimit === MODERATE ? MODERATE_EXTRA_RATE : 0)
@@ -46,13 +56,16 @@ const limitsOf = ({ burstLimit, fillRate }: Settings) => {
 }
 
 export class TokenBucket {
-  /** Negative if tokens were borrowed. Undefined before the first request, which finds the bucket full. */
+  /**
+   * The tokens in the bucket; negative if tokens were borrowed. Undefined before the first request, which starts with a
+   * full bucket.
+   */
   private saved: number | undefined
   private atMs = 0
   /** The time of each client's last request, oldest first. */
   private readonly clients = new Map<bigint, number>()
 
-  /** Time is monotonic. */
+  /** Grants tokens to a client. `nowMs` must come from a monotonic clock. */
   request(settings: Settings, { clientId, periodMs, tokens: wanted }: TokenRequest, nowMs: number): GrantedTokens {
     const limits = limitsOf(settings)
     if (limits === undefined) return { tokens: wanted, trickleMs: 0, burstLimit: UNLIMITED }
@@ -71,7 +84,8 @@ export class TokenBucket {
     const left = comesIn + Math.min(this.saved, 0)
     const borrowed = Math.max(0, Math.min(wanted - fromSaved, share, left))
     this.saved -= fromSaved + borrowed
-    // With saved tokens the client may go on at once, and only waits for the rest of its share.
+    // A client that also gets saved tokens need not wait a whole period: shorten the time in proportion to how much of
+    // its share it has borrowed.
     const trickleMs = fromSaved > 0 ? Math.ceil((period * borrowed) / share) : period
     return { tokens: fromSaved + borrowed, trickleMs, burstLimit: burst }
   }

@@ -18,7 +18,7 @@ export type Priority = (typeof Priority)[keyof typeof Priority]
 
 export interface OperatorPlan {
   readonly regionId: RegionId
-  /** The region's epoch when the plan was made. The plan is rejected if it has changed. */
+  /** The region's epoch when the plan was made. The plan is rejected if the epoch has changed since. */
   readonly version: number
   readonly confVer: number
   readonly desc: string
@@ -30,16 +30,16 @@ export interface OperatorPlan {
   readonly lastStepTimeoutMs?: number
 }
 
-/** The region that a merge reserves beside its own. */
+/** Returns the target region if the plan is a merge. A merge reserves its target as well as its source. */
 export const mergeTargetOf = ({ steps }: OperatorPlan): metapb.Region | undefined => {
   const last = steps.at(-1)
   return last?.type === "merge" ? last.target : undefined
 }
 
 /**
- * The result of a checker or balancer: a plan, or the reason why there is none. `wanted` distinguishes a change that
- * has to be made from one that is optional or not needed. The status names a wanted change that makes no progress
- * (timers/Stalls.ts).
+ * The result of a checker or balancer: a plan, or the reason why there is no plan. `wanted` is set if the change is
+ * required, and absent if it is optional or not needed. The cluster status reports a required change that makes no
+ * progress (timers/Stalls.ts).
  */
 export type Decision = (
   | { readonly _tag: "Plan"; readonly plan: OperatorPlan }
@@ -48,7 +48,10 @@ export type Decision = (
 
 export const nothing = (reason: string): Decision => ({ _tag: "Nothing", reason })
 
-/** `what` cannot be done, for the hindrance's reason. */
+/**
+ * Makes the decision for a change that is blocked. `what` says what cannot be done, and is put in front of the
+ * hindrance's reason.
+ */
 export const hindered = (hindrance: Hindrance, what?: string): Decision => ({
   _tag: "Nothing",
   ...hindrance,
@@ -69,14 +72,17 @@ export interface Operator {
   readonly id: number
   readonly plan: OperatorPlan
   readonly steps: ReadonlyArray<OperatorStep>
-  /** conf_ver when it started. If it rises by more than the operator's own steps explain, another conf change interfered. */
+  /**
+   * The region's conf_ver when the operator started. If conf_ver rises by more than the operator's own steps explain,
+   * another conf change has interfered.
+   */
   readonly startConfVer: number
   readonly createdMs: number
   readonly createdUnixMs: number
   state: OperatorState
   currentStep: number
   stepStartedMs: number
-  /** The last progress of a snapshot that the operator has waited for. The operator's timeout counts from then. */
+  /** When a snapshot that the operator waits for last made progress. The operator's timeout counts from then. */
   progressMs?: number
   /** Sum of `confVerDelta` of the steps before `currentStep`. */
   confVerExplained: number
@@ -89,7 +95,7 @@ export interface Operator {
     | {
         readonly step: number
         readonly leaderPeerId: PeerId
-        /** Epoch in the sent step. A leader with a newer epoch has rejected it. */
+        /** The region's epoch in the step that was sent. A leader that has a newer epoch rejects the step. */
         readonly version: number
         readonly confVer: number
         readonly atMs: number
@@ -107,7 +113,10 @@ export const timeoutMsOf = (
   config: { readonly leaderOperatorTimeoutMs: number; readonly regionOperatorTimeoutMs: number }
 ): number => (onlyMovesLeader(operator.steps) ? config.leaderOperatorTimeoutMs : config.regionOperatorTimeoutMs)
 
-/** The kind as `GetOperator` returns it: what the steps change, then the limit's name. */
+/**
+ * Returns the kind as `GetOperator` reports it: the words for what the steps change, followed by `hot-region`,
+ * `replica` or `admin` for operators of these kinds.
+ */
 export const kindText = (operator: Operator): string => {
   const words: Array<string> = []
   if (operator.steps.some((step) => step.type === "transferLeader")) words.push("leader")
@@ -151,7 +160,8 @@ export const addSpaceChanges = (operator: Operator, region: RegionInfo, into: Ma
   const { currentStep, state, steps } = operator
   for (const [at, step] of steps.entries()) {
     if (step.type !== "addLearner" && step.type !== "removePeer") continue
-    // The learner of an unfinished step may still receive its snapshot.
+    // For an ended operator, count only the steps that ran. That includes an unfinished `addLearner` step, because its
+    // learner may still receive the snapshot.
     if (state !== "running" && (step.type === "addLearner" ? at > currentStep : at >= currentStep)) continue
     const change = into.get(step.storeId) ?? { arrivingBytes: 0, leavingBytes: 0 }
     change[step.type === "addLearner" ? "arrivingBytes" : "leavingBytes"] += region.approximateBytes
@@ -182,7 +192,8 @@ export const addInfluence = (operator: Operator, region: RegionInfo, into: Map<S
         break
       case "addLearner": {
         const target = of(step.storeId)
-        // The peer is already a member and waits for its snapshot: the region index counts it.
+        // Skip a peer that is already a member and waits for its snapshot, because the store's totals already include
+        // it.
         if (region.meta.peers.some((peer) => peer.id === step.peerId)) break
         target.regions += 1
         target.regionScore += score

@@ -1,9 +1,9 @@
 /**
- * The running operators, at most one per region. `add` starts an operator. Each accepted heartbeat of the region checks
- * whether the current step is done, and sends the next one. The timer ends operators that time out or whose region is
- * missing, and repeats steps that had no effect. Ended operators stay in a bounded history.
+ * The running operators, at most one per region. `add` starts an operator. On each accepted heartbeat of its region,
+ * the controller checks whether the current step is done, and sends the next step. A timer ends operators that time out
+ * or whose region is missing, and resends steps that had no effect. Ended operators stay in a bounded history.
  *
- * A merge is the operator of its source, and reserves its target too.
+ * A merge is registered as the operator of its source region, and also reserves its target region.
  */
 import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import type { Influence, OperatorKind, RunningOperators } from "../cluster/ClusterView.ts"
@@ -63,7 +63,7 @@ export interface OperatorControllerOptions {
 
 export class OperatorController implements RunningOperators {
   private readonly running = new Map<RegionId, Operator>()
-  /** Merges, by their targets. */
+  /** The running merges, by the id of their target region. */
   private readonly reserved = new Map<RegionId, Operator>()
   private ended: Array<Operator> = []
   private nextId = 1
@@ -95,7 +95,10 @@ export class OperatorController implements RunningOperators {
       operator.plan.regionId === regionId && operator.plan.kind === kind && operator.state === (state ?? operator.state)
     return this.ended.findLast(fits)?.endedMs
   }
-  /** Operators that wait for slow snapshots to the same store count as one, so that one link cannot use up a limit. */
+  /**
+   * Counts the running operators of one kind. Operators that wait for slow snapshots to the same store count as one, so
+   * that a single slow link cannot use up the kind's concurrency limit.
+   */
   count(kind: OperatorKind): number {
     let count = 0
     const slowStores = new Set<StoreId>()
@@ -222,7 +225,10 @@ export class OperatorController implements RunningOperators {
     if (changed !== undefined) this.end(merge, "cancelled", changed)
   }
 
-  /** The stores merge only if the target still has the epoch from the plan. */
+  /**
+   * Returns why the merge's target no longer matches the plan, or undefined if it does. The stores merge only if the
+   * target still has the planned epoch.
+   */
   private whyNotTarget(planned: metapb.Region): string | undefined {
     const now = this.options.region(planned.id)?.meta
     if (now === undefined) return `region ${planned.id} is not known`
@@ -299,7 +305,10 @@ export class OperatorController implements RunningOperators {
     this.options.send(toStoreId, response)
   }
 
-  /** Called by a timer, because a failed leader sends no heartbeat that would end its region's operator. */
+  /**
+   * Ends operators that have timed out or lost their region, and resends steps. This runs on a timer, because a failed
+   * leader sends no heartbeat that could end its region's operator.
+   */
   tick(): void {
     const nowMs = this.options.nowMs()
     const config = this.options.config()
@@ -325,7 +334,10 @@ export class OperatorController implements RunningOperators {
     this.ended = this.ended.filter((operator) => nowMs - (operator.endedMs ?? nowMs) < config.operatorHistoryMs)
   }
 
-  /** The store has opened a new stream. Steps in its old stream are lost, so the current ones are sent again. */
+  /**
+   * Called when the store has opened a new stream. Sends the current steps of the regions that it leads again, because
+   * the steps in its old stream are lost.
+   */
   onListening(storeId: StoreId): void {
     const nowMs = this.options.nowMs()
     for (const operator of [...this.running.values()]) {
@@ -343,7 +355,7 @@ export class OperatorController implements RunningOperators {
     return true
   }
 
-  /** The region's running operator, or else its last one in the history. */
+  /** Returns the region's running operator, or else its last operator in the history. */
   status(regionId: RegionId): OperatorStatus | undefined {
     const operator = this.of(regionId) ?? this.ended.findLast((candidate) => candidate.plan.regionId === regionId)
     return operator === undefined ? undefined : this.describe(operator)
@@ -351,7 +363,7 @@ export class OperatorController implements RunningOperators {
   list(): ReadonlyArray<OperatorStatus> {
     return [...this.running.values()].map((operator) => this.describe(operator))
   }
-  /** Oldest first. */
+  /** Returns the ended operators, oldest first. */
   history(): ReadonlyArray<OperatorStatus> {
     return this.ended.map((operator) => this.describe(operator))
   }

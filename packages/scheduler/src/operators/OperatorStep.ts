@@ -39,7 +39,10 @@ const samePeer = (region: RegionInfo, replica: ReplicaId): metapb.Peer | undefin
   return peer?.id === replica.peerId ? peer : undefined
 }
 
-/** `addLearner` is done only when the learner has its snapshot: until then its leader reports it as pending. */
+/**
+ * True if the region's last heartbeat shows that the step is done. `addLearner` is done only when the learner has its
+ * snapshot: until then the leader reports the learner as pending.
+ */
 export const isStepDone = (step: OperatorStep, region: RegionInfo): boolean => {
   switch (step.type) {
     case "transferLeader":
@@ -77,21 +80,25 @@ export const isStepDone = (step: OperatorStep, region: RegionInfo): boolean => {
         Buffer.compare(region.meta.endKey, step.endKey) !== 0
       )
     case "merge":
-      // A merged region reports nothing: see `OperatorController.onRegion`.
+      // A merged region sends no more heartbeats, so `OperatorController.onRegion` detects the end of a merge from the
+      // target's heartbeat.
       return false
   }
 }
 
 /**
- * True if the leader has made the change. The step may not be done: a new learner waits for its snapshot, and the source of a
- * merge is frozen, with its version raised by one, until the target has decided.
+ * True if the leader has applied the step, which may still not be done. A new learner still waits for its snapshot. The
+ * source of a merge stays frozen, with its version raised by one, until the target has accepted or refused the merge.
  */
 export const hasTakenEffect = (step: OperatorStep, region: RegionInfo): boolean => {
   if (step.type === "merge") return versionOf(region.meta) > versionOf(step.source)
   return step.type === "addLearner" ? samePeer(region, step) !== undefined : isStepDone(step, region)
 }
 
-/** Why the step must not be sent for the region as it is now; undefined if it may. Only for steps that are not done. */
+/**
+ * Returns why the step must not be sent for the region in its current state, or undefined if it may be sent. Call it
+ * only for a step that is not done.
+ */
 export const checkStep = (step: OperatorStep, region: RegionInfo): string | undefined => {
   switch (step.type) {
     case "transferLeader": {
@@ -107,10 +114,12 @@ export const checkStep = (step: OperatorStep, region: RegionInfo): string | unde
     case "promoteLearner":
       return samePeer(region, step) === undefined ? `peer ${step.peerId} is not on store ${step.storeId}` : undefined
     case "removePeer":
-      // A leader may apply its own removal before the other voters know that it is committed: see decision 9.
+      // Never ask a leader to remove itself: it may apply its removal before the other voters know that the removal is
+      // committed (docs/decisions, number 9).
       return region.leader?.storeId === step.storeId ? "the leader must not remove itself" : undefined
     case "enterJoint": {
-      // The leader has changed since the plan was made. A leader rejects its own demotion, so the step could never succeed.
+      // Give up if a peer to be demoted has become the leader since the plan was made. A leader rejects its own
+      // demotion, so the step could never succeed.
       if (step.demote.some(({ peerId }) => peerId === region.leader?.id)) return "the leader must not be demoted"
       const missing = step.promote.find((replica) => samePeer(region, replica) === undefined)
       return missing === undefined ? undefined : `peer ${missing.peerId} is not on store ${missing.storeId}`

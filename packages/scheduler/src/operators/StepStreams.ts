@@ -1,7 +1,7 @@
 /**
  * Streams operator steps to the stores, one stream per store. A step for a store without a stream is dropped; the
- * controller sends it again when the store subscribes. A newer step of a region replaces a waiting one, so at most one step
- * per region waits.
+ * controller sends it again when the store subscribes. At most one step per region is queued, because a newer step
+ * replaces the queued step.
  */
 import type { pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { type Cause, Effect, Queue, Stream } from "effect"
@@ -28,7 +28,7 @@ export class StepStreams {
     if (!known) Queue.offerUnsafe(subscriber.queue, step.regionId)
   }
 
-  /** Ends an older stream of the same store, which has reconnected. */
+  /** Opens the store's stream of steps. If the store has reconnected, this ends its previous stream. */
   subscribe(storeId: StoreId): Stream.Stream<pdpb.RegionHeartbeatResponse> {
     return Stream.unwrap(
       Effect.acquireRelease(
