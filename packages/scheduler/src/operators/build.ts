@@ -3,17 +3,17 @@
  *
  * 1. Add new replicas as learners, and wait for their snapshots.
  * 2. Transfer the leader, if its replica will be removed or demoted.
- * 3. Change the voters: in one joint change if more than one changes, else without a joint state.
+ * 3. Change the voters: by joint consensus if more than one voter changes, and otherwise by a simple conf change.
  * 4. Remove the replicas that are not in the target.
  *
  * At every step the region tolerates at least as many failed stores as at the start or at the end, whichever is less. A
  * region that grows from one voter to three never has two.
  *
- * A leader must not be demoted by its own change. If only a new replica can be the next leader, this replica is promoted
- * first, then it gets the leader, then the other voters change.
+ * A leader must not be demoted by its own change. If only a new replica can be the next leader, that replica is
+ * promoted first. The leadership is then transferred to it, and the other voters change last.
  *
- * Without joint consensus each replacement is finished before the next one starts, so that the region has at most one extra
- * voter. Added voters are promoted directly one after the other. Source: PD `operator.Builder`.
+ * Without joint consensus, each replacement is finished before the next starts, so that the region has at most one
+ * extra voter. Added voters are promoted in direct succession. Source: PD `operator.Builder`.
  */
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
 import { isInJoint, isPending, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
@@ -22,7 +22,10 @@ import type { OperatorStep, ReplicaId } from "./OperatorStep.ts"
 export interface TargetReplicas {
   /** The stores that should have a replica, in order of preference for a new leader. */
   readonly roles: ReadonlyMap<StoreId, "voter" | "learner">
-  /** Undefined: the leader stays if its replica remains a voter. Otherwise it moves to a store that `mayLead` allows. */
+  /**
+   * The store that should lead the region. If undefined, the present leader stays if its replica remains a voter, and
+   * otherwise the leadership moves to a store that `mayLead` allows.
+   */
   readonly leaderStoreId?: StoreId | undefined
 }
 
@@ -66,7 +69,11 @@ export const buildSteps = (region: RegionInfo, target: TargetReplicas, options: 
   return steps.length === 0 ? impossible("nothing to change") : { _tag: "Steps", steps }
 }
 
-/** The present leader if it remains a voter, else a healthy voter that remains, else a new voter, else a healthy learner that becomes one. */
+/**
+ * Chooses the store that leads after the change. Unless the target names a store, the order of preference is: the
+ * present leader if it remains a voter, a healthy voter that remains, a new voter, and a healthy learner that is
+ * promoted.
+ */
 const chooseLeader = (
   region: RegionInfo,
   leader: metapb.Peer,
@@ -111,7 +118,8 @@ const jointSteps = (changes: Changes & { readonly demote: ReadonlyArray<ReplicaI
   const demote = [...changes.demote, ...remove.filter((peer) => !isLearner(peer)).map(replicaOf)]
   const steps: Array<OperatorStep> = add.map((replica) => ({ type: "addLearner", ...bare(replica) }))
   const heir = from === to || votedAtStart(changes, to) ? undefined : promote.find((replica) => replica.storeId === to)
-  // Promote a second replica together with the next leader, so that a region with one voter does not get two.
+  // Promote a second replica together with the next leader, so that a region with one voter goes straight to three
+  // voters.
   const first = heir === undefined ? [] : [heir, ...promote.filter((replica) => replica !== heir).slice(0, 1)]
   steps.push(...voteSteps(first, []))
   if (from !== to) steps.push({ type: "transferLeader", fromStoreId: from, toStoreId: to })

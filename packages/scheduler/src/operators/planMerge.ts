@@ -1,6 +1,7 @@
 /**
- * The plan of a merge, for the checker and for requests: the source's replicas move to the stores of the target, and then the
- * source's leader gets the step `merge`. The stores do the rest, also if the scheduler fails meanwhile.
+ * Plans a merge, for the merge checker and for requests. The source's replicas first move to the stores of the target,
+ * and then the source's leader gets the step `merge`. The stores complete the merge by themselves, even if the
+ * scheduler fails meanwhile.
  */
 import { whyRangesCannotMerge } from "@reefkv/wire"
 import { abilitiesOf, whyStoresCannotMerge } from "../cluster/abilities.ts"
@@ -14,15 +15,18 @@ import { type Decision, nothing, planFor } from "./Operator.ts"
 import { type PlanWords, planTarget } from "./plans.ts"
 
 /**
- * Stores finish a merge or roll it back within seconds. A merge that they keep refusing must not reserve its regions
- * for long.
+ * The timeout of the `merge` step. It is short because stores finish a merge or roll it back within seconds, and a
+ * merge that they keep refusing must not reserve its regions for long.
  */
 const mergeStepTimeoutMs = 30_000
 
 export const whyNoMerges = (view: ClusterView): string | undefined =>
   view.hasMerged ? undefined : whyStoresCannotMerge(view.stores)
 
-/** A merge needs all replicas of both regions. */
+/**
+ * Returns why the region cannot take part in a merge now, or undefined if it can. A merge needs all replicas of both
+ * regions to be healthy.
+ */
 const whyNotReadyToMerge = (view: ClusterView, region: RegionInfo): string | undefined => {
   const { id, peers } = region.meta
   const running = view.operatorOf(id)

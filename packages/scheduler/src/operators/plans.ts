@@ -13,7 +13,9 @@ import { type Decision, hindered, nothing, type OperatorPlan, planFor } from "./
 
 export type PlanWords = Pick<OperatorPlan, "desc" | "kind" | "priority">
 
-/** The region's present replicas by store. A target is made by changing them. */
+/**
+ * Returns the roles of the region's present replicas by store. Callers modify the map to describe the target of a plan.
+ */
 export const presentRoles = (region: RegionInfo): Map<StoreId, Role> => rolesWithout(region)
 
 export const planTarget = (
@@ -33,7 +35,7 @@ export const planTarget = (
   return hindered(findLeaderHindrance(view, region, voters), reason)
 }
 
-/** `leads`: the new replica also becomes the leader. */
+/** Plans to move a replica from one store to another. With `leads`, the new replica also becomes the leader. */
 export const planReplace = (
   view: ClusterView,
   region: RegionInfo,
@@ -48,7 +50,8 @@ export const planReplace = (
   const fitsOnlyInstead = !exceedsShare(view, roles, toStoreId) && exceedsShare(view, presentRoles(region), toStoreId)
   roles.set(toStoreId, role)
   const decision = planTarget(view, region, { roles, leaderStoreId: options.leads ? toStoreId : undefined }, words)
-  // Outside a joint change both replicas vote for a moment. A quorum would then need one of the two extra stores.
+  // Without a joint change, the old and the new replica are both voters for a moment. Refuse that if it would put too
+  // many voters on extra stores, because the quorum would then depend on an extra store.
   const bothVote = decision._tag === "Plan" && decision.plan.steps.some(({ type }) => type === "promoteLearner")
   return fitsOnlyInstead && bothVote
     ? hindered({

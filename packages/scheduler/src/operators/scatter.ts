@@ -1,8 +1,8 @@
 /**
- * Spreads the regions of a group evenly over the stores. Each replica moves to the store with the fewest replicas of the
- * group, the leader to the store with the fewest leaders of the group. A replica stays if no other store has fewer, so a
- * second scatter of the same regions moves nothing. No replica moves closer to the others (cluster/locations.ts). The newest
- * groups are kept in memory.
+ * Spreads the regions of a named group evenly over the stores. Each replica moves to the store with the fewest replicas
+ * of the group, and the leader to the store with the fewest leaders of the group. A replica stays if no other store has
+ * fewer, so a second scatter of the same regions moves nothing. No replica moves closer to its region's other replicas
+ * (cluster/locations.ts). The counts of the most recently used groups are kept in memory.
  */
 import { findPeer, isLearner, type RegionId, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
@@ -15,9 +15,15 @@ import { isUp } from "../cluster/StoreInfo.ts"
 import { type Decision, nothing, Priority } from "./Operator.ts"
 import { planTarget } from "./plans.ts"
 
-/** The region has no plan because it is where it should be. This is a success, unlike all other reasons. */
+/**
+ * The reason that `scatter` gives for a region that needs no move. Unlike all other reasons for not making a plan, it
+ * means success.
+ */
 export const alreadySpread = "already spread"
-/** Clients wait until the operator with this name ends, so it must be PD's. */
+/**
+ * The name of a scatter operator. It must be the same as in PD, because clients wait for the end of the operator with
+ * this name.
+ */
 export const scatterDesc = "scatter-region"
 
 const groupsMax = 64
@@ -53,9 +59,9 @@ export class Scatterer {
     if (region.leader === undefined || !region.reported) return nothing("the region has no leader that reported")
     if (region.meta.peers.some(isInJoint)) return nothing("the region is in joint state")
     if (!isHealthy(region)) return nothing("the region has pending or down replicas")
-    // Too few voters: let the replica checker add one first. A move would add a voter and then remove another one, which
-    // the region still needs. A store that is silent and not down yet counts, because its replicas are not replaced. Source: pd
-    // `RegionScatterer.Scatter`.
+    // Do not scatter a region that has too few voters, but let the replica checker repair it first. A move would add a
+    // voter and then remove another voter, which the region still needs. A store that sends no heartbeats but is not
+    // down yet counts as available, because its replicas are not being replaced. Source: pd `RegionScatterer.Scatter`.
     const voters = region.meta.peers.filter(isVoter).length
     const possible = view.stores.filter((store) => isUp(store) && view.livenessOf(store) !== "down").length
     const wanted = votersAmong(Math.min(view.config.maxReplicas, possible))

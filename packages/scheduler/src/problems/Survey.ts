@@ -22,7 +22,7 @@ export interface ClusterNow {
   readonly config: SchedulerConfig
   /** Monotonic milliseconds, as in `StoreInfo.heardMs`. */
   readonly nowMs: number
-  /** How far the time of the timestamps is ahead of the wall clock; negative if it is behind. */
+  /** How far the physical part of new timestamps is ahead of the wall clock; negative if it is behind. */
   readonly aheadOfClockMs?: number
   readonly gc?: CollectionStatus
   readonly backups?: ReadonlyArray<BackupReport>
@@ -30,11 +30,17 @@ export interface ClusterNow {
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
   readonly verdict?: Verdict
-  /** What the checkers and balancers know. Without it, each change counts as making progress. */
+  /**
+   * The changes that make no progress, as the checkers and balancers report them. If absent, no change counts as
+   * stalled.
+   */
   readonly stalls?: ReadonlyArray<Stall>
   readonly mayLead?: SpaceNow["mayLead"]
   readonly reliefOf?: SpaceNow["reliefOf"]
-  /** The name and notices of a scheduler that runs alone. A group reports those of its members itself. */
+  /**
+   * The name and notices of a standalone scheduler. Absent in a scheduler group, which reports the notices of its
+   * members itself.
+   */
   readonly scheduler?: (Named & { readonly notices: ReadonlyArray<Notice> }) | undefined
 }
 
@@ -46,7 +52,10 @@ export interface Survey extends Pick<ClusterNow, "config" | "livenessOf" | "nowM
   readonly regions: ReturnType<typeof findRegionProblems>
   readonly space: SpaceNow
   readonly isOutOfService: (id: StoreId) => boolean
-  /** Replaces advice that says that the scheduler makes the change by itself. */
+  /**
+   * Returns `advice`, which promises that the scheduler makes the change by itself. If scheduling is halted or the
+   * change is stalled, returns advice about that instead.
+   */
   readonly unlessHeldUp: (change: Change, advice: string, storeId?: StoreId) => string
   readonly metaOf: (id: StoreId) => StoreInfo["meta"] | undefined
 }

@@ -1,4 +1,7 @@
-/** The sentences for the faults of the verdict and for notices, for stores and for the members of a group of schedulers. */
+/**
+ * Turns measured faults (health/Verdict.ts) and notices into problems with a text and advice. Used both for stores and
+ * for the members of a scheduler group.
+ */
 import { type metapb, type StoreId, terminalLine } from "@reefkv/wire"
 import { duration, listOf } from "../common/words.ts"
 import { type Problem, type ProblemKind, problemSeverities } from "../contract/Problem.ts"
@@ -6,7 +9,7 @@ import { type Fault, isShared } from "../health/Fault.ts"
 import { noticeKinds, noticesMax } from "../health/Notices.ts"
 
 export interface Named {
-  /** `store 4 (10.0.0.1:20160)`. */
+  /** The name to show, such as `store 4 (10.0.0.1:20160)`. */
   readonly name: string
   /** See `Problem.machine`. */
   readonly machine: string
@@ -26,7 +29,10 @@ export const problemOf = (of: Named, kind: ProblemKind, text: string, advice: st
 
 const keepOthers = "Do not stop another machine until this is repaired."
 
-/** Nothing for a silent subject, because the advice for stores and for members differs. */
+/**
+ * Returns the problem that describes a fault. The fault `silent` is left to the caller, because its advice differs
+ * between stores and scheduler members.
+ */
 export const faultProblems = (
   id: number,
   fault: Fault | undefined,
@@ -38,8 +44,8 @@ export const faultProblems = (
   const [text, advice] = sentencesOf(fault, own.name, listOf(peers.map(({ name }) => name)))
   const ends = [own, ...(isShared(fault) ? peers : [])]
   const storeIds = ends.flatMap((one) => one.storeIds)
-  // The stores and the schedulers of two nodes must name the same end of a bad link, or the status would show it as two
-  // problems.
+  // Attribute a bad link to the end whose address sorts first. The stores and the schedulers of two nodes must name the
+  // same end, or the status would show the link as two problems.
   const machine = fault.kind === "bad-network" ? ends.map((one) => one.machine).sort()[0]! : own.machine
   return [problemOf({ ...own, machine, storeIds }, fault.kind, text, `${advice} ${keepOthers}`)]
 }
@@ -90,7 +96,7 @@ const sentencesOf = (
   }
 }
 
-/** Kinds that a later release has added are left out. */
+/** Turns a process's notices into problems. Notices of unknown kinds, which a later release may send, are left out. */
 export const noticeProblems = (of: Named, notices: ReadonlyArray<metapb.Notice> = []): ReadonlyArray<Problem> =>
   notices.slice(0, noticesMax).flatMap(({ advice, kind, text }) => {
     const known = noticeKinds.find((one) => one === kind)

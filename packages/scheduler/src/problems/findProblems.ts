@@ -68,7 +68,7 @@ function* findUnfinishedRestore(now: ClusterNow): Iterable<Problem> {
   }
 }
 
-/** Backups, garbage collection, the clock and halted scheduling. */
+/** Finds the problems with backups, garbage collection, the clock and halted scheduling. */
 function* findUpkeepProblems(now: ClusterNow): Iterable<Problem> {
   const { config } = now
   for (const report of now.backups ?? []) {

@@ -7,7 +7,10 @@ import { allowsRestart } from "@reefkv/wire/internal"
 import type { Problem, ProblemKind } from "../contract/Problem.ts"
 import { hostOf, thisMachine } from "./machineRisks.ts"
 
-/** A machine has one of these faults at a time. Earlier kinds in the list describe the cause better. */
+/**
+ * The kinds of fault that are combined into one line per machine. An earlier kind in the list describes the cause
+ * better than a later kind.
+ */
 const faultKinds: ReadonlyArray<ProblemKind> = [
   "slow-disk",
   "slow-process",
@@ -18,7 +21,10 @@ const faultKinds: ReadonlyArray<ProblemKind> = [
   "lagging-store"
 ]
 
-/** Processes on the loopback address count as separate machines, as in tests and the playground. */
+/**
+ * Returns the key that identifies a machine, normally its host. Processes on the loopback address count as separate
+ * machines, because tests and the playground simulate machines that way.
+ */
 const placeOf = (machine: string): string => (hostOf(machine) === thisMachine ? machine : hostOf(machine))
 
 const keyOf = (problem: Problem): string | Problem => {
@@ -28,7 +34,7 @@ const keyOf = (problem: Problem): string | Problem => {
   return `${placeOf(machine)} ${faultKinds.includes(kind) ? "fault" : kind === "wrong-clock" ? kind : text}`
 }
 
-/** Each problem as it was found, also those that are part of another line. */
+/** Undoes `foldProblems`: replaces each combined problem by its parts. */
 export const unfoldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> =>
   problems.flatMap((problem) => problem.parts ?? [problem])
 
@@ -54,7 +60,10 @@ const merge = (parts: ReadonlyArray<Problem>): Problem => {
   }
 }
 
-/** Critical problems come first. The result can be folded again with further problems. */
+/**
+ * Combines the problems that have one cause, and sorts critical problems first. The result can be folded again with
+ * further problems.
+ */
 export const foldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> => {
   const all = unfoldProblems(problems)
   const groups = [...Map.groupBy(all, keyOf).values()].map((group) =>
@@ -67,8 +76,8 @@ export const foldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Pr
     groups.find((group) => group.some(({ kind, storeIds }) => faultKinds.includes(kind) && storeIds.includes(id)))
   const causes = down?.storeIds.map(causeOf) ?? []
   const isExplained = causes.length > 0 && !causes.includes(undefined)
-  // A rolling restart waits while a store is `unmeasured`, so only a problem that also blocks the restart may hide that
-  // line.
+  // Hide the `unmeasured` line only if another problem blocks a rolling restart. A rolling restart must wait while a
+  // store is unmeasured, and relies on the status to tell it so.
   const hasFailure = all.some((problem) => problem.kind !== "unmeasured" && !allowsRestart(problem))
   return groups
     .filter(([first]) => !(isExplained && first === down) && !(hasFailure && first?.kind === "unmeasured"))

@@ -1,15 +1,21 @@
-/** Old versions that pile up: the cluster keeps them, or its safe point does not advance. */
+/** Reports that old versions pile up, because automatic GC is not enabled or the safe point does not advance. */
 
 import { duration, listOf } from "../common/words.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { CollectionStatus, HeldBy } from "../contract/CollectionStatus.ts"
 import type { Problem } from "../contract/Problem.ts"
 
-/** The safe point may be this much older than the life time, or one more life time if that is longer. */
+/**
+ * A late safe point is reported only once its age exceeds the GC life time by this much, or by another life time if
+ * that is longer.
+ */
 const lateMsMin = 3_600_000
 /** After a start the stores have this long to report their regions. */
 const startMs = 60_000
-/** A backup keeps all later versions for the next backup, so a barrier may hold the safe point for a week and a day. */
+/**
+ * How long a barrier may hold back the safe point beyond the GC life time before that is reported. It allows for weekly
+ * backups, each of which keeps all later versions for the next backup.
+ */
 const barrierMsMax = 8 * 24 * 3_600_000
 
 const setLifeTime = "`ctl config gc-life-time 10m`"
@@ -28,7 +34,8 @@ export const findGcProblem = (status: CollectionStatus, config: SchedulerConfig)
   }
   if (mover !== undefined && mover.silentMs > config.gcHoldMaxMs) {
     return {
-      // An upgrade must not make a cluster fail the health check that it has passed before.
+      // Use the harmless kind in a cluster whose GC mode was never chosen, so that an upgrade does not make its health
+      // check fail.
       kind: status.isUndecided ? "history-kept" : "safe-point-stands",
       text: `old versions pile up: ${mover.name} is in charge of the safe point, and has not moved it for ${duration(mover.silentMs)}`,
       advice: `Start that program again, or let the cluster take over with ${setLifeTime}.`

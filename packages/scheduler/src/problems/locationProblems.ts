@@ -11,12 +11,15 @@ import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { Affected } from "./regionProblems.ts"
 
-/** With two failure domains, one of them has the majority of any odd number of voters. */
+/**
+ * The number of failure domains that a region needs to survive the loss of one domain. With only two domains, one of
+ * them holds the majority of the voters.
+ */
 const domainsNeeded = 3
 
 type Found = Omit<Problem, "severity">
 
-/** `staying`: the stores that are not being removed. */
+/** Finds the problems with locations. `staying` lists the stores that are not being removed. */
 export const findLocationProblems = (
   config: SchedulerConfig,
   stores: ReadonlyArray<StoreInfo>,

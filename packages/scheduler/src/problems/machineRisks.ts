@@ -1,6 +1,7 @@
 /**
- * The machines whose death would stop the cluster, or some of its regions. A machine is the host of an address. A
- * cluster that runs entirely on one machine, as for development, is meant to die with it and has no such problem.
+ * Finds single points of failure: machines whose loss would stop the cluster, or some of its regions. A machine is
+ * identified by the host in an address. Nothing is reported for a cluster that runs entirely on one machine, as in
+ * development, because it is not meant to survive that machine.
  */
 import { metapb, type StoreId } from "@reefkv/wire"
 import { isVoter } from "../cluster/RegionInfo.ts"
@@ -8,11 +9,17 @@ import { count, listOf } from "../common/words.ts"
 import { type Problem, type ProblemKind, problemSeverities } from "../contract/Problem.ts"
 import { Affected } from "./regionProblems.ts"
 
-/** The death of one machine would stop the cluster, or some of its regions. The status then does not say that all is well. */
+/**
+ * True for the kinds of problem which say that the loss of one machine would stop the cluster or some of its regions.
+ * With such a problem, the status does not say that all is well.
+ */
 export const isFragile = ({ kind }: { readonly kind: ProblemKind }): boolean =>
   kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine" || kind === "few-replicas"
 
-/** These kinds describe how the cluster is laid out or set up. Nothing has failed, so `ctl status` exits with 0. */
+/**
+ * True for the kinds of problem that only describe how the cluster is laid out or set up. Nothing has failed, so `ctl
+ * status` exits with 0.
+ */
 export const isRisk = (problem: { readonly kind: ProblemKind }): boolean =>
   isFragile(problem) ||
   problem.kind === "history-kept" ||
@@ -33,16 +40,19 @@ const storesByHost = (stores: ReadonlyArray<metapb.Store>) =>
     ({ address }) => hostOf(address)
   )
 
-/** `schedulers`: their addresses. */
+/** True if the whole cluster appears to run on one machine. `schedulers` lists the schedulers' addresses. */
 export const isOnOneMachine = (schedulers: ReadonlyArray<string>, stores: ReadonlyArray<metapb.Store>): boolean => {
   const storeHosts = new Set(storesByHost(stores).keys())
   const schedulerHosts = new Set(schedulers.map(hostOf))
-  // A loopback address may be on the machine of the other processes.
+  // Do not count the loopback address as a further host, because it may be the machine that the other processes name.
   const named = [...new Set([...storeHosts, ...schedulerHosts])].filter((host) => host !== thisMachine)
   return Math.max(storeHosts.size, schedulerHosts.size, named.length) < 2
 }
 
-/** `voters`: the addresses of the schedulers that vote. */
+/**
+ * Finds the hosts whose loss would leave the scheduler group without a quorum. `voters` lists the addresses of the
+ * schedulers that vote.
+ */
 export const findSchedulerRisks = (
   voters: ReadonlyArray<string>,
   stores: ReadonlyArray<metapb.Store>
@@ -84,13 +94,19 @@ export const findReplicaCountRisks = (
         }
       ]
 
-/** `findReplicaRisks` finds something only if this is true, so the regions need not be read otherwise. */
+/**
+ * True if the stores run on several hosts, and some host has more than one store. If false, `findReplicaRisks` finds
+ * nothing, so the caller need not read the regions.
+ */
 export const sharesMachines = (stores: ReadonlyArray<metapb.Store>): boolean => {
   const hosts = [...storesByHost(stores).values()]
   return hosts.length > 1 && hosts.some(({ length }) => length > 1)
 }
 
-/** A region with a single voter is left out: its risk does not come from sharing a machine. */
+/**
+ * Finds the hosts whose loss would leave regions without a quorum. A region with a single voter is left out, because
+ * its risk does not come from sharing a machine.
+ */
 export const findReplicaRisks = (
   regions: Iterable<metapb.Region>,
   stores: ReadonlyArray<metapb.Store>

@@ -1,4 +1,4 @@
-/** What an operator can do about each obstacle to a change. */
+/** The advice to an administrator for each obstacle that blocks a change. */
 import type { Obstacle } from "../cluster/wanted.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 
@@ -52,13 +52,19 @@ const adviceOn = (obstacle: Obstacle, config: SchedulerConfig): string => {
   }
 }
 
-/** Each obstacle concerns a different store, so removing one obstacle is usually enough. */
+/**
+ * Joins the advice for all obstacles. Following one piece of advice is usually enough, because each obstacle concerns a
+ * different store.
+ */
 export const obstacleAdvice = (obstacles: ReadonlyArray<Obstacle>, config: SchedulerConfig): string =>
   obstacles.length === 0
     ? "`ctl schedulers` shows what the scheduler is waiting for."
     : [...new Set(obstacles.map((obstacle) => adviceOn(obstacle, config)))].join(" ")
 
-/** A reason can have a clause for each store of a large cluster. */
+/**
+ * The length at which a reason is truncated. In a large cluster a reason can be very long, because it has a clause for
+ * each store.
+ */
 const reasonLengthMax = 700
 
 export const shortened = (reason: string): string =>

@@ -1,10 +1,10 @@
 /**
- * The regions that have a problem, by problem. One pass over all regions; a region whose stores are all healthy costs
- * little.
+ * Groups the regions that have a problem by problem. This takes one pass over all regions, and a region whose stores
+ * are all healthy costs little.
  *
- * A region has a quorum if more than half of its voters are on stores that send heartbeats, and are not halted. In a
- * joint state this must hold for the old and for the new voters. The region's own heartbeats cannot tell: a region
- * without a quorum has no leader that sends them.
+ * A region has a quorum if more than half of its voters are not halted and are on stores that send heartbeats. In a
+ * joint state this must hold for the old and for the new voters. The quorum cannot be judged from the region's own
+ * heartbeats, because a region without a quorum has no leader that sends them.
  */
 import { metapb, type pdpb, type RegionId, type StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
@@ -30,7 +30,7 @@ export class Affected {
 
 const { PeerRole } = metapb
 
-/** The voters before and after the change that a joint state makes; the same list twice without one. */
+/** Returns the old and the new voters of a joint state. Outside a joint state, both lists are equal. */
 const quorumsOf = (peers: ReadonlyArray<metapb.Peer>): ReadonlyArray<ReadonlyArray<metapb.Peer>> => [
   peers.filter(({ role }) => role === PeerRole.Voter || role === PeerRole.DemotingVoter),
   peers.filter(isVoter)
@@ -40,8 +40,9 @@ const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray<StoreI
   quorumsOf(peers).every((group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length)
 
 /**
- * Votes are not enough: a voter that serves requests must be able to lead. A leader that serves nothing has found no
- * such successor, for example because the intact replica needs a snapshot.
+ * True if the region still serves requests with the votes of its damaged replicas. A quorum is not enough: some voter
+ * must also be able to serve as leader. A damaged leader that does not serve has found no such successor, for example
+ * because the intact replica needs a snapshot.
  */
 const servesWithDamagedVoters = (
   peers: ReadonlyArray<metapb.Peer>,
@@ -59,11 +60,17 @@ export const findRegionProblems = (
   stores: ReadonlyArray<StoreInfo>,
   livenessOf: (store: StoreInfo) => Liveness,
   wanted: { readonly replicas: number; readonly voters: number },
-  /** True for a store whose heartbeats do not arrive, but which its peers still hear. It counts for a quorum. */
+  /**
+   * True for a store whose heartbeats do not reach the scheduler, but whose messages still reach its peers. Such a
+   * store counts for a quorum.
+   */
   isHeardByPeers: (storeId: StoreId) => boolean = () => false
 ) => {
   const noQuorum = new Affected()
-  /** Also has the regions whose quorum depends on damaged replicas. No further replica of these may be given up. */
+  /**
+   * The regions without a quorum, and also the regions whose quorum depends on damaged replicas. None of these regions
+   * can afford to lose another replica.
+   */
   const noIntactQuorum = new Affected()
   const down = new Affected()
   const damaged = new Affected()
@@ -90,7 +97,10 @@ export const findRegionProblems = (
     const voters = peers.filter(isVoter)
     const onlyVoter = voters.length === 1 ? voters[0] : undefined
     const corrupt: Array<StoreId> = []
-    /** One report is enough for a warning, though not for a removal. */
+    /**
+     * The stores that have reported this region's replica as damaged. One report is enough for a warning, although a
+     * removal needs two.
+     */
     const reported: Array<StoreId> = []
     const older: Array<StoreId> = []
     const silent: Array<StoreId> = []

@@ -4,7 +4,10 @@ import { isOffline, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { duration } from "../common/words.ts"
 import type { Survey } from "./Survey.ts"
 
-/** Empty for a separate store. A node's further stores add `#2`, `#3`, … to its address, which `remove-node` does not take. */
+/**
+ * Returns the address of the store's node, or an empty string for a standalone store. The further stores of a node
+ * append `#2`, `#3`, … to that address. The suffix is stripped because `ctl remove-node` does not accept it.
+ */
 const nodeOf = ({ meta }: StoreInfo): string => meta.nodeAddress.replace(/#\d+$/, "")
 
 const howToStart = ({ meta }: StoreInfo, isNeededForQuorum: boolean): string => {
@@ -15,7 +18,10 @@ const howToStart = ({ meta }: StoreInfo, isNeededForQuorum: boolean): string => 
   return `Check the network to ${meta.address}. If the store has stopped, ${ifStopped}.`
 }
 
-/** Empty where a removal is not needed, or would be refused or make no progress. */
+/**
+ * Returns the advice on how to remove the store. It is empty if a removal is not needed, would be refused, or would
+ * make no progress.
+ */
 const howToRemove = (survey: Survey, store: StoreInfo): string => {
   const { config, livenessOf, regions, staying } = survey
   if (isOffline(store) || isExtra(store.meta) || config.haltScheduling || regions.noQuorum.total > 0) return ""
@@ -23,7 +29,8 @@ const howToRemove = (survey: Survey, store: StoreInfo): string => {
   const node = nodeOf(store)
   const isNodeDead = node !== "" && running.every((other) => nodeOf(other) !== node)
   const command = isNodeDead ? `\`ctl remove-node ${node}\`` : `\`ctl remove-store ${store.meta.id}\``
-  // The stores of one node do not replace another machine, and an extra node may stop at any time.
+  // Count the places that could hold the replicas. When a whole node is dead, the stores of each other node count as
+  // one place. Extra stores do not count, because they may stop at any time.
   const places = new Set(
     running.filter(({ meta }) => !isExtra(meta)).map((other) => (isNodeDead && nodeOf(other)) || other.meta.id)
   )

@@ -43,7 +43,7 @@ const adviceOn = (store: StoreInfo, now: SpaceNow): string => {
 const movesLeaders = (config: SchedulerConfig): boolean => !config.haltScheduling && config.leaderScheduleLimit > 0
 const leaderAdvice = "No leader moves to another store while halt-scheduling is on or leader-schedule-limit is 0. "
 
-/** For each full store, the number of regions whose writes it refuses until an operator acts. */
+/** Counts, for each full store, the regions that cannot be written until an administrator intervenes. */
 const countUnwritable = (full: ReadonlySet<StoreId>, now: SpaceNow): ReadonlyMap<StoreId, number> => {
   const stalled = now.stalls.flatMap(({ change, storeId }) => (change === "eviction" ? [storeId] : []))
   const counts = new Map<StoreId, number>()
@@ -56,20 +56,23 @@ const countUnwritable = (full: ReadonlySet<StoreId>, now: SpaceNow): ReadonlyMap
       !stalled.includes(leader) &&
       voters.some((id) => !full.has(id) && now.mayLead(region, id))
     if (isLeaving) continue
-    // Space on any of its full voters makes the region writable.
+    // Count the region for each of its voters with a full disk, because freeing space on any of them makes it writable.
     for (const id of voters) if (full.has(id)) counts.set(id, (counts.get(id) ?? 0) + 1)
   }
   return counts
 }
 
-/** The problems name no regions, because `ctl` of 0.6 takes a critical problem with regions for a lost quorum. */
+/**
+ * Returns one problem for each store with a full disk. The problems list no regions, because `ctl` of 0.6 mistakes a
+ * critical problem with regions for a lost quorum.
+ */
 export const findFullDisks = (stores: ReadonlyArray<StoreInfo>, now: SpaceNow): ReadonlyArray<Problem> => {
   const full = stores.filter(isDiskFull)
   const unwritable = countUnwritable(new Set(full.map(({ meta }) => meta.id)), now)
   return full.map((store) => {
     const { id } = store.meta
     const total = unwritable.get(id) ?? 0
-    // While the scheduler knows no region, no key can be written at all.
+    // A full disk is also critical while the scheduler knows no region, because no key can be written at all then.
     const isCritical = total > 0 || now.regions.length === 0
     const effect = isCritical
       ? "the store refuses writes"

@@ -1,4 +1,7 @@
-/** The wanted changes that make no progress: one line for each kind of change and store, with the reason of its oldest region. */
+/**
+ * Reports the required changes that make no progress. There is one line for each kind of change and store, which gives
+ * the reason of the region that has been stalled longest.
+ */
 import { type RegionId, type StoreId, terminalLine } from "@reefkv/wire"
 import type { Change, Stall } from "../cluster/wanted.ts"
 import { count, duration } from "../common/words.ts"
@@ -47,8 +50,8 @@ const problemOf = (stalls: ReadonlyArray<Stall>, config: SchedulerConfig): Probl
 }
 
 /**
- * A region that is beyond repair has a critical problem, whose advice comes first. Its stalls are reported only if they
- * block the removal of a store.
+ * Drops the stalls of regions that are beyond repair, unless they block the removal of a store. Such a region already
+ * has a critical problem, whose advice must be followed first.
  */
 export const stallsBesideLosses = (
   stalls: ReadonlyArray<Stall>,
@@ -66,7 +69,10 @@ export const findStallProblems = (stalls: ReadonlyArray<Stall>, config: Schedule
     return [...byStore, ...(rest.length === 0 ? [] : [rest])].map((group) => problemOf(group, config))
   })
 
-/** The advice for a problem that this change would repair, if the scheduler will not make it by itself. */
+/**
+ * Returns the advice for a problem that `change` would repair, if that change is stalled. Returns undefined if it is
+ * not stalled.
+ */
 export const adviceIfStalled = (
   stalls: ReadonlyArray<Stall>,
   config: SchedulerConfig,

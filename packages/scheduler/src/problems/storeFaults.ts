@@ -1,4 +1,4 @@
-/** The problems that the stores have measured: the faults of the verdict, wrong clocks and notices. */
+/** The problems that follow from the stores' measurements: faults (health/Verdict.ts), wrong clocks and notices. */
 import { clockAheadMs, type StoreInfo } from "../cluster/StoreInfo.ts"
 import type { Problem } from "../contract/Problem.ts"
 import type { Verdict } from "../health/Verdict.ts"
@@ -14,8 +14,8 @@ const named = (store: StoreInfo): Named => ({
 })
 
 /**
- * `stores` has no tombstones. `scheduler` is set only if it runs alone, because a group compares the clocks of its
- * members itself.
+ * Finds the measured problems of `stores`, which must not include tombstones. Pass `scheduler` only for a standalone
+ * scheduler, because a scheduler group compares the clocks of its members itself.
  */
 export const findStoreFaults = (
   stores: ReadonlyArray<StoreInfo>,
@@ -27,7 +27,8 @@ export const findStoreFaults = (
     return store === undefined ? { name: `store ${id}`, machine: "", storeIds: [] } : named(store)
   }
   const running = stores.filter(({ meta }) => verdict.faultOf(meta.id)?.kind !== "silent")
-  // A notice that a store routes around a failed link is often just a symptom of another machine's fault.
+  // Hide the notices that a store routes around a failed link while any store has a fault, because they are often just
+  // a symptom of that fault.
   const hasFault = stores.some(({ meta }) => verdict.faultOf(meta.id) !== undefined)
   const noticesOf = ({ stats }: StoreInfo) =>
     stats?.health?.notices.filter(({ kind }) => !(hasFault && kind === "unreachable"))
@@ -35,7 +36,8 @@ export const findStoreFaults = (
   return [
     ...running.flatMap((store) => {
       const fault = verdict.faultOf(store.meta.id)
-      // A halted replica lags too, and is reported as a separate problem.
+      // Do not report the lag of a store with damaged replicas. A halted replica always lags, and is reported as a
+      // separate problem.
       const isExplained = fault?.kind === "lagging-store" && (store.stats?.damagedRegionsId.length ?? 0) > 0
       return isExplained ? [] : faultProblems(store.meta.id, fault, namedOf)
     }),
@@ -45,7 +47,10 @@ export const findStoreFaults = (
   ]
 }
 
-/** The store's first clock readings are off, but are too few to tell a wrong clock from late heartbeats. */
+/**
+ * True if the store's first clock readings are off, but are still too few to distinguish a wrong clock from delayed
+ * heartbeats.
+ */
 const isClockInDoubt = (store: StoreInfo): boolean =>
   clockAheadMs(store) === undefined &&
   store.clockReadings !== undefined &&

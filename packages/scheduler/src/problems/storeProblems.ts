@@ -12,7 +12,8 @@ export function* findSilentStores(survey: Survey): Iterable<Problem> {
   for (const store of members) {
     const liveness = livenessOf(store)
     if (liveness === "alive") {
-      // Otherwise a script that restarts one store after the other would go on before this one counts as silent.
+      // Report a stopping store at once. A script that restarts the stores in turn would otherwise stop the next store
+      // before the missing heartbeats are noticed.
       if (store.stats?.isStopping === true) {
         const advice = store.meta.isVolatile
           ? "Its data is in memory. Start a new store at its address, and wait until that has its replicas before you stop another machine."
