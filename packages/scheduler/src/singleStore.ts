@@ -1,13 +1,14 @@
 /**
- * The scheduler of a store that will never have another one, as in an embedded database. It gives ids, timestamps and
- * safe points, and keeps them in the records of records/persist.ts. There is nothing to place or to balance, so it has no
- * timers, and it does not track the regions: the store itself knows them.
+ * The scheduler for a cluster that only ever has one store, as in an embedded database. It provides ids, timestamps and
+ * safe points, and keeps them in the records of records/persist.ts. It has no timers, because there is nothing to place
+ * or to balance. It does not track the regions either, because the store itself knows them.
  *
- * Its safe points follow the same rules as those of a cluster (gc/SafePoints.ts, gc/Holders.ts), with these differences:
+ * Its safe points follow the same rules as a cluster's (gc/SafePoints.ts, gc/Holders.ts), with these differences:
  *
- * - The life time is the history that the program wants. The only barriers are the holds of continuous backups.
- * - GC is always automatic: also after a program has moved the safe point, and in a directory of an earlier release.
- * - A target for the GC safe point is lowered to the txn safe point, where a cluster refuses it.
+ * - The GC life time is the length of history that the program asks for. The only barriers are the holds of continuous
+ *   backups.
+ * - GC is always automatic, even after a program has moved the safe point, and in a directory of an earlier release.
+ * - A target for the GC safe point that is above the txn safe point is lowered to it. A cluster refuses such a target.
  */
 
 import { Engine } from "@reefkv/engine"
@@ -37,7 +38,10 @@ import { makeTso, type Timestamp, type Tso } from "./time/Tso.ts"
 
 /** Ids that are reserved with one write. */
 const idStep = 1_000
-/** The maximum lead of the persisted timestamp limit, in milliseconds. After a crash `ready` waits for it. */
+/**
+ * How far the persisted timestamp limit can be ahead of the clock, in milliseconds. After a crash, `ready` waits until
+ * the clock has reached that limit.
+ */
 const timestampStepMs = 1_000
 
 /** A transaction that began in this process can read for this long, however short the history is. */
@@ -47,11 +51,15 @@ export interface SingleStoreScheduler {
   readonly clusterId: ClusterId
   /** The client for the store. */
   readonly client: LocalSchedulerClient
-  /** Returns undefined if it would have to wait. The caller then uses `client.timestamp`. */
+  /**
+   * Returns a timestamp synchronously, or undefined if that would have to wait. The caller then uses
+   * `client.timestamp`.
+   */
   readonly timestampUnsafe: () => bigint | undefined
   /**
-   * The highest timestamp that was issued since the start, for a prewrite to commit above. It never needs the disk.
-   * If the previous prewrite got that one, a new one is issued: a watch cannot resume between commits of one timestamp.
+   * Returns a timestamp above which a prewrite's commit must lie, without ever writing to the disk. It is the highest
+   * timestamp issued since the start. If the previous prewrite already got that timestamp, a new timestamp is issued,
+   * because a watch cannot resume between two commits with the same timestamp.
    */
   readonly prewriteTimestamp: () => bigint
   /** The clock of the timestamps. The owner calls `ready` first, `checkClock` at intervals, and `close` last. */
@@ -60,13 +68,17 @@ export interface SingleStoreScheduler {
     "nowMs" | "aheadMs" | "ready" | "checkClock" | "close" | "raise" | "startLimitMs" | "limitMs"
   >
   /**
-   * No transaction may read below the txn safe point, and versions that are only visible below the GC safe point may be
-   * deleted. Neither ever falls. Both functions return their safe point after the call.
+   * These two functions raise the safe points, and return the resulting value. No transaction may read below the txn
+   * safe point, and versions that are only visible below the GC safe point may be deleted. Neither safe point ever
+   * decreases.
    */
   readonly advanceTxnSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly advanceGcSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly updateBackupState: UpdateBackupState
-  /** A `reportResolved` for the client. With it both safe points follow the time, `historyMs` behind it. */
+  /**
+   * Makes the client's `reportResolved` callback, which turns automatic GC on: both safe points then stay `historyMs`
+   * behind the current time.
+   */
   readonly collecting: (historyMs: () => number) => NonNullable<LocalSchedulerClient["reportResolved"]>
 }
 
@@ -78,11 +90,14 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const persisted = yield* log.load
     const { clusterId } = yield* identify(log, persisted)
     const storedIds = makeIdAllocator(log, persisted.idWindowEnd, () => idStep)
-    // A new store has used no id, and its start must not wait for a check.
+    // Skip the check of the id limit for a new store, which has used no id and whose start must not wait for a check.
     const ids = persisted.bootstrapped
       ? verifiedIds(storedIds, engine, () => clock.currentTimeMillisUnsafe())
       : storedIds
-    /** Safe points that are raised only in memory. They are written with the next limit of timestamps, at the latest by `close`. */
+    /**
+     * The commands for safe points that have only been raised in memory so far. They are written together with the next
+     * timestamp limit, at the latest by `close`.
+     */
     let unsaved: ReadonlyArray<Command> = []
     const writeWithUnsaved: typeof log.write = (commands, options) =>
       Effect.suspend(() => {
@@ -163,12 +178,13 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
       holders.note(report, tso.nowMs(), lives, nowMs)
       const ts = belowBarriers(holders.limit(nowMs, lives).ts)
-      // The reports of an idle store stay at the timestamp limit. So the step to that limit is taken even if it is
-      // short.
+      // An idle store's resolved timestamp stops at the persisted timestamp limit. Advance the safe point to that limit
+      // even if this is less than a full step.
       const isLastStep = physicalMsOf(ts) === physicalMsOf(resolvedTs) && physicalMsOf(ts) > physicalMsOf(points.gc)
       if (hasOldVersions(nowMs, foundedMs, lives) && (isLastStep || isStep(points.gc, ts, lives))) {
-        // This needs no write, because the store's Raft log has the safe point of each delete. The record of automatic GC is for
-        // the case that the directory becomes the first node of a cluster.
+        // The new safe point need not be written now, because the store's Raft log records the safe point of each
+        // delete. The record that turns automatic GC on is needed if the directory later becomes the first node of a
+        // cluster.
         yield* points.raise({ gc: ts }, (next) =>
           Effect.sync(() => {
             unsaved = [...commandsOf(next), automaticCommand(foundedMs)]
@@ -215,7 +231,8 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         timestamp: Effect.map(tso.next(1), issue),
         savedTimestamp,
         gcSafePoint: Effect.sync(() => points.gc),
-        // This scheduler is copied with its store, so it cannot detect a restored copy, and needs no record of the run.
+        // Drop the store's `run`, which a cluster uses to detect a directory that was restored from a copy. This
+        // scheduler is copied together with its store, so it could not detect that.
         putStore: (next) =>
           Effect.sync(() => {
             store = { ...next, run: undefined }

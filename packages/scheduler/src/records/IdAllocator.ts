@@ -1,7 +1,7 @@
 /**
- * Allocates ids that are unique in the cluster; stores, regions and peers share one sequence. A window of ids is reserved
- * on disk before the first of them is used. After a restart the sequence continues after the window, and the rest of it is
- * never used.
+ * Allocates ids that are unique in the cluster; stores, regions and peers share one sequence. A window of ids is
+ * reserved on disk before its first id is used. After a restart the sequence continues after that window, whose
+ * remaining ids are never used.
  */
 import type { metapb, pdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
@@ -22,18 +22,24 @@ export interface IdAllocator {
   ensure(count: number): Effect.Effect<void, SchedulerError>
   /** True if the id was allocated or skipped. */
   isPast(id: number): boolean
-  /** Skips all ids up to `id`, which a store uses although it was not allocated here. Refuses an id that leaves too few. */
+  /**
+   * Skips all ids up to `id`. Used when a store knows an id that was not allocated here. Refuses an id above
+   * `skippedIdMax`.
+   */
   skipPast(id: number): Effect.Effect<void, SchedulerError>
 }
 
-/** `windowEnd`: the end of the last window on disk, or 0. Ids start at 1. */
+/**
+ * Makes the allocator. `windowEnd` is the end of the last window on disk, or 0 if no window was reserved yet. Ids start
+ * at 1.
+ */
 export const makeIdAllocator = (log: CommandLog, windowEnd: number, step: () => number): IdAllocator => {
   let next = Math.max(1, windowEnd)
   let end = next
   const saving = Semaphore.makeUnsafe(1)
 
   const reserve = Effect.fnUntraced(function* (count: number) {
-    // Another caller may have reserved enough while this one waited.
+    // Another caller may have reserved enough ids while this caller waited for the semaphore.
     if (end - next >= count) return
     const newEnd = end + Math.max(step(), count)
     yield* log.write([{ type: "idWindow", end: newEnd }], { sync: true })

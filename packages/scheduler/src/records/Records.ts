@@ -11,12 +11,15 @@ export interface RecordEntry {
   readonly value: Uint8Array
 }
 
-/** Writes are durable on return; key and value have a maximum size. */
+/**
+ * A small key-value store in the scheduler's engine. Writes are durable when they return. Keys and values have a
+ * maximum size.
+ */
 export interface Records {
   getRecord(key: string): Effect.Effect<Uint8Array | undefined, SchedulerError>
   putRecord(key: string, value: Uint8Array): Effect.Effect<void, SchedulerError>
   deleteRecord(key: string): Effect.Effect<void, SchedulerError>
-  /** In byte order of the key; at most `limit`. */
+  /** Returns at most `limit` records whose keys have the prefix, in byte order of the keys. */
   scanRecords(prefix: string, limit: number): Effect.Effect<ReadonlyArray<RecordEntry>, SchedulerError>
 }
 

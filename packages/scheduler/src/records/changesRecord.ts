@@ -1,6 +1,6 @@
 /**
- * The record of one revision on disk: the changes of its transaction, as a watch would receive them, in a `WatchResponse`
- * with no other field. When some of its versions are compacted, the record is written again without them.
+ * The on-disk format of one etcd revision: a `WatchResponse` whose only field is the events of that revision's
+ * transaction. When some of the revision's versions are compacted, the record is written again without them.
  */
 import { decode, encode, etcdserverpb, mvccpb } from "@reefkv/wire"
 
@@ -12,7 +12,10 @@ export const encodeChanges = (changes: ReadonlyArray<mvccpb.KeyValue>): Uint8Arr
   return encode(etcdserverpb.WatchResponse, etcdserverpb.WatchResponse.create({ events }))
 }
 
-/** Throws if an event has no key: the scheduler must not start with a part of the keys. */
+/**
+ * Decodes a record. Throws if an event has no key, because the scheduler must not start with only some of its etcd
+ * keys.
+ */
 export const decodeChanges = (record: Uint8Array): ReadonlyArray<mvccpb.KeyValue> =>
   decode(etcdserverpb.WatchResponse, record).events.map(({ kv }) => {
     if (kv === undefined || kv.key.length === 0)

@@ -6,8 +6,8 @@ import { defaultSchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { CommandLog, Persisted } from "./persist.ts"
 
 /**
- * A random id for a cluster or a member, as long as a real PD's. It is always odd, so it is never 0, and code that
- * wrongly converts it to a JavaScript number changes it visibly.
+ * Generates a random id for a cluster or a member, with as many bits as PD's ids. The id is always odd. It is therefore
+ * never 0, and code that wrongly converts it to a JavaScript number changes it visibly.
  */
 const randomId = (bits: number) => Effect.map(Random.next, (double) => BigInt(Math.floor(double * 2 ** bits)) | 1n)
 /** As in PD, cluster ids are below 2^63: clients may store them in signed integers. */
@@ -21,15 +21,16 @@ export interface Identity {
   readonly memberId: MemberId
 }
 
-/** The timestamps of the lost scheduler may have been ahead of its clock by this much. */
+/** How far the timestamps of a scheduler whose data was lost may have been ahead of its clock. */
 const timestampLeadMs = defaultSchedulerConfig.tsoSaveIntervalMs
 
 /**
- * Writes the first data of a scheduler whose cluster exists already. The stores register again when they start, and leaders
- * report their regions.
+ * Writes the first records of a scheduler that replaces the lost scheduler of an existing cluster. The rest of the
+ * state returns by itself: stores register again when they start, and leaders report their regions.
  *
- * The last id of the lost scheduler is unknown, so new ids begin at the time in milliseconds. That is above all earlier ids,
- * also after an earlier recovery, as long as a cluster uses fewer than 1,000 ids a second on average.
+ * The last id of the lost scheduler is unknown, so new ids begin at the current Unix time in milliseconds. That is
+ * above all earlier ids, even after an earlier recovery, as long as a cluster uses fewer than 1,000 ids a second on
+ * average.
  */
 export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId: ClusterId, nowUnixMs: number) {
   const nowMs = Math.floor(nowUnixMs)
@@ -45,8 +46,8 @@ export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId:
 })
 
 /**
- * For records that may lack their last writes: ids and timestamps continue above all that were allocated, as after
- * `takeOver`.
+ * Moves the reserved windows of ids and timestamps above all that may have been allocated, as `takeOver` does. Used
+ * when the records may lack their last writes.
  */
 export const skipLostWindows = Effect.fnUntraced(function* (log: CommandLog, nowUnixMs: number) {
   const nowMs = Math.floor(nowUnixMs)

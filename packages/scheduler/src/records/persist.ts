@@ -36,12 +36,15 @@ export interface GcHold {
 const gcHoldKinds = ["barrier", "global-barrier"] as const
 export type GcHoldKind = (typeof gcHoldKinds)[number]
 
-/** The scheduler's time when it wrote the limit of timestamps. */
+/** The state of the scheduler's clock when it persisted the upper limit of timestamps. */
 export interface SavedTime {
   readonly atMs: number
-  /** How far it was ahead of the wall clock; negative if it was behind. */
+  /** How far the scheduler's time was ahead of the wall clock; negative if it was behind. */
   readonly aheadMs: number
-  /** The sum of all stops and steps that the time has followed (time/resume.ts). Releases up to 0.5 do not save it. */
+  /**
+   * The total time by which the scheduler's clock has jumped, across downtimes and steps of the wall clock
+   * (time/resume.ts). Releases up to 0.5 do not save it.
+   */
   readonly skippedMs?: number
 }
 
@@ -53,16 +56,20 @@ export type Command =
       readonly store: metapb.Store
       readonly region: metapb.Region
     }
-  /** The cluster was bootstrapped by another scheduler, whose data is lost. */
+  /**
+   * Marks the cluster as bootstrapped. Used when another scheduler bootstrapped it, and that scheduler's data is lost.
+   */
   | { readonly type: "takeOver" }
   | { readonly type: "cluster"; readonly cluster: metapb.Cluster }
-  /** The options that were changed with `updateConfig`. All others are those of the last start. */
+  /** The options that were changed with `updateConfig`. All other options come from the configuration at each start. */
   | { readonly type: "config"; readonly config: Partial<SchedulerConfig> }
   | { readonly type: "store"; readonly store: metapb.Store }
   | { readonly type: "storeGone"; readonly storeId: StoreId }
   /** Approximate wall clock time of the store's last heartbeat. */
   | { readonly type: "storeHeard"; readonly storeId: StoreId; readonly unixMs: number }
-  /** Which process runs the store, and the mark of its directory. */
+  /**
+   * Identifies the process that runs the store, and holds the mark by which an older copy of its directory is detected.
+   */
   | { readonly type: "storeRun"; readonly storeId: StoreId; readonly run: metapb.StoreRun }
   | { readonly type: "region"; readonly region: metapb.Region }
   | { readonly type: "regionGone"; readonly regionId: RegionId }
@@ -74,11 +81,11 @@ export type Command =
   | { readonly type: "txnSafePoint"; readonly ts: bigint }
   | { readonly type: "gcHold"; readonly kind: GcHoldKind; readonly hold: GcHold }
   | { readonly type: "gcHoldGone"; readonly kind: GcHoldKind; readonly id: string }
-  /** The changes of a revision that are still kept; none removes the record. */
+  /** The changes of a revision that are still kept. An empty list deletes the revision's record. */
   | { readonly type: "etcdRevision"; readonly revision: number; readonly changes: ReadonlyArray<mvccpb.KeyValue> }
-  /** Older revisions cannot be read. */
+  /** Records that etcd revisions before `revision` can no longer be read. */
   | { readonly type: "etcdCompacted"; readonly revision: number }
-  /** Without a TTL the lease is removed. */
+  /** Saves a lease, or removes it if `ttlSeconds` is undefined. */
   | { readonly type: "etcdLease"; readonly id: bigint; readonly ttlSeconds: number | undefined }
   | { readonly type: "record"; readonly key: string; readonly value: Uint8Array }
   | { readonly type: "recordGone"; readonly key: string }
@@ -91,7 +98,7 @@ export interface Persisted {
   readonly memberId: MemberId | undefined
   readonly bootstrapped: boolean
   readonly cluster: metapb.Cluster | undefined
-  /** Not validated yet. */
+  /** The stored configuration changes, not validated yet. */
   readonly config: unknown
   readonly idWindowEnd: number
   readonly tsoWindowMs: number
@@ -237,7 +244,10 @@ export const batchOf = (commands: ReadonlyArray<Command>): WriteBatch => {
   return batch
 }
 
-/** Deletes the ids. A scheduler that runs alone, of any release, then refuses the directory as that of another program. */
+/**
+ * Deletes the cluster id and the member id. A standalone scheduler of any release then refuses the directory, because
+ * it appears to belong to another program.
+ */
 export const deleteIdentity = (batch: WriteBatch): void => {
   batch.delete("default", key("cluster-id"))
   batch.delete("default", key("member-id"))
@@ -245,20 +255,26 @@ export const deleteIdentity = (batch: WriteBatch): void => {
 
 export interface CommandLog {
   /**
-   * For a failed write that has no caller. Default: a warning. In a group, such writes fail whenever the leadership is
-   * lost.
+   * Logs the failure of a background write, which has no caller to report to. The default logs a warning. In a
+   * scheduler group, such writes fail whenever the leadership is lost.
    */
   readonly logFailure?: (text: string) => Effect.Effect<void>
-  /** Atomic. Durable on return with `sync`; otherwise a crash can lose the latest writes. */
+  /**
+   * Writes the commands atomically. With `sync` they are durable on return; without it, a crash can lose the latest
+   * writes.
+   */
   write(commands: ReadonlyArray<Command>, options: { readonly sync: boolean }): Effect.Effect<void, SchedulerError>
   /** Makes every earlier write durable. Other requests keep running meanwhile; a write with `sync` may block them. */
   readonly sync: Effect.Effect<void, SchedulerError>
-  /** Loads all records but those of other services. Fails if one cannot be read: the scheduler must not start without it. */
+  /**
+   * Loads all records except those under `record/`, which other services read themselves. Fails if a record cannot be
+   * read, because the scheduler must not start without it.
+   */
   readonly load: Effect.Effect<Persisted, SchedulerError>
   /** Compares all records with the engine's digests, and returns the first mismatch. */
   readonly findMismatch?: Effect.Effect<string | undefined, SchedulerError>
   readonly record: (recordKey: string) => Effect.Effect<Uint8Array | undefined, SchedulerError>
-  /** In byte order of the keys, at most `limit`. */
+  /** Returns at most `limit` records whose keys have the prefix, in byte order of the keys. */
   readonly records: (
     recordPrefix: string,
     limit: number

@@ -1,9 +1,10 @@
 /**
  * Compares the scheduler's records with their digests, to find writes that the disk has lost.
  *
- * Records with a mismatch are like those of an older copy of the directory. A scheduler without other members has no better ones,
- * so it reports the mismatch and keeps running. Its limit of ids may be outdated, so it skips all ids that it can have allocated.
- * An outdated limit of timestamps does no harm unless the clock was set back, because timestamps follow the clock.
+ * Records that have lost writes are like an older copy of the directory. A standalone scheduler has no other member to
+ * get better records from, so it reports the mismatch and keeps running. Its persisted limit of ids may be outdated, so
+ * it skips all ids that it can have allocated. An outdated limit of timestamps does no harm unless the clock was set
+ * back, because timestamps follow the clock.
  */
 import { allFamilies, type EngineError, type EngineService } from "@reefkv/engine"
 import { resumedCheck, type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
@@ -12,16 +13,20 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { IdAllocator } from "./IdAllocator.ts"
 import { idWindowRange } from "./persist.ts"
 
-/** The first check must not compete with the first requests. */
+/** The delay before the first check, which keeps it from competing with the first requests. */
 const verifyAfterMs = 1_000
 const verifyEveryMs = 60_000
 
-/** The pauses before unreadable records are checked again. They can delay id allocation and a new leader's term. */
+/**
+ * The backoff before each retry of unreadable records. These pauses can delay id allocation, and the start of a new
+ * leader's term.
+ */
 const recheckPausesMs = [100, 400, 1_500, 3_000]
 
 /**
- * Returns the first damage that the check finds. Unreadable records count only if each further check fails too, and `onFound` does
- * not get them. A failure of another kind, such as a full disk, proves no damage.
+ * Verifies the records, and returns the first damage found. Unreadable records count as damage only if every retry
+ * fails too, and they are never passed to `onFound`. Any other failure of the check, such as a full disk, is only
+ * logged, because it proves no damage.
  */
 export const findDamage = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -45,8 +50,9 @@ export const findDamage = Effect.fnUntraced(function* (
 })
 
 /**
- * Checks all records soon after the call, from where the previous run stopped, and then at intervals. Returns the first damage at
- * once, because the process may end before the check does.
+ * Verifies all records in the background until it finds damage. The first pass starts soon after the call, and resumes
+ * where the previous process stopped. Further passes follow at intervals. Damage is returned as soon as it is found,
+ * because the process may end before the pass does.
  */
 export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineService) {
   const found = yield* Deferred.make<EngineError>()
@@ -64,7 +70,10 @@ export const untilRecordsDamaged = Effect.fnUntraced(function* (engine: EngineSe
   return yield* Effect.raceFirst(Deferred.await(found), checks)
 })
 
-/** Reports the first unreadable records, and goes on checking, because they can become readable. Ends after any other damage. */
+/**
+ * Verifies the records in the background, and passes damage to `report`. Unreadable records are reported once, and the
+ * checks continue, because the records may become readable again. Any other damage is reported and ends the checks.
+ */
 export const watchRecords = Effect.fnUntraced(function* (
   engine: EngineService,
   report: (damage: EngineError) => Effect.Effect<void>
@@ -76,8 +85,9 @@ export const watchRecords = Effect.fnUntraced(function* (
 })
 
 /**
- * Checks the limit of ids before the first id is allocated, which may be before the check in the background. After a mismatch, ids
- * continue at the time in milliseconds, as after `takeOver`.
+ * Wraps the allocator so that it verifies the persisted limit of ids before the first allocation, which may come before
+ * the background check. If that record is damaged, ids continue at the current Unix time in milliseconds, as after
+ * `takeOver`.
  */
 export const verifiedIds = (ids: IdAllocator, engine: EngineService, nowUnixMs: () => number): IdAllocator => {
   let isVerified = engine.digests === undefined

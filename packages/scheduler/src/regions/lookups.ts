@@ -47,8 +47,9 @@ export type BatchScan =
   | { readonly _tag: "Gap"; readonly range: pdpb.KeyRange; readonly at: Uint8Array }
 
 /**
- * The ranges must ascend without overlaps. A region in two ranges is returned once. `limit` is for all ranges together.
- * With `containAllKeyRange` each range must be covered without gaps, up to its end or up to the limit.
+ * Returns the regions of several ranges, at most `limit` in total. The ranges must be ascending and must not overlap. A
+ * region that overlaps two ranges is returned once. With `containAllKeyRange`, each range must be covered without gaps,
+ * up to its end or up to the limit.
  */
 export const batchScan = (
   regions: Regions,
@@ -59,8 +60,9 @@ export const batchScan = (
   const found: Array<RegionInfo> = []
   const max = limitOf(limit)
   for (const range of ranges) {
-    // Scan two regions more than may be returned. The first one may be the last one of the previous range. The other one
-    // shows whether the result ends because of the limit or because of a gap.
+    // Scan two more regions than may be returned. One extra region is needed because the first may repeat the last
+    // region of the previous range. The second extra region shows whether the result ends because of the limit or
+    // because of a gap.
     const part = regions.tree.scan(range.startKey, range.endKey, max - found.length + 2)
     let covered = range.startKey
     let open = false

@@ -1,6 +1,7 @@
 /**
- * Requests of region leaders: heartbeats, ask-split, split reports. A heartbeat is accepted as a whole or rejected. Ids for
- * a split are allocated only for a region that is not older than the known one.
+ * Handles the requests of region leaders: heartbeats, requests for split ids, and split reports. A heartbeat is
+ * accepted or rejected as a whole. Ids for a split are allocated only if the request's epoch is not older than the
+ * epoch that the scheduler knows.
  */
 
 import { type metapb, pdpb, type RegionId } from "@reefkv/wire"
@@ -25,9 +26,10 @@ export const makeRegionReports = (parts: Parts) => {
   const { cluster, events, ids, operators } = parts
 
   /**
-   * A region is rejected if it is unknown, if it has an older version or conf_ver, or if it has the known epoch but
-   * another range or other peers. A newer epoch is accepted, because the heartbeat with this epoch may arrive later, on
-   * another stream. This is safe: the store checks the epoch again when it proposes and applies the split.
+   * Returns why the region gets no ids for a split, or undefined if it does. A region is rejected if it is unknown, if
+   * it has an older version or conf_ver, or if it has the known epoch but another range or other peers. A newer epoch
+   * is accepted, because the heartbeat with that epoch may arrive later, on another stream. This is safe: the store
+   * checks the epoch again when it proposes and applies the split.
    */
   const whyNotSplit = (region: metapb.Region) => {
     const known = cluster.regions.get(region.id)
@@ -91,7 +93,8 @@ export const makeRegionReports = (parts: Parts) => {
         )
       }
     }
-    // Only heartbeats change the region map, because this report contains no leaders and terms. The store sends both.
+    // The report does not change the region map, because it contains no leaders and terms. The store also sends
+    // heartbeats for the new regions, and those update the map.
     if (events.listening()) events.emit({ type: "SplitReported", regionIds: regions.map((region) => region.id) })
   })
 

@@ -19,7 +19,10 @@ import { makeScatterRequests } from "./scatterRequests.ts"
 
 /** The maximum number of keys per `splitRegions` request. */
 const requestItemsMax = 10_000
-/** The stores of all releases accept a split at this many keys. Further keys get the next operator. */
+/**
+ * The maximum number of keys in one split step, which the stores of all releases accept. Further keys are left to the
+ * next operator.
+ */
 const stepKeysMax = 1_000
 const splitPollMs = 50
 const splitDesc = "split-region"
@@ -121,7 +124,10 @@ export const makeRequests = (parts: Parts) => {
     }
   }
 
-  /** A request that will be refused changes nothing, so the gate opens only for a merge that has a plan. */
+  /**
+   * Records that the cluster uses merges (state/MergeGate.ts), and reserves peer ids. Does nothing if the merge has no
+   * plan, because a request that will be refused must change nothing.
+   */
   const prepareMerge = Effect.fnUntraced(function* (request: OperatorRequest & { readonly kind: "merge-region" }) {
     const source = cluster.regions.get(request.regionId)
     if (source === undefined || decide(source, request)._tag === "Nothing") return

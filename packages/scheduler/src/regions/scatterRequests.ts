@@ -39,7 +39,10 @@ export const makeScatterRequests = (parts: Parts, scatterer: Scatterer) => {
   })
 
   return {
-    /** Unknown regions fail. So do regions that would have to wait while too many others are waiting. */
+    /**
+     * Starts to scatter the regions. A region is reported as failed if it is unknown, or if it needs a retry and too
+     * many regions are already waiting for a retry.
+     */
     scatterRegions: Effect.fnUntraced(function* (regionIds: ReadonlyArray<RegionId>, group: string) {
       yield* checkBootstrapped(parts)
       if (regionIds.length > regionsMax) {
@@ -77,7 +80,9 @@ export const makeScatterRequests = (parts: Parts, scatterer: Scatterer) => {
       )
     ),
 
-    /** For a waiting region, the status of a running operator. */
+    /**
+     * Returns the status of a running operator for a region that waits for a retry, and undefined for any other region.
+     */
     status: (regionId: RegionId): OperatorStatus | undefined => {
       const one = waiting.get(regionId)
       if (one === undefined || cluster.regions.get(regionId) === undefined) return undefined

@@ -15,12 +15,18 @@ import type { Records } from "../records/Records.ts"
 
 const recordKey = "backup-reports"
 const namesMax = 8
-/** Followers on several machines can use one name. */
+/**
+ * The maximum number of reports. It is higher than `namesMax`, because backups on several machines can use the same
+ * archive name.
+ */
 const reportsMax = 64
 /** The saved reports that a new leader loads are at most this old. Must be well below `backupSilentMs`. */
 const saveEveryMs = 10_000
 
-/** A record that cannot be read must not stop the scheduler. Each running writer reports again within seconds. */
+/**
+ * Parses the saved reports, and drops what cannot be parsed. A bad record must not stop the scheduler, and each running
+ * backup reports again within seconds.
+ */
 const parseRecord = (bytes: Uint8Array | undefined): ReadonlyArray<BackupReport> => {
   if (bytes === undefined) return []
   const parsed = Result.getOrUndefined(Result.try((): unknown => JSON.parse(Buffer.from(bytes).toString())))
@@ -31,7 +37,8 @@ export const loadBackupReports = Effect.fnUntraced(function* (records: Records, 
   let reports = parseRecord(yield* records.getRecord(recordKey))
   let savedMs = 0
   const oneAtATime = Semaphore.makeUnsafe(1)
-  // A write must not be interrupted: the state in memory would lag behind the record.
+  // Changes are serialized and uninterruptible, because an interrupted write would leave the state in memory behind the
+  // record.
   const change = <A, E>(effect: Effect.Effect<A, E>) => oneAtATime.withPermit(Effect.uninterruptible(effect))
   const save = Effect.fnUntraced(function* (next: ReadonlyArray<BackupReport>) {
     yield* records.putRecord(recordKey, Buffer.from(JSON.stringify(next)))

@@ -1,11 +1,11 @@
 /**
- * Persists the time of each store's last heartbeat. Without it, a scheduler that restarts more often than `maxStoreDownMs`
- * would never count a store as down, and never replace its replicas. A store's time is written again when it differs from
- * the persisted one by `storePersistIntervalMs`; one batch contains all stores.
+ * Persists the time of each store's last heartbeat. Without these times, a scheduler that restarts more often than
+ * `maxStoreDownMs` would never count a store as down, and never replace its replicas. A store's time is written again
+ * when it differs from the persisted time by `storePersistIntervalMs`. One batch contains all stores.
  *
- * PD persists it too (`last_heartbeat` in the store's record). PD counts a store as down if this time is too old, so after
- * an hour without PD all stores are down until they send a heartbeat. Here the time before the start only decides between
- * `unhealthy` and `down`: see `livenessOf`.
+ * PD persists these times too (`last_heartbeat` in the store's record), and counts a store as down if its time is too
+ * old. After an hour without PD, all stores are therefore down until they send a heartbeat. Here the time before the
+ * start only decides between `unhealthy` and `down`: see `livenessOf`.
  */
 
 import type { StoreId } from "@reefkv/wire"
@@ -20,11 +20,14 @@ import type { Parts } from "./Parts.ts"
 export const heardTickMs = 500
 
 export interface HeardTimes {
-  /** Writes the times that are due, with sync: an older time after a crash would make the store seem silent for longer. */
+  /**
+   * Writes the times that are due. The write is synced, because an outdated time after a crash would make the store
+   * seem to have been silent for longer.
+   */
   readonly save: Effect.Effect<void, SchedulerError>
   /** True if `silentBefore` would count the store as silent if the scheduler restarted now. */
   readonly isLate: (storeId: StoreId) => boolean
-  /** Call it when the store's records are deleted. */
+  /** Forgets the store's persisted time. Call it when the store's records are deleted. */
   readonly forget: (storeId: StoreId) => void
 }
 
@@ -40,7 +43,7 @@ export const silentBefore = (
 ): number =>
   writtenUnixMs === undefined ? 0 : Math.max(0, nowUnixMs - writtenUnixMs - storePersistIntervalMs - heardTickMs)
 
-/** `written` has the persisted times at the start. */
+/** Makes the service. `written` holds the times that were on disk when the scheduler started. */
 export const makeHeardTimes = (
   options: Pick<Parts, "cluster" | "config" | "log" | "nowUnixMs"> & { readonly written: ReadonlyMap<StoreId, number> }
 ): HeardTimes => {
@@ -54,7 +57,7 @@ export const makeHeardTimes = (
         const before = written.get(store.meta.id)
         // Without a heartbeat or a persisted time, the store's silence is counted from now.
         const unixMs = Math.floor(store.heardUnixMs === 0 ? (before ?? nowUnixMs()) : store.heardUnixMs)
-        // Also if the persisted time is in the future: otherwise it would stay until the clock reaches it.
+        // A persisted time in the future is rewritten too. Otherwise it would stay until the clock reaches it.
         const isDue = before === undefined || Math.abs(unixMs - before) >= config().storePersistIntervalMs
         return isDue ? [{ type: "storeHeard", storeId: store.meta.id, unixMs } as const] : []
       })

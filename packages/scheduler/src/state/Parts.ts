@@ -16,14 +16,17 @@ export interface Parts {
   readonly log: CommandLog
   readonly events: SchedulerEventSink
   readonly config: () => SchedulerConfig
-  /** Monotonic. */
+  /** Returns the time on a monotonic clock. */
   readonly nowMs: () => number
   readonly nowUnixMs: () => number
   /** The cluster as it is now. Make a new view after each change. */
   readonly view: () => ClusterView
-  /** To be called after a change of the stores: all balancers run again without their pause. */
+  /** Makes all balancers run again without waiting for their pause. Call it after the stores have changed. */
   readonly wake: () => void
-  /** Runs one change of stores or configuration at a time: a change reads memory before its write, and sets it after. */
+  /**
+   * Serializes changes of stores and of the configuration. Each change reads the state in memory before its write, and
+   * updates that state only after the write.
+   */
   readonly changing: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 

@@ -1,6 +1,6 @@
 /**
- * Persists cluster/Evacuations.ts, so that a restart or a new leader neither ends a hold nor starts it again. Releases up
- * to 0.7 do not read the record.
+ * Persists which stores must not be refilled yet (cluster/Evacuations.ts), so that a restart or a failover neither ends
+ * nor restarts their waiting time. Releases up to 0.7 do not read the record.
  */
 import { Effect, Option, Schema } from "effect"
 import { causes, type Evacuation } from "../cluster/Evacuations.ts"
@@ -8,10 +8,10 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { Parts } from "./Parts.ts"
 
 const recordKey = "cluster/evacuations"
-/** A new occurrence is written at once, and later readings at this interval. */
+/** How often the record is written to save new disk readings. A new evacuation is written at once. */
 const saveEveryMs = 60_000
 
-/** Its times are Unix milliseconds. */
+/** The format of the record. Its times are Unix milliseconds, whereas the times in memory are monotonic. */
 const Saved = Schema.Array(
   Schema.Struct({
     storeId: Schema.Finite,
@@ -49,7 +49,8 @@ export const loadEvacuations = Effect.fnUntraced(function* (
     if (Option.isNone(saved)) {
       yield* Effect.logWarning(`the record ${recordKey} is not readable: emptied stores may be refilled early`)
     } else {
-      // A time in the future means that a clock was set back. It must not prolong the hold.
+      // Treat a time in the future as now. It means that a clock was set back, which must not keep a store empty for
+      // longer.
       evacuations.all = withTimes(saved.value, (unixMs) => nowMs() - Math.max(0, nowUnixMs() - unixMs))
     }
   }
@@ -63,7 +64,7 @@ export const loadEvacuations = Effect.fnUntraced(function* (
       if (!isDue) return Effect.void
       const saved = withTimes(evacuations.all, (ms) => Math.round(nowUnixMs() - (nowMs() - ms)))
       const value = new TextEncoder().encode(JSON.stringify(saved))
-      // Without a sync: a power loss can only shorten a hold.
+      // The write needs no sync: at worst, a store is refilled too early after a power loss.
       return Effect.map(log.write([{ type: "record", key: recordKey, value }], { sync: false }), () => {
         written = next
       })

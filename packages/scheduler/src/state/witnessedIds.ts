@@ -1,10 +1,11 @@
 /**
- * Keeps ids unique if the scheduler's directory is an older copy, whose window of ids was used up long ago. Two peers or regions
- * with one id would break Raft, and the scheduler cannot see from its own data that it is a copy.
+ * Keeps ids unique even if the scheduler's directory was restored from an older copy, whose reserved ids have since
+ * been used. Two peers or regions with the same id would break Raft, and the scheduler cannot see from its own data
+ * that it is a copy.
  *
- * So stores report the highest id that they know, and after a start no id is allocated until each store has reported or counts
- * as disconnected. If an id is beyond the window, new ids begin at the time in milliseconds, as after `takeOver`: a dead store
- * may know still higher ones.
+ * Each store therefore reports the highest id that it knows. After a start, no id is allocated until each store has
+ * reported or counts as disconnected. If a store reports an id that this scheduler has not allocated, new ids begin at
+ * the current Unix time in milliseconds, as after `takeOver`, because a dead store may know even higher ids.
  */
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -20,7 +21,10 @@ export interface WitnessedIds extends IdAllocator {
   onHighestId(storeId: StoreId, highestId: number): Effect.Effect<void, SchedulerError>
 }
 
-/** Call it when the persisted stores are in `cluster`. */
+/**
+ * Wraps the allocator so that it waits for the stores' reports. Call it after the persisted stores have been loaded
+ * into `cluster`.
+ */
 export const witnessedIds = (
   ids: IdAllocator,
   parts: {
