@@ -15,7 +15,7 @@ import { openDirectory } from "./storeDirectory.ts"
 import { dataRole, filePath } from "./storeFile.ts"
 import { writerStatements } from "./writerStatements.ts"
 
-/** The page cache has this share of a store's caches. */
+/** The fraction of the store's cache budget that the load uses for SQLite's page cache. */
 const cacheShare = 1 / 6
 const firstKey = Buffer.alloc(0)
 const noLimit = -1
@@ -45,7 +45,10 @@ const openFamily = (db: Database, written: DigestedRows, cf: ColumnFamily) => {
     beginRun: (): void => {
       run = undefined
     },
-    /** Reads the rows that this transaction has put. Their keys must be ascending, without other rows between them. */
+    /**
+     * Reads back the rows that this transaction has put, and compares their number and checksum with what was written.
+     * The keys must have been put in ascending order, with no other rows between them.
+     */
     isAsWritten: (): boolean => {
       if (run === undefined) return true
       let [rows, sum] = [0, 0]
@@ -88,7 +91,10 @@ export class BulkLoad {
     this.families = perFamily((cf) => openFamily(this.file.db, rows, cf))
   }
 
-  /** `change` must `flush` before it reads or deletes a key that it has put. If this throws, the caller must close the load. */
+  /**
+   * Runs `change` in the current transaction, and begins a transaction if none is open. `change` must call `flush`
+   * before it reads or deletes a key that it has put. If `write` throws, the caller must close the load.
+   */
   write<A>(change: (families: LoadedFamilies) => A): A {
     const { db, wal } = this.file
     wal.open()
@@ -118,7 +124,10 @@ export class BulkLoad {
     this.digest.rollback()
   }
 
-  /** Discards the writes since the last commit. After a failure no checkpoint may run: see `OpenFile.close`. */
+  /**
+   * Closes the file and discards the writes since the last commit. After a failure, pass `checkpoint: false`: see
+   * `OpenFile.close`.
+   */
   close(options: { readonly checkpoint: boolean }): void {
     let checkpoint = false
     try {

@@ -16,7 +16,7 @@ import type { SqliteMemTables } from "./table/SqliteMemTables.ts"
 
 export interface DataFileOwner {
   readonly memtables: () => Pick<SqliteMemTables, "states" | "snapshot">
-  /** The error for reads, or undefined. */
+  /** Returns the error with which reads must fail, or undefined if reads are allowed. */
   readonly refusal: () => EngineError | undefined
   readonly onBadPage?: OnBadPage
 }
@@ -27,14 +27,17 @@ export class DataFile {
   readonly readers: ReaderPool
   readonly counter: RowCounter
   worker: FileWorker
-  /** Has a thread of its own, because a copy or a check of pages takes long, and SQLite does not copy inside a transaction. */
+  /**
+   * A second worker, which copies the file and checks its pages. It has its own thread because this work takes long,
+   * and because SQLite cannot make a copy inside a transaction.
+   */
   copier: FileWorker
   private readonly owner: DataFileOwner
   private readonly path: string
   private readonly identity: ReturnType<typeof fileIdentity>
   private readonly makeWorker: () => FileWorker
   private readonly begin: Statement<[]>
-  /** A commit would throw after a read that has hit a corrupt page. */
+  /** Ends the read transaction. COMMIT is not used, because it throws after a read has hit a corrupt page. */
   private readonly rollback: Statement<[]>
   /** True while the connection has an open read transaction. */
   private isReading = false
@@ -60,7 +63,7 @@ export class DataFile {
       this.copier = this.makeWorker()
       this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
     } catch (cause) {
-      // Threads and snapshots open their connections at their first use, so this is the only one.
+      // // Worker threads and snapshots open their connections at first use, so no other connection needs closing.
       this.opened.close({ checkpoint: false })
       throw cause
     }

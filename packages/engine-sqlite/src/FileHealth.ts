@@ -1,4 +1,4 @@
-/** What is known to be wrong with `data.db`: its damage, the failures of work on it, and the check of its pages. */
+/** Tracks the health of `data.db`: known corruption, failures of background work, and the results of page checks. */
 import { EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
 import { closedError, isShortage } from "@reefkv/engine/internal"
 import { Effect } from "effect"
@@ -9,7 +9,7 @@ import { toEngineError } from "./sqliteError.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 import { failureOf } from "./workerProtocol.ts"
 
-/** After this many failures on an unreadable page without a success between them, background work reports damage. */
+/** Background work reports corruption after it has failed on an unreadable page this many times in a row. */
 const unreadableStepsMax = 3
 
 export interface FileHealthParts {
@@ -22,21 +22,30 @@ export interface FileHealthParts {
 export class FileHealth {
   /** Why the file cannot be written any more. */
   failure: EngineError | undefined
-  /** Why the file could not be opened again after its replacement. Reads fail with it too. */
+  /**
+   * The error from reopening the file after it was replaced, if that failed. Both reads and writes then fail with this
+   * error.
+   */
   reopenFailure: EngineError | undefined
-  /** No space is reclaimed in a damaged file: that would overwrite rows which a salvage can save. */
+  /**
+   * True once corruption has been found. Space is then no longer reclaimed, because that would overwrite rows which a
+   * salvage could still recover.
+   */
   isDamaged = false
   /** The number of running checks of pages. */
   pageChecks = 0
   survivesDamage: Parameters<NonNullable<EngineService["onDamage"]>>[0] = () => false
   private readonly parts: FileHealthParts
   private unreadableSteps = 0
-  /** What a completed check of pages has found. It stays until the file is rebuilt, because later writes can make a page look intact. */
+  /**
+   * The corruption that a completed page check has found. The error is kept until the file is rebuilt, because later
+   * writes can make a corrupt page look intact.
+   */
   private pageDamage: EngineError | undefined
-  /** True from a check of pages that could not read or parse a page, until a check passes or the file is rebuilt. */
+  /** Set when a page check cannot read or parse a page. Cleared when a check passes or the file is rebuilt. */
   private hasUnreadablePage = false
   private hasFailedRebuild = false
-  /** The failed checks of pages in background work since a check has passed. */
+  /** The number of page checks that have failed in background work since the last successful check. */
   private failedBackgroundChecks = 0
   private onFailedPageCheck: (() => void) | undefined
 
@@ -44,7 +53,10 @@ export class FileHealth {
     this.parts = parts
   }
 
-  /** A page that stays unreadable stops the reclaiming of space only until a check passes. */
+  /**
+   * True if disk space may be reclaimed. A page that is repeatedly unreadable suspends reclaiming until a page check
+   * passes.
+   */
   get allowsReclaim(): boolean {
     return !this.isDamaged && !(this.hasUnreadablePage && this.failedBackgroundChecks >= unreadableStepsMax)
   }
@@ -71,7 +83,10 @@ export class FileHealth {
     this.onDamage(damage, { canFlush: true })
   }
 
-  /** True if these operations may remove a replica because of an unreadable page. Only a new file repairs that page. */
+  /**
+   * True if the file has an unreadable page and `ops` contain a range deletion, which may be the removal of the
+   * affected replica. The file must then be rebuilt, because deleting rows does not repair the page.
+   */
   needsRebuild(ops: ReadonlyArray<WriteOp>): boolean {
     if (!this.hasUnreadablePage || this.hasFailedRebuild) return false
     return ops.some(({ cf, type }) => cf !== "raft" && (type === "deleteRange" || type === "deleteFrom"))
@@ -88,7 +103,11 @@ export class FileHealth {
     return error
   }
 
-  /** Counts the failure. A failed step of background work has changed nothing, and is repeated later. */
+  /**
+   * Returns true if the error should be treated as permanent corruption. An unreadable page is counted, and is
+   * permanent only after `unreadableStepsMax` failures. Waiting is safe: the failed background step has changed
+   * nothing, and is retried later.
+   */
   private isLasting({ isUnreadable }: EngineError): boolean {
     return isUnreadable !== true || ++this.unreadableSteps >= unreadableStepsMax
   }
@@ -106,7 +125,10 @@ export class FileHealth {
     })
   }
 
-  /** No caller waits for this check, so the listener gets its failure. */
+  /**
+   * Checks the pages before a background copy. No caller waits for the result, so a failure is reported to the listener
+   * of `watchPageChecks`.
+   */
   checkPagesBeforeCopy(): Effect.Effect<void, EngineError> {
     return Effect.mapError(this.checkPages(), (error) => {
       if (error.reason === "corrupt" || (error.reason === "io" && !isShortage(error))) this.onBackgroundCheckFailed()

@@ -1,7 +1,7 @@
 /**
- * A worker thread for one file, started at the first request, and its unanswered requests. If the thread cannot start or
- * exits, these requests and all later ones run on the calling thread. A shortage of file descriptors only postpones the
- * start.
+ * Manages the worker thread for one file, and tracks its pending requests. The thread starts at the first request. If
+ * the thread cannot start or exits, the pending requests and all later requests run on the calling thread. A shortage
+ * of file descriptors only postpones the start.
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
@@ -25,8 +25,9 @@ const findProgram = (): URL | undefined =>
   programs.map((name) => new URL(name, import.meta.url)).find((url) => existsSync(url))
 
 /**
- * The thread keeps nothing of a request, so a small young generation is enough. V8 would let it grow as large as that of
- * the main thread. The limit applies to this thread alone, and reaching it only starts a collection.
+ * Limits the young generation of the worker's heap, which V8 would otherwise let grow as large as the main thread's. A
+ * small size is enough, because the worker retains no objects between requests. The limit applies to this thread alone,
+ * and reaching it only triggers a garbage collection.
  */
 const resourceLimitsOf = ({ cacheBytes }: Pick<WorkerFile, "cacheBytes">) => ({
   maxYoungGenerationSizeMb: cacheBytes < defaults.workerCacheBytes / 2 ? 3 : 6
@@ -41,15 +42,21 @@ export class FileWorker {
   private worker: Worker | undefined
   private enabled: boolean
   private nextId = 1
-  /** `nextId` when a shortage last postponed the start, or else 0. Each request allows one more attempt. */
+  /**
+   * The value of `nextId` when a shortage of file descriptors last postponed the thread's start, or 0. The start is
+   * retried at most once per request.
+   */
   private triedAt = 0
-  /** `here.isPinned` after its last answer. At other times, an open transaction can be that of a reader. */
+  /**
+   * The value of `here.isPinned` right after the last request that ran on the calling thread. It is cached because at
+   * other times an open transaction on the shared connection may belong to a reader.
+   */
   private isPinned = false
   private readonly underWay = new Map<number, { readonly request: WorkerRequest; readonly done: Done }>()
 
   /**
-   * `db` is the caller's connection, for requests that run on the calling thread. `beforeHere` is called before each of
-   * them, and ends an open read transaction of this connection.
+   * `db` is the caller's connection, which serves the requests that run on the calling thread. `beforeHere` is called
+   * before each such request, and must end any open read transaction on `db`.
    */
   constructor(
     path: string,
@@ -89,7 +96,7 @@ export class FileWorker {
     worker.postMessage(request)
   }
 
-  /** Like `request`, for short work that is not worth starting a thread. */
+  /** Like `request`, but runs the work on the calling thread if no worker thread exists yet. Use it for short work. */
   requestWithoutStart(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
     if (this.hasThread) this.request(work, done)
     else done(this.answerHere({ ...work, id: this.nextId++ }))
@@ -101,8 +108,8 @@ export class FileWorker {
   }
 
   /**
-   * From now on requests run on the calling thread if no thread was started: starting one takes longer than writing a
-   * small memtable.
+   * Prevents the thread from being started, if it is not running yet. Later requests then run on the calling thread.
+   * Starting a thread takes longer than writing a small memtable.
    */
   startNoThread(): void {
     if (this.worker === undefined) this.enabled = false
@@ -134,7 +141,8 @@ export class FileWorker {
       return undefined
     }
     try {
-      // The thread opens the draft of a shrink itself, and may delete it.
+      // // Close what the calling thread has open: the worker opens the draft file of a shrink itself, and may delete
+      // it.
       if (this.triedAt > 0) this.here.close()
       this.triedAt = 0
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }

@@ -1,20 +1,25 @@
 /**
- * Ranges in which the file has no row of the write family. Each insert first looks for its keys. Ascending keys, such
- * as serial numbers and times, all fall between the same two rows of the file, and need no seek once that is known.
+ * Caches key ranges (gaps) in which the file has no row of the write family, so that lookups there need no seek. Each
+ * insert first looks up its keys, and ascending keys, such as serial numbers and timestamps, all fall into the same
+ * gap.
  *
- * Invariant: a gap lies between two adjacent rows of the current read transaction, whose keys have passed their checks.
- * Learning a gap costs two seeks. Random keys seldom fall into the same gap, so their only cost is counting the misses.
+ * Invariant: a gap lies between two adjacent rows of the current read transaction, and the checksums of both keys have
+ * been verified. Recording a gap costs two seeks. Random keys seldom fall into the same gap, so for them the only cost
+ * is counting the misses.
  */
 import { areVersionsBelow } from "@reefkv/engine/internal"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 
 /** A gap is learned after this many seeks have ended in it. */
 export const missesPerGap = 8
-/** At these bounds, all gaps or all counts are forgotten. */
+/** The maximum numbers of cached gaps and of miss counters. When either collection is full, it is cleared. */
 export const gapsMax = 128
 const countsMax = 1_024
 
-/** The checked keys of the last row below a key, and of the first one at or after it. Throws EngineError. */
+/**
+ * Returns the keys of the last row below `key` and of the first row at or after `key`, with their checksums verified.
+ * Throws EngineError.
+ */
 export type ReadNeighbours = (
   key: Uint8Array
 ) => readonly [below: Uint8Array | undefined, above: Uint8Array | undefined]
@@ -29,7 +34,10 @@ export class KeyGaps {
   private readonly readNeighbours: ReadNeighbours
   /** Sorted by their starts. */
   private gaps: Array<Gap> = []
-  /** Seeks that have found no version, by the checksum of the row at which they ended. */
+  /**
+   * Counts the seeks that found no version of their key. The map's key is the checksum of the row at which the seek
+   * ended.
+   */
   private readonly misses = new Map<number, number>()
 
   constructor(readNeighbours: ReadNeighbours) {
@@ -52,7 +60,10 @@ export class KeyGaps {
     return gap.end === undefined || (end.length > 0 && compareBytes(end, gap.end) <= 0)
   }
 
-  /** A seek of `key` has ended at the row with the key `above` and this checksum, or at the end of the family. */
+  /**
+   * Records the result of a seek of `key`. `above` and `sum` are the key and the checksum of the row at which the seek
+   * ended. `above` is undefined if the seek reached the end of the family.
+   */
   onSeek(key: Uint8Array, above: Uint8Array | undefined, sum = 0): void {
     if (above !== undefined && !areVersionsBelow(key, above)) return
     const { misses } = this
@@ -69,8 +80,9 @@ export class KeyGaps {
   }
 
   /**
-   * A page at a wrong place makes distant rows look adjacent, and such a gap would hide the intact pages between them.
-   * So a seek from each of the two rows must lead to the other.
+   * Caches the gap below `above`, if a seek from each of its two bounding rows finds the other row. Both directions are
+   * checked because a misplaced page makes distant rows look adjacent, and such a gap would hide the intact pages
+   * between them.
    */
   private learn(key: Uint8Array, above: Uint8Array | undefined): void {
     const [below] = this.readNeighbours(above ?? key)

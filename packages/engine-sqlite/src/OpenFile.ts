@@ -34,7 +34,7 @@ export class OpenFile {
       if (hasOldLog) this.rewriteOldLog()
       migrate(this.db, schema, countCommit)
       this.keepLock(path, sharedBytes)
-      // On macOS the lock would cover the whole file, in which SQLite needs exclusive ones.
+      // // Linux only: on macOS this lock would cover the whole `-shm` file, and block SQLite's own exclusive locks.
       if (process.platform === "linux") this.keepLock(`${path}-shm`, inUseByte)
     } catch (cause) {
       this.close({ checkpoint: false })
@@ -43,9 +43,9 @@ export class OpenFile {
   }
 
   /**
-   * The previous process may have ended between a commit and its sync, or because that sync failed. In the second case
-   * the pages are only in the system's memory, and no sync writes them again. A checkpoint does write them again, into
-   * the database file.
+   * Makes the write-ahead log of the previous process durable. That process may have ended between a commit and its
+   * sync, or because the sync failed. After a failed sync the pages exist only in the OS page cache, and another sync
+   * would not write them. A checkpoint does write them again, into the database file.
    */
   private rewriteOldLog(): void {
     this.db.pragma("wal_checkpoint(TRUNCATE)")
@@ -53,8 +53,9 @@ export class OpenFile {
   }
 
   /**
-   * Duplicates one of SQLite's POSIX locks, because copying the directory releases those. Without them, a SQLite tool
-   * assumes that it is the only user: it resets the `-shm` file, and deletes the write-ahead log when it exits.
+   * Duplicates one of SQLite's POSIX locks with a descriptor lock, because a process loses its POSIX locks when it
+   * copies the directory. Without the locks, an external SQLite tool assumes that it is the only user: it resets the
+   * `-shm` file, and deletes the write-ahead log when it exits.
    */
   private keepLock(path: string, range: ByteRange): void {
     const lock = lockDescriptor(path, "shared", range)
@@ -62,15 +63,18 @@ export class OpenFile {
   }
 
   /**
-   * All other connections must be closed. A checkpoint copies the write-ahead log into the file and deletes it. After a
-   * failed sync a checkpoint is unsafe: it would trust the next sync, and does not check the pages that it reads. If a
-   * sync of the checkpoint fails, the file is closed with its log, and that failure is thrown.
+   * Closes the file. All other connections must already be closed. With `checkpoint`, the write-ahead log is copied
+   * into the file and deleted.
+   *
+   * Do not request a checkpoint after a failed sync: it would trust the next sync, and does not verify the pages that
+   * it reads. If a sync fails during the checkpoint, the log is kept, the file is closed, and the error is thrown.
    */
   close({ checkpoint }: { readonly checkpoint: boolean }): void {
     const failure = checkpoint ? this.tryCheckpoint() : undefined
     this.wal.close()
     for (const release of this.releases.splice(0)) release()
-    // SQLite runs the checkpoint when its last connection closes, unless that one is read-only.
+    // // SQLite runs a checkpoint when the last connection closes, unless that connection is read-only. To skip the
+    // checkpoint, open a read-only connection and close it last.
     const last = checkpoint && failure === undefined ? undefined : this.openReader()
     // This also ends an open read transaction. A commit would do so too, but it throws if the file is corrupt.
     this.db.close()
@@ -78,7 +82,10 @@ export class OpenFile {
     if (failure !== undefined) throw failure
   }
 
-  /** Returns a failed sync, which SQLite's own checkpoint at the close would hide. After any other failure SQLite keeps the log. */
+  /**
+   * Runs a checkpoint, and returns the error if a sync fails. SQLite's automatic checkpoint on close would hide that
+   * error. Other errors are ignored, because SQLite then keeps the log.
+   */
   private tryCheckpoint(): unknown {
     try {
       if (this.db.inTransaction) this.db.exec("ROLLBACK")

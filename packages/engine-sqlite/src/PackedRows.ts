@@ -1,24 +1,29 @@
 /**
- * Rows that a statement has packed into one blob, because the binding takes longer to make an array of bytes than SQLite takes to find
- * a row. A row is its checksum, the length and the type of its key, the length and the type of its value, and then both:
+ * Parses rows that a SQL statement has packed into one blob. Rows are packed because the binding takes longer to
+ * allocate a byte array than SQLite takes to find a row. A packed row consists of the checksum, the key's length and
+ * type, the value's length and type, the key, and the value:
  *
  *     171798691843,3blob5blobkeyvalue
  *
- * A column that was not asked for has no length and the type "null". A long value has a length, but no bytes. A dot stands for no row.
+ * A column that was not requested has no length and the type "null". A long value has a length, but no bytes. A dot
+ * stands for an absent row.
  *
- * A scan packs a row of two blobs in a short form, unless the value is long. Both forms of a row read the same. The short
- * one has a single negative number for the lengths, `~(keyLength * lengthFactor + valueLength)`:
+ * Scans use a short form if key and value are both blobs and the value is not long. Both forms parse to the same row.
+ * The short form encodes both lengths in one negative number, `~(keyLength * lengthFactor + valueLength)`:
  *
  *     171798691843-24582,keyvalue
  */
 
 /**
- * The value is undefined if it was not requested, if it is long, or if it is corrupt and not a blob. A key that is not
- * a blob is undefined too.
+ * A row whose checksum has not been verified. The value is undefined if it was not requested, if it is long, or if
+ * corruption has changed its type from blob. The key is undefined if it is not a blob.
  */
 export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
 
-/** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
+/**
+ * The length of the longest value that is packed with its row. Longer values are read one by one on demand, which
+ * bounds the memory that one call of a scan needs.
+ */
 export const packedValueBytesMax = 4096
 export const lengthFactor = 8192
 
@@ -31,13 +36,13 @@ const [blobInitial, integerInitial] = [0x62, 0x69]
 export class PackedRows {
   readonly bytes: Uint8Array
   /**
-   * The row that `advance` read last. Its value begins at `keyEnd`. The sum is -1 if it is negative, which only a
-   * corrupt sum can be.
+   * This field and the next four describe the row that `advance` read last. The row's value begins at `keyEnd`. A
+   * negative checksum, which must be corrupt, is reported as -1.
    */
   sum = 0
   keyStart = 0
   keyEnd = 0
-  /** -1 where `UncheckedRow` has no value. */
+  /** The offset at which the value ends, or -1 if the value is not available (see `UncheckedRow`). */
   valueEnd = 0
   hasKey = false
   private readonly buffer: ArrayBufferLike
@@ -47,7 +52,8 @@ export class PackedRows {
   constructor(blob: Uint8Array) {
     this.buffer = blob.buffer
     this.offset = blob.byteOffset
-    // Loops that read both Buffers and plain arrays are slower than those that read one kind.
+    // // Convert the Buffer to a plain Uint8Array, because loops that see both types are slower than loops that see
+    // one.
     this.bytes = new Uint8Array(this.buffer, this.offset, blob.length)
   }
 
@@ -58,7 +64,7 @@ export class PackedRows {
     return true
   }
 
-  /** Its key and value are views of the blob. */
+  /** Returns the next row, or undefined if it is absent. The row's key and value share memory with the blob. */
   next(): UncheckedRow | undefined {
     if (!this.advance()) return undefined
     const { hasKey, keyEnd, keyStart, sum, valueEnd } = this
@@ -112,8 +118,9 @@ export class PackedRows {
   }
 
   /**
-   * 0 if there are no digits. It shares no code with `wideNumber`, whose 48 bits would make the runtime treat all offsets as
-   * floating-point numbers. Bun does not inline a DataView's methods for those. SQLite's lengths have at most 31 bits.
+   * Parses a decimal length, and returns 0 if there are no digits. SQLite's lengths have at most 31 bits. This method
+   * shares no code with `wideNumber`, whose 48-bit results would make the runtime treat all offsets as floating-point
+   * numbers. Bun does not inline a DataView's methods for floating-point offsets.
    */
   private length(): number {
     const { bytes } = this
@@ -132,7 +139,7 @@ export class PackedRows {
     return initial === blobInitial
   }
 
-  /** `subarray` takes twice as long. */
+  /** Returns a view of part of the blob. `subarray` would take twice as long. */
   private part(start: number, end: number): Uint8Array {
     return new Uint8Array(this.buffer, this.offset + start, end - start)
   }

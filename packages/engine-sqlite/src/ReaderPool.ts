@@ -1,8 +1,9 @@
 /**
- * Snapshots: read-only connections, each with an open read transaction, which keeps the state that it reads.
+ * A pool of read-only connections that serve snapshots. Each connection in use holds a read transaction, which pins one
+ * state of the file.
  *
- * Snapshots share one connection until a memtable was written to the file. At most `max` connections are open. If all
- * are in use, a snapshot of a new state of the file waits until one is released.
+ * New snapshots share one connection until the next memtable is flushed to the file. At most `max` connections are
+ * open. If all are in use, a snapshot that needs a newer state of the file waits until a connection is released.
  */
 
 import { EngineError, type ReadView } from "@reefkv/engine"
@@ -19,7 +20,7 @@ export interface ReaderPoolOptions {
   readonly path: string
   readonly cacheBytes: number
   readonly max: number
-  /** The error for new snapshots and for reads, or undefined. */
+  /** Returns the error with which new snapshots and reads must fail, or undefined if they are allowed. */
   readonly refusal: () => EngineError | undefined
   readonly onBadPage?: OnBadPage | undefined
   /** Takes a snapshot of the memtables. */
@@ -33,7 +34,7 @@ interface Reader {
   readonly begin: Statement<[]>
   /** Reads one row, because SQLite fixes the state of a transaction at its first read. */
   readonly touch: Statement<[]>
-  /** A commit would throw after a read that has hit a corrupt page. */
+  /** Ends the read transaction. COMMIT is not used, because it throws after a read has hit a corrupt page. */
   readonly rollback: Statement<[]>
   users: number
 }
@@ -60,7 +61,10 @@ export class ReaderPool {
     return this.snapshots
   }
 
-  /** Called before a memtable is dropped: the next snapshot needs a transaction that sees it in the file. */
+  /**
+   * Called before a flushed memtable is dropped from memory. The next snapshot must begin a new transaction, which sees
+   * the flushed rows in the file.
+   */
   onNewState(): void {
     this.current = undefined
   }
@@ -86,7 +90,7 @@ export class ReaderPool {
     )
   }
 
-  /** Waits for a release. A snapshot that has waited before is first in the queue. */
+  /** Waits until a connection is released. A snapshot that has already waited once goes to the front of the queue. */
   private released(waited: boolean): Effect.Effect<void> {
     return Effect.callback<void>((resume) => {
       const wake = () => resume(Effect.void)
@@ -95,13 +99,16 @@ export class ReaderPool {
       return Effect.sync(() => {
         const at = this.waiting.indexOf(wake)
         if (at >= 0) this.waiting.splice(at, 1)
-        // Woken and interrupted at the same time: wake the next one instead.
+        // // This waiter was woken and interrupted at the same time, so pass the wake-up to the next waiter.
         else this.waiting.shift()?.()
       })
     })
   }
 
-  /** Undefined if all connections are in use, or if others wait already. */
+  /**
+   * Opens a snapshot. Returns undefined if the caller must wait, because all connections are in use or other callers
+   * are already queued.
+   */
   private acquire(waited: boolean): Effect.Effect<Snapshot | undefined, EngineError> {
     const refusal = this.options.refusal()
     if (refusal !== undefined) return Effect.fail(refusal)

@@ -14,7 +14,7 @@ import { scanInPieces } from "./RowScans.ts"
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
 type SizeRow = readonly [key: Uint8Array, bytes: number]
 
-/** `skip` skips at most this many keys of a memtable for each row of the file. */
+/** `skip` gives up if a memtable has more than this many keys for each skipped row of the file. */
 const writtenPerRowMax = 2
 
 export class RowCounter implements SizeSource {
@@ -23,7 +23,7 @@ export class RowCounter implements SizeSource {
   private readonly statements = new Map<string, RowStatement<unknown>>()
   private readonly memtables: () => ReadonlyArray<TableState>
 
-  /** `memtables` from the newest to the oldest. */
+  /** `memtables` returns the memtables from newest to oldest. */
   constructor(db: Database, memtables: () => ReadonlyArray<TableState>) {
     this.db = db
     this.memtables = memtables
@@ -34,8 +34,8 @@ export class RowCounter implements SizeSource {
   }
 
   /**
-   * See `Skip`. The first key that a memtable has among the skipped rows serves as a sample: if that key is new,
-   * replaced or deleted, all its keys there count as such.
+   * Implements `Skip`. The effect of each memtable on the count is estimated from its first key in the skipped range:
+   * if that key is an insert, an update or a deletion, all its keys in the range are assumed to be of the same kind.
    */
   skip(cf: ColumnFamily, { end, start }: KeyRange, count: number): Skipped | undefined {
     const last = this.keyAfter(cf, start, count - 1)
@@ -54,7 +54,10 @@ export class RowCounter implements SizeSource {
     return { last, keys: Math.max(0, keys) }
   }
 
-  /** Undefined also for a key that is corrupt, as far as its type and its order show that. */
+  /**
+   * Returns the key that lies `rows` rows after `start`. Returns undefined if there is no such key, or if its type or
+   * order shows that it is corrupt.
+   */
   private keyAfter(cf: ColumnFamily, start: Uint8Array, rows: number): Uint8Array | undefined {
     const key = this.prepared<readonly [key: unknown]>(keyAfter(cf)).get(start, rows)?.[0]
     return isBytes(key) && compareBytes(key, start) >= 0 ? key : undefined

@@ -1,4 +1,7 @@
-/** Seeks one key or many with one statement, which also reads the neighbours that a result depends on. The rows are not checked here. */
+/**
+ * Seeks one or more keys with a single statement. The statement also reads the neighbouring rows that are needed to
+ * verify each result. Checksums are not verified here.
+ */
 
 import { type ColumnFamily, perFamily } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
@@ -7,7 +10,9 @@ import { PackedRows } from "./PackedRows.ts"
 
 /** The maximum number of keys per statement. It bounds the memory of the result. */
 export const seeksMax = 128
-/** Locates a key among the joined keys as `position * positionFactor + length`. Positions start at 1. */
+/**
+ * The place of a key in the concatenated keys is encoded as `position * positionFactor + length`. Positions start at 1.
+ */
 const positionFactor = 2 ** 24
 
 type Seek = Statement<Array<Uint8Array | string>, Uint8Array>
@@ -15,7 +20,10 @@ type Seek = Statement<Array<Uint8Array | string>, Uint8Array>
 export class RowSeeks {
   private readonly db: Database
   private readonly kind: "exact" | "from"
-  /** Each is prepared at its first use: most connections need few of them. */
+  /**
+   * The statements for one key and for many keys. Each statement is prepared at first use, because most connections
+   * need only a few.
+   */
   private readonly ofOne = perFamily<Seek | undefined>(() => undefined)
   private readonly ofMany = perFamily<Seek | undefined>(() => undefined)
 
@@ -28,16 +36,17 @@ export class RowSeeks {
   /** Throws the binding's errors. */
   one(cf: ColumnFamily, key: Uint8Array): PackedRows {
     this.ofOne[cf] ??= this.prepare(cf, false)
-    // The binding would move a small array out of V8's heap, which takes longer than this copy.
+    // // Copy the key into a pooled Buffer. The binding would otherwise move a small array out of V8's heap, which is
+    // slower.
     const bound = Buffer.allocUnsafe(key.length)
     bound.set(key)
     return new PackedRows(this.ofOne[cf].get(bound)!)
   }
 
-  /** From one to `seeksMax` keys. The results are in the order of the keys. */
+  /** Seeks between 1 and `seeksMax` keys. The results are in the order of the keys. */
   many(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): PackedRows {
     if (keys.length === 1) return this.one(cf, keys[0]!)
-    // One byte more, because `substr` of an empty blob is NULL.
+    // // Allocate one extra byte, because `substr` of an empty blob is NULL.
     let length = 1
     for (const key of keys) length += key.length
     const joined = Buffer.allocUnsafe(length)

@@ -1,12 +1,12 @@
 /**
- * The Engine on one SQLite file, `data.db`: a table per column family, and in front of them memtables, which receive
- * all writes (table/SqliteMemTables.ts). A worker thread writes a full memtable to the file in key order. A page
- * of the file is then written once for the keys of many batches, and not once for each scattered key.
+ * Implements the Engine on one SQLite file, `data.db`, with a table per column family. All writes first go to memtables
+ * (table/SqliteMemTables.ts). A worker thread flushes a full memtable to the file in key order. A page of the file is
+ * therefore written once for the keys of many batches, instead of once for each scattered key.
  *
- * A write returns when it is in a journal (table/Journal.ts) and in memory. It is durable after a `sync` of the journal, or
- * when its memtable is in the file. Batches are numbered, and the file has the number of its last one. So after a crash the first
- * batches are there, each as a whole, and only the last ones may be missing. After a failed sync the disk may have lost
- * acknowledged data, so the engine refuses further writes with reason "io".
+ * A write returns when it is in the journal (table/Journal.ts) and in memory. It is durable after a `sync` of the
+ * journal, or once its memtable has been flushed. Batches are numbered, and the file records the number of the last
+ * batch that it contains. A crash therefore preserves a prefix of the batches, each of them complete. After a failed
+ * sync the disk may have lost acknowledged data, so the engine refuses further writes with reason "io".
  */
 
 import { statfsSync } from "node:fs"
@@ -48,17 +48,23 @@ import { SqliteMemTables } from "./table/SqliteMemTables.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 
 export interface SqliteEngineHandle extends EngineService, Syncing {
-  /** Writes everything that was written until now to the file, where other programs can read it. */
+  /** Flushes all memtables to the file, where other programs can read the data. */
   readonly flush: Effect.Effect<void, EngineError>
   /** One step of reclaiming disk space. */
   readonly reclaim: Reclaim
-  /** True if the next step of `reclaim` continues the read-back of a copy, or uses its result. It needs no pause. */
+  /**
+   * True if the next step of `reclaim` continues to verify a copy of the file, or uses the result of that verification.
+   * The caller need not pause before such a step.
+   */
   readonly isCheckingCopy?: () => boolean
   /** Writes everything to the file and closes it. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
 
-/** Opens `data.db` in a directory whose lock the caller holds. `memtables` are those of its journal. Throws EngineError. */
+/**
+ * Opens `data.db` in a directory whose lock the caller holds. `memtables` are the memtables recovered from the journal.
+ * Throws EngineError.
+ */
 export const openSqliteEngine = (
   options: SqliteOptions,
   memtables: ReadonlyArray<JournalMemTable>
@@ -71,13 +77,16 @@ export const openSqliteEngine = (
   }
 }
 
-/** Opens the journal. After a crash it has memtables that are not in the file. */
+/** Opens the journal. After a crash, the journal may contain memtables that were not flushed to the file. */
 const recover = (db: Database, path: string, memtables: ReadonlyArray<JournalMemTable>) => {
   const { pairId = "", progress } = readInfo(db)
   return { lastBatch: progress.lastBatch, pairId, journal: new Journal(path, pairId, memtables) }
 }
 
-/** The share of the version cache's memory for the filter of absent keys. The default serves three million keys. */
+/**
+ * The fraction of the version cache's memory that is used for the filter of absent keys. With the default cache size,
+ * the filter is large enough for three million keys.
+ */
 const filterShare = 1 / 12
 
 class SqliteEngineState {
@@ -99,10 +108,14 @@ class SqliteEngineState {
   private readonly rebuild: Rebuild
   /** Held by a step of the reclaimer, and by the close. */
   private readonly stepMutex = Semaphore.makeUnsafe(1)
-  /** Held with `stepMutex` except while a draft is read back, and by a step of a check of digests. */
+  /**
+   * Prevents the file from being replaced or closed. The holder of `stepMutex` also holds this mutex, but releases it
+   * while a draft file is being verified. Each step of a digest check takes this mutex too.
+   */
   private readonly mutex = Semaphore.makeUnsafe(1)
   /**
-   * The number of requested copies. A copy gets no journal, so the file must contain only whole memtables meanwhile.
+   * The number of copies of the file that are pending or running. A copy does not include the journal, so no memtable
+   * may be partially committed to the file while this number is above 0.
    */
   private copies = 0
   private closed = false
@@ -218,7 +231,7 @@ class SqliteEngineState {
       mayRetry: () => this.digests.mismatches.length === 0 && this.writeRefusal() === undefined,
       onRebuilt: () => this.health.onRebuilt(),
       onFailed: (damage) => {
-        // Mismatches that the copy has found lead to further deletions, and then to another attempt.
+        // // If the copy has found digest mismatches, more ranges will be deleted and the rebuild will be retried.
         if (this.digests.mismatches.length === 0) this.health.onRebuildFailed(damage)
       }
     })
@@ -258,7 +271,10 @@ class SqliteEngineState {
     return this.health.allowsReclaim && (this.journal.failed ?? this.health.failure) === undefined
   }
 
-  /** One step, if the engine can write. */
+  /**
+   * Runs one step of background work: a rebuild, reclaiming space, or building digests. The last two are skipped if the
+   * engine cannot write.
+   */
   private reclaim(): Reclaim {
     if (this.rebuild.isDue) return this.rebuild.step
     if (!this.mayReclaim()) return Effect.succeed("idle")
@@ -489,5 +505,8 @@ class SqliteEngineState {
   }
 }
 
-/** A number between 0 and 1, derived from the store's random id. */
+/**
+ * Returns a number between 0 and 1, derived from the store's random id. It staggers the first flushes of different
+ * stores.
+ */
 const shareOf = (pairId: string): number => ((Number.parseInt(pairId.slice(0, 2), 16) || 0) + 32) / (255 + 32)

@@ -1,10 +1,10 @@
 /**
- * Reads of the file by one connection, with prepared statements. `latest` and the snapshots have connections of their own.
- * `LayeredView` adds what is not in the file yet.
+ * Reads the file through one connection, with prepared statements. `latest` and the snapshots use separate connections.
+ * `LayeredView` adds the writes that are still in memtables.
  *
- * Every result is checked. A row has its own checksum. For the result "no row", and for the ends of a scan, the keys of the
- * two neighbouring rows are checked: a corrupt key stays at its old position in the tree, and can only hide keys next to
- * it. The proof is in docs/decisions/0008.
+ * Every result is verified. Each row has its own checksum. To verify that a row is absent, or that a scan is complete
+ * at its ends, the keys of the two neighbouring rows are verified. This suffices because a corrupt key stays at its old
+ * position in the tree, and can only hide keys next to it. The proof is in docs/decisions/0008.
  */
 
 import {
@@ -44,10 +44,13 @@ type ValueRow = readonly [value: Uint8Array, sum: number]
 const noValue = new Uint8Array(0)
 const usualRowBytesMin = 64
 
-/** If the header of a row is corrupt, a column can have any type. */
+/** True if the row's key is a blob. If the header of a row is corrupt, a column can have any type. */
 const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
 
-/** The rows of a piece, with four numbers for each: `sum`, `keyStart`, `keyEnd` and `valueEnd` of `PackedRows`. */
+/**
+ * The rows that one statement of a scan has read. `numbers` has four entries per row: `sum`, `keyStart`, `keyEnd` and
+ * `valueEnd`, as in `PackedRows`.
+ */
 interface OrderedRows {
   readonly bytes: Uint8Array
   readonly view: DataView
@@ -81,12 +84,15 @@ export class SqliteView implements FileView {
   private readonly check: () => void
   private readonly onBadPage: OnBadPage | undefined
   private readonly db: Database
-  /** For long values. Each is prepared at its first use. */
+  /** The statements that read a long value. Each statement is prepared at first use. */
   private readonly gets = perFamily<RowStatement<ValueRow> | undefined>(() => undefined)
   private readonly exact: RowSeeks
   private readonly from: RowSeeks
   private readonly scans: RowScans
-  /** Families that have no row in this transaction; usually the locks, which reads of transactional keys look for. */
+  /**
+   * The families that are known to be empty in this transaction. This is usually the lock family, which every
+   * transactional read consults.
+   */
   private readonly empty = new Set<ColumnFamily>()
   private readonly gaps = new KeyGaps((key) => this.neighboursOf(key))
 
@@ -101,7 +107,10 @@ export class SqliteView implements FileView {
     this.db = db
   }
 
-  /** Must be called when a read transaction ends: the next one can have other rows. */
+  /**
+   * Clears what is cached about absent rows. Must be called when a read transaction ends, because the next transaction
+   * may see different rows.
+   */
   onTransactionEnd(): void {
     this.empty.clear()
     this.gaps.clear()
@@ -154,8 +163,8 @@ export class SqliteView implements FileView {
           row = this.firstRow(cf, found)
           rows[places[i]!] = row && { key: row[0], value: this.checkedValue(cf, row, false) }
         }
-        // Count one seek per statement. Keys that are sought together do not show that later keys will fall into their
-        // gap.
+        // // Report only the last seek of each statement. Many keys of one batch in the same gap are no evidence that
+        // later keys will fall into that gap.
         this.gaps.onSeek(sought[sought.length - 1]!, row?.[0], row?.[1])
       }
       return rows
@@ -241,12 +250,15 @@ export class SqliteView implements FileView {
     }
   }
 
-  /** The rows of a page at a wrong place pass their checksums. Without this check a scan would repeat them. */
+  /**
+   * Parses the rows, and throws if their keys are out of order. The rows of a misplaced page have valid checksums, so
+   * without this check a scan would return rows twice.
+   */
   private ordered(cf: ColumnFamily, rows: PackedRows, { limit, reverse, start }: ScanOptions): OrderedRows {
     const direction = reverse === true ? -1 : 1
     const { bytes } = rows
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    // An estimate saves the copies of a growing array.
+    // // Preallocate an estimated size, to avoid the copying of a growing array.
     const numbers = new Array<number>(4 * (Math.min(limit, bytes.length / usualRowBytesMin) | 0))
     let count = 0
     for (let before = 0, beforeEnd = 0; rows.advance(); before = rows.keyStart, beforeEnd = rows.keyEnd) {
@@ -270,7 +282,10 @@ export class SqliteView implements FileView {
     return { bytes, view, numbers, count }
   }
 
-  /** Takes the next result of a seek from a key. The row below is checked, but not the row that is returned. */
+  /**
+   * Consumes the next result of a "from" seek, and returns the first row at or after the sought key. Verifies the key
+   * of the preceding row. The caller must verify the returned row.
+   */
   private firstRow(cf: ColumnFamily, found: PackedRows): Row | undefined {
     const hasBelow = this.checkKey(cf, found.next())
     const row = found.next()
@@ -294,8 +309,9 @@ export class SqliteView implements FileView {
   }
 
   /**
-   * Throws if the key is corrupt, because the key decides which entries of a memtable come before the row. A value that is long or
-   * corrupt is returned as a function: it does not matter if a memtable hides the row.
+   * Verifies a row and returns its value. A corrupt key throws at once, because the key decides which memtable entries
+   * come before the row. A long or corrupt value is returned as a function that reads or throws later, because the
+   * value is not needed if a memtable hides the row.
    */
   private checkedValue(cf: ColumnFamily, row: Row, keyOnly: boolean): FileValue {
     const value = row[2]
@@ -315,7 +331,7 @@ export class SqliteView implements FileView {
     }
   }
 
-  /** The value of a row that was found without it. */
+  /** Reads and verifies a value that was not packed with its row. */
   private longValue(cf: ColumnFamily, key: Uint8Array, sum: number): Uint8Array {
     this.gets[cf] ??= prepareRows(this.db, getRow(cf))
     const row = this.gets[cf].get(key)

@@ -39,14 +39,17 @@ export class WriteAheadLog {
   private fd: number | undefined
 
   /**
-   * `path` is that of the SQLite file. Each thread needs its own instance, because Deno does not share descriptors
+   * `path` is the path of the SQLite file. Each thread needs its own instance, because Deno does not share descriptors
    * between threads.
    */
   constructor(path: string) {
     this.path = `${path}-wal`
   }
 
-  /** Syncs the log's name. Call it before a transaction: SQLite syncs the name at its first commit, but ignores a failure. */
+  /**
+   * Opens the log, and syncs its directory entry the first time. Call this before a transaction: SQLite also syncs the
+   * directory at its first commit, but ignores a failure.
+   */
   open(): number {
     if (this.fd === undefined) syncDirectory(dirname(this.path))
     this.fd ??= openForSync(this.path)

@@ -9,7 +9,7 @@ import { toEngineError } from "./sqliteError.ts"
 import { checkFiles, lockOf } from "./storeDirectory.ts"
 import { createFile, dataRole, filePath, raftRole } from "./storeFile.ts"
 
-/** After a crash the log is whole or absent. */
+/** Creates the Raft log atomically: after a crash, the log is either complete or absent. */
 export const addRaftLog = (directory: string): Effect.Effect<void, EngineError> =>
   Effect.try({
     try: () => {
