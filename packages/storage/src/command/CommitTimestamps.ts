@@ -1,7 +1,7 @@
 /**
- * Keeps the commit timestamps that this store calculates, for async commit and one-phase commit, safe. Other commits
- * take a new timestamp from the scheduler, which is above that of every read in progress. These rules give a calculated
- * commit timestamp the same guarantees:
+ * For async commit and one-phase commit, this store calculates the commit timestamp itself. Other commits take a new
+ * timestamp from the scheduler, which is above that of every read in progress. This file enforces the rules that give a
+ * calculated commit timestamp the same guarantees:
  *
  * 1. It is above the timestamp of every read that was served (`TxnMemory.maxTs`), except for far-future reads (rule 6).
  * 2. From its calculation until its write is applied, reads of the same keys wait, because they would miss the write.
@@ -173,7 +173,10 @@ export class CommitTimestamps implements RegionObserver {
     return this.ready.get(regionId)
   }
 
-  /** True if this leadership's timestamp of rule 3 is at or below `ts`. One that has not arrived will be above `ts`. */
+  /**
+   * Returns true if this store already led the region at `ts`, which means that the timestamp it took as the new leader
+   * (rule 3) is at or below `ts`. Returns false if that timestamp has not arrived yet, because it will be above `ts`.
+   */
   ledAt(regionId: RegionId, ts: bigint): boolean {
     const floor = this.ready.get(regionId)
     return floor !== undefined && floor - this.floorMargin <= ts
