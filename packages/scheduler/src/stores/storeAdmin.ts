@@ -121,8 +121,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   })
 
   /**
-   * For each in-memory store, the new store that wants its address, and when it first asked. The request may time out
-   * and be repeated.
+   * Maps the id of an in-memory store to the new store that wants its address, and the time of that new store's first
+   * request. The time is kept here because the request may time out and be retried.
    */
   const successors = new Map<StoreId, { readonly id: StoreId; readonly askedMs: number }>()
   const firstAskedMs = (oldId: StoreId, id: StoreId): number => {
@@ -198,7 +198,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     }
   }
 
-  /** Waits while another process holds the store's id or address. That process either sends a heartbeat, or soon counts as disconnected. */
+  /**
+   * Registers the store. If another process holds the store's id or address, waits until that process either sends a
+   * heartbeat, which refuses the registration, or counts as disconnected.
+   */
   const putWhenFree = Effect.fnUntraced(function* (store: metapb.Store) {
     if (store.run?.isProbe === false && cluster.bootstrapped) yield* ids.onHighestId(store.id, store.run.highestId)
     let before: Rival | undefined
@@ -216,8 +219,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   })
 
   /**
-   * Without a sync: a lower mark after a power loss only means that a very recent copy of the directory goes
-   * undetected.
+   * Persists the store's run, with the progress mark of its directory. The write needs no sync: if a power loss leaves
+   * a lower mark, only a very recent copy of the directory goes undetected.
    */
   const saveRun = Effect.fnUntraced(function* (storeId: StoreId) {
     const run = cluster.store(storeId)?.run
@@ -225,7 +228,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   })
 
   const remove = Effect.fnUntraced(function* (storeId: StoreId, { acceptsFewerReplicas, force }: RemoveOptions) {
-    // A scheduler that has lost its data knows a dead store only from the peers of regions. The tombstone lets it replace them.
+    // Allow a forced removal of an unregistered store that has replicas. A scheduler that has lost its data knows a
+    // dead store only from the peers of regions, and needs the tombstone to replace those peers.
     if (force && cluster.store(storeId) === undefined && regionCountOf(cluster.regions.onStore(storeId)) > 0) {
       return yield* setState(joined(metapb.Store.create({ id: storeId })), StoreState.Tombstone)
     }
@@ -261,8 +265,9 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   const haveAllReported = (): boolean => cluster.regions.reportedCount >= cluster.regions.size
 
   /**
-   * Deletes the records of an extra store that has left. It gets no tombstone, so it can register again with its directory. Until
-   * all regions have reported, their records may lack a replica that the store has.
+   * Deletes the records of an extra store that has left. The store gets no tombstone, so it can register again with its
+   * directory. Nothing is deleted until all regions have reported, because the region records may lack a replica that
+   * the store has.
    */
   const forgetIfLeft = Effect.fnUntraced(function* (storeId: StoreId) {
     const store = cluster.store(storeId)
@@ -317,8 +322,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
       })
       if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
         yield* changing(saveRun(stats.storeId))
-      // The first heartbeat since the start, or after a silence. If the scheduler restarted before the timer saves its
-      // time, the store would count as silent since its previously saved time.
+      // Persist the time at once for the store's first heartbeat since the start or after a long gap. If the scheduler
+      // restarted before the timer saves it, the store would count as silent since the previously saved time.
       if (store.stats === undefined || heardTimes.isLate(stats.storeId)) yield* heardTimes.save
       return { state: nodeStateOf(store.meta.state) }
     }),

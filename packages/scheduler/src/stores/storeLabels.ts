@@ -1,6 +1,7 @@
 /**
- * The labels of a store come from its own settings and from an operator's requests. Requested labels are kept in a
- * record, so that they survive the store's restart. If both sources set a key, the later value wins, as in PD.
+ * The labels of a store come from its own settings and from an administrator's requests. Requested labels are kept in a
+ * record, so that they survive the store's restart. If both sources set a key, the value that was set last wins, as in
+ * PD.
  */
 import { decode, encode, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -17,7 +18,7 @@ const valueForm = /^[\w./-]{0,253}$/
 
 const recordKey = (storeId: StoreId): string => `store-labels/${storeId}`
 
-/** An empty value removes its label. */
+/** Applies `changes` to `labels`. A change with an empty value removes the label. */
 const changed = (labels: Labels, changes: Labels): Array<metapb.StoreLabel> => [
   ...labels.filter(({ key }) => !changes.some((change) => isSameKey(change.key, key))),
   ...changes.filter(({ value }) => value !== "")
@@ -26,7 +27,9 @@ const changed = (labels: Labels, changes: Labels): Array<metapb.StoreLabel> => [
 const requestedLabels = ({ log }: Parts, storeId: StoreId) =>
   Effect.map(log.record(recordKey(storeId)), (record): Labels => (record ? decode(metapb.Store, record).labels : []))
 
-/** The labels of a store that registers. */
+/**
+ * Returns the labels of a store that registers: the labels that were requested for it, overridden by its own labels.
+ */
 export const labelsAtStart = (parts: Parts, store: metapb.Store) =>
   Effect.map(requestedLabels(parts, store.id), (requested) =>
     requested.length === 0 ? store.labels : changed(requested, store.labels)
@@ -52,7 +55,8 @@ export const setStoreLabels = Effect.fnUntraced(function* (
   if (isTombstone(store)) {
     return yield* schedulerError("refused", `store ${storeId} is a tombstone`, pdpb.ErrorType.STORE_TOMBSTONE)
   }
-  // A store may have given itself a label of any form, which a request must be able to remove.
+  // Do not validate the removal of an existing label. A store may have given itself a label of any form, and a request
+  // must be able to remove it.
   const isRemoval = ({ key, value }: metapb.StoreLabel) =>
     value === "" && store.meta.labels.some((own) => own.key === key)
   const malformed = changes

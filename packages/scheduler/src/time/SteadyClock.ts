@@ -1,21 +1,30 @@
 /**
- * A time in Unix milliseconds whose differences are elapsed time. It follows a reference, usually the wall clock, as
- * long as the reference runs evenly. When the reference jumps, this time follows only the part of the step that
- * `elapsedOf` returns. The rest becomes a gap.
+ * A clock in Unix milliseconds whose differences are always elapsed time. It follows a reference clock, usually the
+ * wall clock, as long as the reference runs evenly. When the reference jumps, this clock follows only the part of the
+ * jump that `elapsedOf` returns. The rest remains as an offset between the two clocks (`aheadMs`).
  */
 import type { Clock } from "effect"
 
-/** Smaller steps and gaps are noise from reading two clocks, and are simply followed. */
+/**
+ * Jumps and offsets up to this size are noise from reading two clocks. The clock simply follows the reference through
+ * them.
+ */
 export const noiseMs = 100
 
 export interface SteadyClockOptions {
   readonly clock: Clock.Clock
   readonly referenceMs: () => number
-  /** How far this time is ahead of the reference at the start; negative if it is behind. */
+  /** How far this clock is ahead of the reference at the start; negative if it is behind. */
   readonly aheadMs: number
-  /** While there is a gap, this time runs faster or slower by this share. */
+  /**
+   * The rate at which an offset to the reference is closed. With 0.01, this clock runs 1 % faster or slower until the
+   * offset is gone.
+   */
   readonly catchUpRate: number
-  /** The reference has moved by `stepMs` more than the monotonic clock. Returns the part of that which is elapsed time. */
+  /**
+   * Called when the reference has jumped by `stepMs` relative to the monotonic clock. Returns the part of the jump that
+   * is elapsed time.
+   */
   readonly elapsedOf: (stepMs: number) => number
 }
 
@@ -23,7 +32,7 @@ export const monotonicMsOf = (clock: Clock.Clock): number => Number(clock.monoto
 
 export class SteadyClock {
   private readonly options: SteadyClockOptions
-  /** How far this time was ahead of the reference at the last reading. */
+  /** How far this clock was ahead of the reference at the last reading. */
   aheadMs: number
   private wallMs: number
   private referenceMs: number
@@ -37,9 +46,10 @@ export class SteadyClock {
     this.monotonicMs = monotonicMsOf(options.clock)
   }
 
-  /** The result can fall by `noiseMs`. */
+  /** Returns the current time. It is not strictly monotonic, but can go back by up to `noiseMs`. */
   nowMs(): number {
-    // Most calls are in the millisecond of the last one, and need no second clock.
+    // Skip the other clocks if the wall clock still shows the same millisecond as at the last reading, as in most
+    // calls.
     if (this.options.clock.currentTimeMillisUnsafe() !== this.wallMs) this.read()
     return this.referenceMs + this.aheadMs
   }

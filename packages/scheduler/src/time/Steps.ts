@@ -1,9 +1,10 @@
 /**
- * The steps of the wall clock, as a scheduler judges them. A paused virtual machine cannot be told from a clock that was set
- * forward, so a step forward counts as elapsed time. In a group the wall clock is that of the majority (GroupClock.ts).
+ * Decides how a scheduler treats steps (jumps) of the wall clock. A step forward counts as elapsed time, because a
+ * paused virtual machine is indistinguishable from a clock that was set forward. In a scheduler group, the wall clock
+ * is the clock on which the majority agrees (GroupClock.ts).
  *
- * No program has run during the skipped time, so none could renew its hold on old versions. GC therefore counts that
- * time only after `settleMs`.
+ * No program has run during the skipped time, so no program could renew its hold on old versions. GC therefore counts
+ * the skipped time only after `settleMs`.
  */
 import type { Clock } from "effect"
 import type { MachineTimeService } from "./MachineTime.ts"
@@ -17,7 +18,7 @@ const joinMs = 10_000
 export class Steps {
   private readonly clock: Clock.Clock
   private readonly knownOf: MachineTimeService["elapsedOf"]
-  /** Oldest first. `atMs` is monotonic. */
+  /** The recent steps, oldest first. `atMs` is on the monotonic clock. */
   private recent: Array<{ readonly atMs: number; skippedMs: number }> = []
   private unreportedMs = 0
 
@@ -27,8 +28,9 @@ export class Steps {
   }
 
   /**
-   * Returns the part of a step that is elapsed time. `aheadMs`: how far the time was ahead of the clock before the step. The step
-   * closes that clock offset first. Otherwise a clock that is set back and then corrected would shorten every TTL.
+   * Returns the part of a step that is elapsed time. `aheadMs` is how far the scheduler's time was ahead of the wall
+   * clock before the step. A step forward first cancels that offset, and only the rest counts. Otherwise a clock that
+   * is set back and then corrected would shorten every TTL.
    */
   elapsedOf(stepMs: number, aheadMs: number): number {
     const knownMs = this.knownOf(stepMs)
@@ -47,7 +49,9 @@ export class Steps {
     return this.recent.reduce((sum, { skippedMs }) => sum + skippedMs, 0)
   }
 
-  /** The time that was skipped since the last call, and that the machine does not explain. */
+  /**
+   * Returns the time that was skipped since the last call, apart from steps with a known cause such as a suspension.
+   */
   takeUnreportedMs(): number {
     const { unreportedMs } = this
     this.unreportedMs = 0

@@ -1,11 +1,15 @@
 /**
- * The time by which a store sets and judges the TTLs of raw keys: the scheduler's. So all stores agree, whatever their
- * own clocks show, and without an answer from the scheduler the time advances with the monotonic clock.
+ * The clock by which a store sets and checks the TTLs of raw keys. It follows the scheduler's time, so that all stores
+ * agree whatever their own clocks show. While the scheduler does not answer, it advances with the monotonic clock.
  *
- * The scheduler's time can jump ahead while this machine's clock does not: if its own clock is wrong, or if it is a PD.
- * And older releases wrote expiries by the wall clock, while their timestamps could be far ahead of it. In both cases
- * the store keeps its time, so that no key ends early, and approaches the scheduler's slowly. The record `store/time`
- * keeps that gap over a restart.
+ * There are two cases in which following the scheduler would make keys expire early:
+ *
+ * - The scheduler's time jumps ahead while this machine's clock does not, because the scheduler's clock is wrong or
+ *   because it is a PD.
+ * - An older release wrote expiry times by the wall clock, while its timestamps were far ahead of the wall clock.
+ *
+ * In both cases the store keeps its own time, and converges slowly on the scheduler's time. The record `store/time`
+ * preserves the offset across a restart.
  */
 import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { physicalMsOf } from "@reefkv/wire"
@@ -16,12 +20,12 @@ import { monotonicMsOf, SteadyClock } from "./SteadyClock.ts"
 
 const recordKey = new TextEncoder().encode("store/time")
 const checkEveryMs = 1_000
-/** The scheduler is asked this often, and at once after a jump of the wall clock. */
+/** How often the store asks the scheduler for the time. It also asks at once after a jump of the wall clock. */
 const askEveryMs = 10_000
 /** A timestamp whose request took longer than this is too old to tell the current time. */
 const answerMsMax = 1_000
 const saveEveryMs = 60_000
-/** A gap of an hour to the scheduler's time is closed in about four days. */
+/** The rate at which an offset to the scheduler's time is closed. An offset of an hour takes about four days. */
 const catchUpRate = 0.01
 
 /** Stored as JSON. */
@@ -31,7 +35,10 @@ interface TimeRecord {
   readonly aheadOfSchedulerMs: number
 }
 
-/** A damaged record counts as none: it is written again, and the store can serve without it. */
+/**
+ * Reads the saved time. A damaged record is treated as missing, because the store can serve without it and writes it
+ * again.
+ */
 const readRecord = (engine: EngineService): Effect.Effect<TimeRecord | undefined> =>
   Effect.try((): TimeRecord | undefined => {
     const bytes = engine.latest.get("raft", recordKey)
@@ -52,12 +59,16 @@ const recordOf = (time: SteadyClock, clock: Clock.Clock): TimeRecord => {
   return { atMs, aheadOfClockMs, aheadOfSchedulerMs: Math.round(time.aheadMs) }
 }
 
-/** A missing record only makes the store's time late. A disk that fails stops the store at its next write. */
+/**
+ * Logs a failure to save the time. That is enough, because a missing record only makes the store's time late, and a
+ * failing disk stops the store at its next write anyway.
+ */
 const logUnsaved = (error: EngineError) => Effect.logWarning(`the store's time was not saved: ${error.message}`)
 
 /**
- * Returns the time in Unix milliseconds. `schedulerMs` is the time of a scheduler in this process. `isNew`: the store has never
- * run, so any keys are those of a restore, and expire by the scheduler's time.
+ * Makes the TTL clock of an embedded store, which returns Unix milliseconds. `schedulerMs` returns the time of the
+ * scheduler in this process. `isNew` means that the store has never run: any keys then come from a restore, and expire
+ * by the scheduler's time.
  */
 export const makeEmbeddedTime = Effect.fnUntraced(function* (
   engine: EngineService,
@@ -79,8 +90,8 @@ export const makeEmbeddedTime = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns the time in Unix milliseconds. Until the scheduler has answered, the time continues from the saved record,
- * using the wall clock.
+ * Makes the TTL clock of a store in a cluster, which returns Unix milliseconds. Until the scheduler has answered, the
+ * time continues from the saved record, using the wall clock.
  */
 export const makeStoreTime = Effect.fnUntraced(function* <E>(
   engine: EngineService,
@@ -92,7 +103,7 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const stored = yield* readRecord(engine)
   let saved = stored ?? { atMs: 0, aheadOfClockMs: 0, aheadOfSchedulerMs: 0 }
   const isSetBack = wallMs() + saved.aheadOfClockMs < saved.atMs
-  /** Added to the monotonic clock, it gives the scheduler's time. */
+  /** The scheduler's time minus the monotonic clock. */
   let origin = Math.max(saved.atMs, wallMs() + saved.aheadOfClockMs) - saved.aheadOfSchedulerMs - monotonicMsOf(clock)
   let answeredAtMs: number | undefined
   const schedulerMs = () => origin + monotonicMsOf(clock)
@@ -104,9 +115,10 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     referenceMs: schedulerMs,
     aheadMs: saved.aheadOfSchedulerMs,
     catchUpRate,
-    // Answers differ by their network delay. If the first answer differs by more, one of the two clocks was set while
-    // the store was stopped. If this machine's clock is behind the saved record, that clock was set, and the store
-    // takes the scheduler's time. Otherwise the store takes the earlier of the two times.
+    // Follow small differences, which come from network delay. A large difference in the first answer means that one of
+    // the two clocks was set while the store was stopped. If this machine's clock is behind the saved record, it is the
+    // clock that was set, and the store takes the scheduler's time. Otherwise the store takes the earlier of the two
+    // times.
     elapsedOf: (stepMs) =>
       Math.abs(stepMs) < notableGapMs || (answeredAtMs === undefined && (isSetBack || stepMs < 0)) ? stepMs : 0
   })
@@ -117,8 +129,9 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     origin = physicalMsOf(answer.value) - monotonicMsOf(clock)
     time.read()
     const clockOffsetMs = schedulerMs() - wallMs()
-    // If this machine's clock has made the same step as the scheduler's, both machines were paused. The clock may still
-    // be as wrong as it was before.
+    // Follow the scheduler's jump if this machine's clock has made the same jump, because both machines were then
+    // paused. Compare with the earlier offset between the two clocks, since this machine's clock may have been wrong
+    // all along.
     const hasSteppedToo = time.aheadMs < 0 && clockOffsetMs < followedOffsetMs + notableGapMs
     if (isClockRight() || hasSteppedToo) time.aheadMs = 0
     else if (time.aheadMs === 0) followedOffsetMs = Math.max(followedOffsetMs, clockOffsetMs)
@@ -145,8 +158,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const check = Effect.gen(function* () {
     const lastMs = answeredAtMs
     if (lastMs === undefined || hasJumped() || monotonicMsOf(clock) - lastMs >= askEveryMs) yield* ask
-    // A record that is still correct is saved without a sync. After a crash, a sync would wait for all the entries that
-    // the store applies again.
+    // Sync only if there is no record yet or the offsets have jumped. After a crash, a sync would have to wait for all
+    // the log entries that the store applies again.
     const isNews = hasJumped() || (lastMs === undefined && stored === undefined)
     if (lastMs === undefined || isNews) yield* Effect.andThen(save(isNews), warnOfGaps)
     else if (time.nowMs() - saved.atMs >= saveEveryMs) yield* save(false)

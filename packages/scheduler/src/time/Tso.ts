@@ -1,21 +1,25 @@
 /**
- * Timestamps: `physical` in Unix milliseconds, and `logical`, a counter of 18 bits. They rise strictly over all
- * callers, clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by
- * elapsed time.
+ * The timestamp oracle (TSO). A timestamp consists of `physical`, in Unix milliseconds, and `logical`, a counter of 18
+ * bits. Timestamps increase strictly across all callers, clock jumps and restarts. TTLs, delays and leases are
+ * differences of timestamps, so `physical` advances by elapsed time.
  *
- * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step
- *   back. It then stays ahead of the wall clock by the *clock offset*, and a date is `physical` minus that offset.
- * - Drift: the small steps that correct it leave the offset alone, or they would add up. After a small step back, the
- *   time stands still.
- * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this
- *   limit. `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the
- *   limit; starting there at once would shorten every TTL by the rest of the window.
- * - The window below the limit grows with the age of the process. So a process that crashes repeatedly waits little.
- * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
+ * - Clock jumps: `physical` comes from a SteadyClock. It follows a jump forward (Steps.ts), but keeps running after a
+ *   jump back. It then stays ahead of the wall clock by the *clock offset*, which is subtracted from `physical` to get
+ *   a date.
+ * - Drift: small corrections of the wall clock do not change the clock offset, because they would add up. After a small
+ *   jump back, the time stands still until the wall clock has caught up.
+ * - Restart: a timestamp is allocated only below a persisted limit, and after a restart new timestamps start at that
+ *   limit. `close` lowers the limit to the present. After a crash, the first caller waits until the time has reached
+ *   the limit, because starting there at once would shorten every TTL.
+ * - Window: the distance by which the limit is set ahead grows with the age of the process. A process that crashes
+ *   repeatedly therefore waits only briefly.
+ * - Early save: when half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the
+ *   disk.
  * - Idle store: background work that needs no current time uses `nextSaved`, which stays below the limit and so writes
  *   nothing.
- * - Restore: `raise` moves the time ahead in one step. That adds to the clock offset.
- * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
+ * - Restore: `raise` moves the time ahead in one step, which adds to the clock offset.
+ * - Counter overflow: the caller waits for one millisecond. If the time has not advanced by then, `physical` rises by
+ *   one.
  */
 import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Context, Effect, Latch, Semaphore } from "effect"
@@ -36,33 +40,55 @@ export interface Timestamp {
 const logicalBits = 18
 export const logicalEnd = 2 ** logicalBits
 
-/** The year 3000. A later time leaves too few timestamps in the 63 bits that clients expect. */
+/**
+ * The latest time that `raise` accepts, the year 3000. A later time leaves too few timestamps in the 63 bits that
+ * clients expect.
+ */
 const raisedMsMax = Date.UTC(3_000, 0)
 
-/** The window of a process that has just started. */
+/** How far the persisted limit is set ahead in a process that has just started. */
 const windowMsMin = 100
 /**
- * The window with `IsVolatile`. It is long because a synchronous read gets no timestamp at the end of a window, and the
- * only benefit of a short window is a shorter wait after a crash.
+ * How far the limit is set ahead if `IsVolatile` is set. A long window is better there, because a synchronous read gets
+ * no timestamp at the end of a window. A short window would only shorten the wait after a crash, which volatile records
+ * do not survive.
  */
 const volatileWindowMs = 60_000
-/** True if the records end with the process, so that no restart waits for the limit. */
+/**
+ * True if the scheduler's records are lost when the process ends, so that no restart ever waits for the timestamp
+ * limit.
+ */
 export const IsVolatile = Context.Reference<boolean>("@reefkv/scheduler/IsVolatile", { defaultValue: () => false })
-/** The window of releases that saved no time, unless it was configured. */
+/** The default window of older releases, which persisted only the limit and not the time. */
 const oldWindowMs = 3_000
-/** The gap to the wall clock is saved when it has changed by this much, so a crash can shift the time by this much. */
+/**
+ * The clock offset is persisted whenever it has changed by more than this. A crash can therefore shift the time by at
+ * most this much.
+ */
 const unsavedGapMsMax = 250
 
 export interface Tso {
   /** Allocates `count` consecutive timestamps of one millisecond and returns the largest. */
   next(count: number): Effect.Effect<Timestamp, SchedulerError>
-  /** A synchronous `next`. Undefined if that is not possible: `next` waits, or says why it fails. */
+  /**
+   * A synchronous `next`. Returns undefined if it would have to wait or would fail. The caller then uses `next`, which
+   * waits or reports the error.
+   */
   nextUnsafe(count: number): Timestamp | undefined
-  /** All later timestamps are greater than `above`, also after a restart. TTLs, delays and leases lose the skipped time. */
+  /**
+   * Makes all later timestamps greater than `above`, even after a restart. TTLs, delays and leases are shortened by the
+   * skipped time.
+   */
   raise(above: bigint): Effect.Effect<void, SchedulerError>
-  /** One timestamp below the limit on disk, also if the time has passed that limit. Undefined if none is left. */
+  /**
+   * Allocates one timestamp below the persisted limit, even if the time has passed that limit, and so never writes.
+   * Returns undefined if no such timestamp is left.
+   */
   nextSaved(): Timestamp | undefined
-  /** The time in Unix milliseconds. Directly after a crash it is below the next timestamp. */
+  /**
+   * The scheduler's time in Unix milliseconds. Directly after a crash it is behind the physical part of the next
+   * timestamp.
+   */
   nowMs(): number
   /** The time for GC: `nowMs` without the recent steps of the clock. */
   settledMs(): number
@@ -70,23 +96,32 @@ export interface Tso {
   physicalMs(): number
   /** The clock offset: how far the time is ahead of the wall clock. It changes only in steps. */
   aheadMs(): number
-  /** The clock offset if it has grown within `settleMs`, and otherwise 0. An old clock offset is no problem. */
+  /**
+   * Returns the clock offset if it has grown within the last `settleMs`, and otherwise 0. Only a recent change of the
+   * offset is worth reporting.
+   */
   newAheadMs(): number
-  /** The limit on disk at the start. Each run that allocates a timestamp leaves a higher one. */
+  /**
+   * The persisted limit that this process found at its start. Each process that allocates a timestamp leaves a higher
+   * limit.
+   */
   readonly startLimitMs: number
   /** The limit on disk. */
   limitMs(): number
-  /** Waits until the time has reached the limit of the last run. */
+  /** Waits until the time has reached the limit that the previous process persisted. */
   readonly ready: Effect.Effect<void>
-  /** Saves and reports a jump of the clock. `next` does that too. */
+  /** Checks whether the wall clock has jumped, and if so persists the new offset and warns. `next` does that too. */
   readonly checkClock: Effect.Effect<void, SchedulerError>
-  /** Saves each next limit before callers need it. Without this fiber the first caller beyond the limit saves it. */
+  /**
+   * A background loop that persists the next limit before callers need it. If it is not running, the first caller that
+   * reaches the limit waits for that write.
+   */
   readonly saveEarly: Effect.Effect<never>
-  /** Ends the allocation, and releases the rest of the window. */
+  /** Stops allocating timestamps, and lowers the persisted limit to the present. */
   readonly close: Effect.Effect<void>
 }
 
-/** `saveAheadMs`: the longest window. */
+/** Makes the timestamp oracle. `saveAheadMs` returns the maximum distance by which the persisted limit is set ahead. */
 export const makeTso = Effect.fnUntraced(function* (
   log: CommandLog,
   clock: Clock.Clock,
@@ -99,7 +134,7 @@ export const makeTso = Effect.fnUntraced(function* (
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
   const steps = new Steps(clock, elapsedOf)
   let { skippedMs } = resumed
-  /** The time stays at `heldMs` until the clock has caught up after a small step back. */
+  /** After a small jump back of the wall clock, the time stays at this value until the clock has caught up. */
   let heldMs = resumed.heldMs ?? 0
   let latestMs = wallMs() + resumed.aheadMs
   const time: SteadyClock = new SteadyClock({
@@ -130,13 +165,14 @@ export const makeTso = Effect.fnUntraced(function* (
   let physical = startLimit
   let logical = 0
   let saved = startLimit
-  /** The middle of the saved window. */
+  /** The time from which the next limit is saved: the middle of the current window. */
   let saveFromMs = startLimit
   const isHalfUsed = Latch.makeUnsafe(false)
   let savedAheadMs = persisted.time?.aheadMs ?? 0
   let warnedAheadMs = Math.max(0, savedAheadMs)
   let warnedAtMs = Number.NEGATIVE_INFINITY
-  // After `close` the limit is one millisecond ahead, which is not worth a wait.
+  // True while allocation must wait for the previous process's limit. After a clean `close`, that limit is at most one
+  // millisecond ahead, which is not worth a wait.
   let isEarly = startLimit - nowMs() > 1
   let isClosed = false
   const saving = Semaphore.makeUnsafe(1)

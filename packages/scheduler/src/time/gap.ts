@@ -1,10 +1,10 @@
-/** What is reported about a gap between two times. */
+/** The texts that report an offset between two clocks. */
 import { duration } from "../common/words.ts"
 
 /** Smaller gaps are not worth a warning. */
 export const notableGapMs = 2_000
 
-/** `5 s ahead of` or `5 s behind`. */
+/** Formats an offset as `5 s ahead of` or `5 s behind`. */
 export const gapText = (aheadMs: number): string =>
   `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`
 

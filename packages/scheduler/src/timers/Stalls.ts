@@ -1,11 +1,13 @@
 /**
- * Finds the wanted changes that make no progress. The checkers decide what is wanted and why it waits; this file only keeps the time.
+ * Finds the required changes that make no progress. The checkers decide which changes are required and why they wait;
+ * this file only measures for how long.
  *
- * A change that is blocked, or whose step has no effect, stalls after `blockedMsMax`. A change that waits for a snapshot or to be
- * started stalls when nothing has moved for `regionOperatorTimeoutMs`. A change is judged only when the patrol looks at it, so an old
- * observation never turns into a stall.
+ * A change that is blocked, or whose step has no effect, counts as stalled after `blockedMsMax`. A change that waits
+ * for a snapshot, or for its turn to start, counts as stalled after `regionOperatorTimeoutMs` without progress. A
+ * change is judged only when the patrol checks its region, so an outdated observation never turns into a stall.
  *
- * There is at most one entry per region, and a few per store. Nothing is persisted: a new scheduler starts all clocks again.
+ * There is at most one entry per region, and a few per store. Nothing is persisted, so a new scheduler measures all
+ * times from its start.
  */
 import type { RegionId, StoreId } from "@reefkv/wire"
 import { checkCatchUp, snapshotHindrance } from "../checkers/catchUp.ts"
@@ -19,7 +21,7 @@ import { describeStep, hasTakenEffect, storesNeeded } from "../operators/Operato
 const blockedMsMax = 60_000
 const blockedLimitMs = (config: SchedulerConfig): number => Math.min(blockedMsMax, config.regionOperatorTimeoutMs)
 
-/** These can last for minutes in a healthy cluster. */
+/** The obstacles that can last for minutes in a healthy cluster, and therefore get the longer timeout. */
 const slowObstacles: ReadonlyArray<Obstacle> = ["queue", "snapshot", "stale-peers"]
 
 class Wait {
@@ -29,7 +31,7 @@ class Wait {
   failure: string | undefined
   /** The work that was left at the last check, for a change of a whole store. */
   left = Number.POSITIVE_INFINITY
-  /** Undefined unless the change had stalled at the last check. */
+  /** If the last check found the change stalled, the time of its last progress. Otherwise undefined. */
   stalledSinceMs: number | undefined
   private progressMs: number
   private blockedSinceMs: number | undefined
@@ -39,7 +41,10 @@ class Wait {
     this.progressMs = nowMs
   }
 
-  /** `progressMs`: the last progress that this check has seen, if any. */
+  /**
+   * Records a check of the change, and decides whether it is stalled. `progressMs` is the time of the last progress
+   * that this check has seen, if any.
+   */
   look({ config, nowMs }: ClusterView, hindrance: Hindrance, progressMs = hindrance.progressMs): void {
     this.hindrance = hindrance
     this.progressMs = Math.max(this.progressMs, progressMs ?? this.progressMs)
@@ -52,12 +57,12 @@ class Wait {
   }
 }
 
-/** The operators of one purpose and target that have timed out since the last one succeeded. */
+/** The operators with the same purpose and target store that have timed out since such an operator last succeeded. */
 interface Timeouts {
   readonly firstMs: number
   readonly last: Operator
   readonly count: number
-  /** An operator was started after the first timeout, and has timed out too. */
+  /** True if an operator that started after the first timeout has timed out too. */
   readonly isRepeated: boolean
 }
 
@@ -83,10 +88,16 @@ export class Stalls {
   private readonly ofRegions = new Map<RegionId, Wait>()
   private readonly ofStores = new Map<string, Wait>()
   private readonly timeouts = new Map<string, Timeouts>()
-  /** The last progress of any repair. It counts for the changes that wait to be started. */
+  /**
+   * When any repair last made progress. That also counts as progress for the changes that are queued behind the running
+   * repairs.
+   */
   private queueMovedMs: number | undefined
 
-  /** The checkers' decision about a region without an operator. `refusal`: why its plan was not started. */
+  /**
+   * Records the checkers' decision about a region without an operator. If the decision is a plan that was not started,
+   * `refusal` says why.
+   */
   onDecision(view: ClusterView, region: RegionInfo, decision: Decision, refusal?: Hindrance): void {
     const { wanted } = decision
     if (wanted === undefined) {
@@ -99,7 +110,8 @@ export class Stalls {
   }
 
   /**
-   * The checkers skip a region with an operator, so this keeps the change that they wanted before the operator began.
+   * Records the progress of a region's running operator. The checkers skip such a region, so the progress is attributed
+   * to the change that they required before the operator began.
    */
   onRunning(view: ClusterView, region: RegionInfo, operator: Operator): void {
     const wanted = this.ofRegions.get(region.meta.id)?.wanted ?? checkCatchUp(view, region)?.wanted
@@ -137,7 +149,10 @@ export class Stalls {
     })
   }
 
-  /** Takes all currently wanted changes of whole stores. A change makes progress when its `left` falls. */
+  /**
+   * Records the required changes that concern whole stores; `all` must list all of them. A change makes progress when
+   * `left`, its remaining work, decreases.
+   */
   onStores(view: ClusterView, all: ReadonlyArray<Wanted & Hindrance & { readonly left: number }>): void {
     const before = new Map(this.ofStores)
     this.ofStores.clear()

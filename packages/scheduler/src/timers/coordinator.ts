@@ -1,17 +1,20 @@
 /**
- * The scheduler's timers:
+ * Runs the scheduler's timers:
  *
- * - patrol: runs the checkers on all regions in key order, one batch at a time, and notes what waits (Stalls.ts)
- * - merges: runs the merge checker in the same way (mergePatrol.ts)
- * - balancers: each balancer has its own pause, which doubles after a run without a plan, and is short again after a plan
- *   or a change of the stores
- * - operators: ends operators that time out or whose region is missing, sends steps again that had no effect
- * - stores: judges their health, reports changes of their liveness, makes a tombstone of a removed store without replicas
- * - scatter: retries regions that could not be scattered when a client asked for it
- * - two timers that persist changed regions, and the times of the stores' last heartbeats and evacuations
+ * - patrol: runs the checkers on all regions in key order, one batch at a time, and records which changes are waiting
+ *   (Stalls.ts).
+ * - merges: runs the merge checker in the same way (mergePatrol.ts).
+ * - balancers: runs each balancer with its own backoff, which doubles after a run without a plan, and is reset by a
+ *   plan or a change of the stores.
+ * - operators: ends operators that time out or whose region is missing, and resends steps that had no effect.
+ * - stores: checks the stores' health, reports changes of their liveness, and turns a removed store into a tombstone
+ *   once it has no replicas.
+ * - scatter: retries regions that could not be scattered when a client asked for it.
+ * - persistence: one timer writes changed regions, and another the times of the stores' last heartbeats and
+ *   evacuations.
  *
- * Checkers and balancers do not run before enough regions have sent a heartbeat (see `prepareRegionsRatio`): after a
- * restart the scheduler does not know yet where their leaders are.
+ * Checkers and balancers do not run before enough regions have sent a heartbeat (see `prepareRegionsRatio`), because
+ * after a restart the scheduler does not know yet where the regions' leaders are.
  */
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
@@ -42,7 +45,10 @@ const scatterTickMs = 100
 /** The longest sleep of a timer, after which it reads its interval again. */
 const sleepMsMax = 5_000
 
-/** Peer ids reserved for one patrol batch, besides one per region. */
+/**
+ * The number of peer ids that are reserved before the balancers run. A patrol batch reserves this many plus one per
+ * region.
+ */
 const peerIdsReady = 16
 
 export interface CoordinatorOptions extends Parts {
@@ -60,9 +66,9 @@ export interface CoordinatorOptions extends Parts {
 export interface Coordinator {
   /** Runs the timers until the scope closes, then persists changed regions with sync. */
   readonly run: Effect.Effect<void, never, Scope.Scope>
-  /** To be called after a change of the stores: all balancers run again without their pause. */
+  /** Makes all balancers run again without waiting for their backoff. Call it after the stores have changed. */
   wake(): void
-  /** Brings the verdict on the stores up to date. */
+  /** Runs the health check of the stores (health/Verdict.ts) on their latest reports. */
   judgeStores(): void
   started(): boolean
   diagnostics(): ReadonlyArray<SchedulerStatus>
@@ -227,8 +233,8 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     })
 
   /**
-   * Sleeps in parts, because the interval can be changed meanwhile: if an overlong interval is corrected, the old value
-   * must not keep the timer asleep.
+   * Sleeps for a configurable interval, and reads the setting again every `sleepMsMax`. If an overlong interval is
+   * corrected meanwhile, the old value must not keep the timer asleep.
    */
   const pause = Effect.fnUntraced(function* (intervalMs: () => number) {
     for (let sleptMs = 0; sleptMs < intervalMs(); ) {
@@ -240,7 +246,10 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
 
   const { logFailure = Effect.logWarning } = log
 
-  /** An iteration that fails because of the engine is logged, and retried after the next interval. */
+  /**
+   * Runs `iteration` at an interval until the scope closes. An iteration that fails because of the engine is logged,
+   * and retried after the next interval.
+   */
   const every = (name: string, intervalMs: () => number, iteration: Effect.Effect<void, SchedulerError>) =>
     Effect.suspend(() => pause(intervalMs)).pipe(
       Effect.andThen(iteration),

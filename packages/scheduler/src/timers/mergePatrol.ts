@@ -1,6 +1,6 @@
 /**
- * Runs the merge checker over all regions in key order. A merge costs each of its stores several syncs, so an iteration
- * starts only a few: clients must keep their rate while hundreds of emptied regions merge.
+ * Runs the merge checker over all regions in key order. Each iteration starts only a few merges, because a merge costs
+ * each of its stores several syncs. Clients must keep their throughput even while hundreds of emptied regions merge.
  */
 import { Effect } from "effect"
 import { checkMerge, notSmall, whyNotMerging } from "../checkers/merge.ts"
@@ -19,7 +19,10 @@ export interface MergePatrol {
 
 export const makeMergePatrol = (parts: Parts): MergePatrol => {
   const { cluster, config, ids, operators } = parts
-  /** A key rather than a position, because each merge shifts the later regions by one. */
+  /**
+   * The key at which the next iteration continues. A position in the list of regions would not do, because each merge
+   * shifts the later regions by one.
+   */
   let from: Uint8Array = new Uint8Array(0)
   let diagnostic = notSmall
   let hasReason = false
@@ -44,7 +47,8 @@ export const makeMergePatrol = (parts: Parts): MergePatrol => {
     for (const region of batch) {
       const decision = checkMerge(view, region)
       if (decision._tag === "Plan" && !cluster.hasMerged) {
-        // The cluster may change during the write, so the next iteration plans again.
+        // Before the cluster's first merge, persist that it uses merges. The cluster may change during that write, so
+        // drop this plan and let the next iteration plan again.
         from = region.meta.startKey
         return yield* openMergeGate(parts)
       }
