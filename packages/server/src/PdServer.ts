@@ -57,11 +57,11 @@ export interface PdServer extends OnePort {
   readonly clusterId: ClusterId
   /** The address in the member list. */
   readonly advertiseAddress: string
-  /** The same with `http://`, or `https://` if the port uses TLS. */
+  /** `advertiseAddress` prefixed with `http://`, or with `https://` if the port uses TLS. */
   readonly url: string
 }
 
-/** What a port does with the requests for one scheduler, without its access rules. */
+/** The gRPC and HTTP handlers of one scheduler. `openPdPort` adds the access checks. */
 export interface PdHandlers {
   readonly bindings: ReadonlyArray<Binding>
   readonly http: HttpHandler
@@ -80,7 +80,7 @@ export const foreignPageRefusal = (request: HttpRequest): HttpResponse | undefin
     ? json(`cross-origin requests cannot change the cluster. ${proxyAdvice}`, 403)
     : undefined
 
-/** The counters of a process, which follow its events until the scope closes. */
+/** Creates the counters of a process. They count the process's events until the scope closes. */
 export const makePdCounts = Effect.fnUntraced(function* (events: ProcessEvents) {
   const clock = yield* Clock.Clock
   const counts = new PdCounts(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
@@ -91,7 +91,10 @@ export const makePdCounts = Effect.fnUntraced(function* (events: ProcessEvents) 
   return counts
 })
 
-/** `process`: what outlives a scheduler that is one term of a group. */
+/**
+ * Creates the gRPC and HTTP handlers of a scheduler. In a group, a scheduler lives for only one leader term, so
+ * `process` holds the state that must last across terms.
+ */
 export const makePdHandlers = Effect.fnUntraced(function* (
   scheduler: SchedulerServiceShape,
   options: PdServerOptions,
@@ -107,7 +110,7 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const { bindings } = yield* makePdService(scheduler, counts)
   const endpoint = () => {
     const local = reachable(options.host, port()?.port ?? options.port)
-    // A certificate may have only the name for clients.
+    // With TLS, prefer the advertised address, because it may be the only name in the certificate.
     return tls === undefined ? local : options.advertiseAddress || local
   }
   const whenOpen: Effect.Effect<string> = Effect.suspend(() =>
@@ -157,7 +160,7 @@ export const openPdPort = Effect.fnUntraced(function* (
 export const makePdServer = Effect.fnUntraced(function* (
   scheduler: SchedulerServiceShape,
   options: PdServerOptions,
-  /** What the scheduler has reported; see `schedulerServer.ts`. */
+  /** The events that the scheduler has reported; see `schedulerServer.ts`. */
   given?: ProcessEvents
 ): Effect.fn.Return<PdServer, ListenError, Scope.Scope> {
   const clock = yield* Clock.Clock

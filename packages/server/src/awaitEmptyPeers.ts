@@ -1,6 +1,7 @@
 /**
- * Waits until a directory with data may found a group: all peers answer, and none has data or a group. No file is open meanwhile,
- * so a refusal, or the end of the wait, changes no byte. The port tells the peers that this directory has data.
+ * Waits until a scheduler whose directory already has data may found a group. That is the case when all peers answer,
+ * and no peer has data or belongs to a group. No file is open during the wait, so a refusal or an interruption changes
+ * no byte. Meanwhile the port is open, and reports to the peers that this directory has data.
  */
 import { unary } from "@reefkv/grpc"
 import {
@@ -19,9 +20,12 @@ import { openPdPort } from "./PdServer.ts"
 import { json } from "./port/HttpServer.ts"
 
 const roundPauseMs = 100
-/** As long as a member waits before it logs its reason. */
+/** The number of rounds before the reason for waiting is logged. A member of a group stays quiet for the same time. */
 const quietRounds = 30
-/** A peer that has data too must get this answer before the port closes, or it would wait for ever. */
+/**
+ * How long the port stays open after a refusal. A peer that also has data must learn of this directory's data before
+ * the port closes, or the peer would wait for ever.
+ */
 const lastAnswersMs = 1_500
 
 export const awaitEmptyPeers = Effect.fnUntraced(function* (options: {

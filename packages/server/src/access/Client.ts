@@ -4,20 +4,20 @@ import type { CertificateGrant, Grant } from "./Grant.ts"
 import { type KeyRight, KeyRights } from "./KeyRights.ts"
 
 /**
- * What a method or a path needs; each includes those before it.
+ * The access level that a gRPC method or an HTTP path requires. Each level includes the levels listed before it.
  *
- * - `any`: any known client. The answer tells how to reach the data, and no data.
- * - `admin`: it shows or changes the cluster.
- * - `server`: only stores and schedulers call it.
+ * - `any`: any authenticated client. The responses say where data is, but contain no data.
+ * - `admin`: methods that show or change the cluster.
+ * - `server`: methods that only stores and schedulers call.
  */
 export type Level = "any" | "admin" | "server"
 const order: Readonly<Record<Level, number>> = { any: 0, admin: 1, server: 2 }
 
 export class Client {
   readonly level: Level
-  /** After this time, in milliseconds since the epoch, it is not known any more. */
+  /** When the client's token expires, in milliseconds since the epoch. Infinite for a certificate. */
   readonly expiresMs: number
-  /** As the subject of a sentence: `the token "shop"`. */
+  /** Names the client in error messages, such as `the token "shop"`. */
   private readonly who: string
   private readonly keys: KeyRights
 
@@ -28,7 +28,10 @@ export class Client {
     this.keys = new KeyRights(grant)
   }
 
-  /** `name`: the common name. Throws an Error for a range of keys that cannot be read. */
+  /**
+   * Creates the client for a certificate with the common name `name`. Throws an Error if the grant has a key range that
+   * cannot be parsed.
+   */
   static ofCertificate(name: string, grant: CertificateGrant): Client {
     const level = grant.server ? "server" : grant.admin ? "admin" : "any"
     return new Client(certificateText(name), grant, level, Number.POSITIVE_INFINITY)
@@ -37,14 +40,14 @@ export class Client {
     return new Client(`the token ${JSON.stringify(name)}`, grant, grant.admin ? "admin" : "any", expiresMs)
   }
 
-  /** Why the client may not use `what`, a method or a path; undefined: it may. */
+  /** Returns why the client may not use `what`, which is a method or a path. Returns undefined if access is allowed. */
   refusal(needed: Level, what: string): string | undefined {
     if (order[this.level] >= order[needed]) return undefined
     const needs = needed === "admin" ? "an administrator" : "a store or a scheduler"
     return `${PERMISSION_DENIED}${this.who} may not use ${what}: that is for ${needs}`
   }
 
-  /** As `KeyRights.refusal`. */
+  /** Calls `KeyRights.refusal`, except for administrators and servers, which may access all keys. */
   refusalOfKeys(
     api: ApiVersion,
     right: KeyRight,
@@ -54,12 +57,12 @@ export class Client {
     return this.level === "any" ? this.keys.refusal(this.who, api, right, keys, ranges) : undefined
   }
 
-  /** As `KeyRights.writableIn`. */
+  /** See `KeyRights.writableIn`. */
   writableIn(api: ApiVersion, range: KeyRange): ((key: Uint8Array) => boolean) | undefined {
     return this.keys.writableIn(api, range)
   }
 
-  /** As `KeyRights.ownExpiries`. */
+  /** See `KeyRights.ownExpiries`. */
   ownExpiries(
     api: ApiVersion,
     right: KeyRight,

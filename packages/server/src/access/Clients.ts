@@ -1,6 +1,6 @@
 /**
- * Finds out which client sends a request: by its token, or by the common name in its certificate. A token counts alone, so that a
- * program with a certificate of many rights can use fewer.
+ * Identifies the client of a request, by its token or by the common name in its certificate. If a request has both,
+ * only the token counts, so that a program whose certificate has many rights can restrict itself to fewer.
  */
 import type { KeyObject } from "node:crypto"
 import { tokenHeader } from "@reefkv/grpc"
@@ -9,15 +9,24 @@ import { Client, certificateText } from "./Client.ts"
 import { Claims, decode, decodeStrictly, Grant } from "./Grant.ts"
 import { TokenTime } from "./TokenTime.ts"
 
-/** Verified tokens that are remembered; then all are verified anew. Clients without a valid one cannot fill it. */
+/**
+ * The size of the cache of verified tokens. A full cache is cleared. Invalid tokens are not cached, so they cannot fill
+ * it.
+ */
 const TOKENS_MAX = 4_096
 
 export interface AccessRules {
-  /** Common names of certificates that are accepted; undefined: all. Source: `security.cert-allowed-cn` of TiKV and PD. */
+  /**
+   * The common names of the certificates that are accepted, or undefined to accept every name. Corresponds to
+   * `security.cert-allowed-cn` of TiKV and PD.
+   */
   readonly allowedNames: ReadonlySet<string> | undefined
-  /** By common name. Undefined: there are no rights, and every accepted certificate may do everything. */
+  /**
+   * The clients by the common name of their certificate. Undefined if no access rights are configured; every accepted
+   * certificate may then do everything.
+   */
   readonly certificates: ReadonlyMap<string, Client> | undefined
-  /** The keys that sign tokens; undefined: there are no tokens. */
+  /** The keys that verify the signatures of tokens. Undefined if tokens are not enabled. */
   readonly tokenKeys: ReadonlyArray<KeyObject> | undefined
 }
 
@@ -35,19 +44,22 @@ export class Clients {
   private used: AccessRules
   private readonly tokens = new Map<string, Client>()
 
-  /** `current`: the same object as long as no rule has changed. */
+  /** `current` returns the rules in force. It must return the same object for as long as no rule has changed. */
   constructor(current: () => AccessRules, nowMs: () => number) {
     this.current = current
     this.time = new TokenTime(nowMs)
     this.used = current()
   }
 
-  /** Clients may come without a certificate. */
+  /** Whether tokens are enabled, in which case clients may connect without a certificate. */
   get acceptsTokens(): boolean {
     return this.used.tokenKeys !== undefined
   }
 
-  /** The client, or why it is not accepted. To be asked for each request, because tokens expire and rules change. */
+  /**
+   * Returns the client, or the reason why the caller is not accepted. Call this for each request, because tokens expire
+   * and rules change.
+   */
   of(caller: Caller): Client | string {
     const rules = this.current()
     if (rules !== this.used) {
@@ -93,7 +105,10 @@ const ofCertificate = (
   return certificates.get(name) ?? `${certificateText(name)} is not accepted: security.rights-path has no rights for it`
 }
 
-/** The reason never has a part of the token, because it is logged. */
+/**
+ * Verifies a token, and returns its client or the reason for refusing it. The reason is logged, so it must never
+ * contain any part of the token.
+ */
 const readToken = (keys: ReadonlyArray<KeyObject>, header: string): Client | string => {
   if (keys.length === 0) return "no token is accepted: the security.token-key-path file is empty"
   const claims = verifyToken(keys, header.replace(/^bearer +/i, ""))

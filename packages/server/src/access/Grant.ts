@@ -2,19 +2,22 @@
 import { KEYSPACE_ID_MAX } from "@reefkv/wire"
 import { Result, Schema } from "effect"
 
-/** Ranges or names of one list. They are searched for each key of a request. */
+/** The most ranges or names in one list. The limit exists because the lists are searched for each key of a request. */
 const RANGES_MAX = 256
 
 const texts = Schema.optionalKey(Schema.Array(Schema.String).check(Schema.isMaxLength(RANGES_MAX)))
 
 const fields = {
-  /** Each is a text for `parseKeyRangeText`, and names keys as users write them, raw and transactional ones alike. */
+  /**
+   * The readable key ranges, in the syntax of `parseKeyRangeText`. Keys are given as users write them, and a range
+   * covers both raw and transactional keys.
+   */
   read: texts,
-  /** Includes reading. */
+  /** The writable key ranges. The right to write includes the right to read. */
   write: texts,
   /** The id of the keyspace with these keys, in a cluster of API V2. Default 0, the keyspace `DEFAULT`. */
   keyspace: Schema.optionalKey(Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: KEYSPACE_ID_MAX }))),
-  /** Everything that people do with a cluster: all keys of all keyspaces, the dashboard, `ctl`. */
+  /** Allows everything that an administrator does: access to all keys of all keyspaces, the dashboard and `ctl`. */
   admin: Schema.optionalKey(Schema.Boolean)
 }
 
@@ -22,7 +25,7 @@ const byName = {
   "read-collections": texts,
   "write-collections": texts,
   "read-queues": texts,
-  /** Sending and consuming. */
+  /** Allows both sending and consuming messages. */
   "write-queues": texts,
   /** Counters and locks are named by the first part of their keys. */
   "read-counters": texts,
@@ -33,11 +36,17 @@ const byName = {
 export const Grant = Schema.Struct({ ...fields, ...byName })
 export interface Grant extends Schema.Schema.Type<typeof Grant> {}
 
-/** `server`: a store or a scheduler. It may do everything, also what only the processes of a cluster do among themselves. */
+/**
+ * The grant of a certificate. `server` marks a store or a scheduler, which may do everything, including the calls that
+ * are internal to the cluster.
+ */
 export const CertificateGrant = Schema.Struct({ ...fields, server: Schema.optionalKey(Schema.Boolean), ...byName })
 export interface CertificateGrant extends Schema.Schema.Type<typeof CertificateGrant> {}
 
-/** `exp` is in seconds since the epoch. Tokens of other programs have more claims, which are ignored. */
+/**
+ * The claims of a token. `exp` is in seconds since the epoch. Further claims, which other programs add to their tokens,
+ * are ignored.
+ */
 export const Claims = Schema.Struct({ sub: Schema.String, exp: Schema.Number, rights: Schema.Unknown })
 
 type Decodable = Schema.ConstraintDecoder<unknown, never>
@@ -49,7 +58,7 @@ export const decode = <S extends Decodable>(schema: S, value: unknown): S["Type"
   return decoded.success
 }
 
-/** A misspelt name is an error too: otherwise a right would be missing without a hint. */
+/** Like `decode`, but also rejects unknown fields. Otherwise a misspelt field would silently drop a right. */
 export const decodeStrictly = <S extends Decodable & { readonly fields: object }>(
   schema: S,
   value: unknown

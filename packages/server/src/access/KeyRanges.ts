@@ -2,7 +2,10 @@
 import { compareBytes, compareEnds, EMPTY, type KeyRange } from "@reefkv/wire"
 
 export class KeyRanges {
-  /** In ascending order. They neither overlap nor touch, so a range is in the set only if one of them has all of it. */
+  /**
+   * The ranges in ascending order. They neither overlap nor touch, so the set contains a queried range only if a single
+   * entry covers that range completely.
+   */
   private readonly ranges: ReadonlyArray<KeyRange>
 
   constructor(ranges: ReadonlyArray<KeyRange>) {

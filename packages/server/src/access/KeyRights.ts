@@ -1,6 +1,7 @@
 /**
- * The keys that a client may read and write. A grant names keys as users write them. In a cluster of API V2 they are in one
- * keyspace, and stand for its raw and its transactional keys, which have different prefixes in requests.
+ * The keys that a client may read and write. A grant names keys as users write them. With API V2, each granted key
+ * belongs to the grant's keyspace, and covers both the raw and the transactional key, which have different prefixes in
+ * requests.
  */
 import {
   type ApiVersion,
@@ -29,7 +30,10 @@ const inForm = (api: "V1" | "V2", keyspace: number, ranges: ReadonlyArray<KeyRan
   return new KeyRanges(codecs.flatMap((codec) => ranges.map(codec.encodeRange)))
 }
 
-/** Each list of a grant: its right, its keys, and what messages put before each of its texts. */
+/**
+ * Describes each list of a grant: its field name, the right that it gives, the function that parses an entry into a key
+ * range, and the words that precede an entry in error messages.
+ */
 const lists = [
   ["read", "read", parseKeyRangeText, ""],
   ["read-collections", "read", collectionKeys, "the collection "],
@@ -42,7 +46,10 @@ const lists = [
   ["locks", "write", lockKeys, "the locks "]
 ] as const
 
-/** Whether the set has the key, or the keys that it belongs to (namedKeys.ts). */
+/**
+ * Whether `known` contains the key itself, or the key's owner, such as the row that an expiry entry belongs to
+ * (namedKeys.ts).
+ */
 const covers = (known: KeyRanges, api: ApiVersion, key: Uint8Array): boolean => {
   if (known.hasKey(key)) return true
   const own = api === "V2" ? splitKeyspace(key)?.key : key
@@ -56,7 +63,7 @@ export class KeyRights {
   >
   private readonly description: string
 
-  /** Throws an Error that names a range or a name which cannot be read. */
+  /** Throws an Error if a range or a name in the grant cannot be parsed. */
   constructor(grant: Grant) {
     const { keyspace = 0 } = grant
     const all = lists.flatMap(([list, right, keysOf, before]) =>
@@ -79,7 +86,10 @@ export class KeyRights {
     this.description = texts.length === 0 ? "it has no rights for keys" : `it may ${texts.join(" and ")}${where}`
   }
 
-  /** If the ranges lie within the lists of expiries: for which of their entries the client has the right, and which it therefore sees. */
+  /**
+   * Returns a filter that accepts the expiry entries for which the client has `right`, so that the client sees only its
+   * own entries. Returns undefined unless all `ranges` lie within the expiry lists (namedKeys.ts).
+   */
   ownExpiries(
     api: ApiVersion,
     right: KeyRight,
@@ -91,13 +101,19 @@ export class KeyRights {
       : undefined
   }
 
-  /** Which keys the client may write; undefined if the range cannot have any of them. */
+  /**
+   * Returns a predicate that says whether the client may write a key. Returns undefined if `range` cannot contain any
+   * writable key.
+   */
   writableIn(api: ApiVersion, range: KeyRange): ((key: Uint8Array) => boolean) | undefined {
     const form = this.forms[api === "V2" ? "V2" : "V1"]
     return form.maybeWritable.hasPartOf(range) ? (key) => covers(form.write, api, key) : undefined
   }
 
-  /** Why the client may not read or write all of these keys, in the form of requests; undefined: it may. */
+  /**
+   * Returns an error message if the client lacks `right` for any of the keys or ranges, and undefined otherwise. The
+   * keys are encoded as in requests.
+   */
   refusal(
     who: string,
     api: ApiVersion,
@@ -129,7 +145,7 @@ const shownKey = (api: ApiVersion, key: Uint8Array): string => {
 }
 
 const shownRange = (api: ApiVersion, { end, start }: KeyRange): string => {
-  // With API V2 a client sends the bounds of its keyspace for a range without bounds.
+  // With API V2, a client sends an unbounded range as the bounds of its keyspace.
   const first = api === "V2" ? splitKeyspace(start) : undefined
   const isFromStart = (first?.key ?? start).length === 0
   const isToEnd =

@@ -1,14 +1,14 @@
 /**
- * Which clients the ports of this process serve, and what each may do. All may do everything by default; TLS decides which
- * clients can connect at all.
+ * Which clients the ports of this process serve, and what each client may do. By default every client may do
+ * everything; TLS decides which clients can connect at all.
  *
- * Calls and requests are refused, not connections, because a client can show the reason of a refused call to a person.
+ * Access is refused per call or request, not per connection, because a client can show its user why a call was refused.
  */
 import { Context } from "effect"
 import type { Clients } from "./Clients.ts"
 
 export interface PortAccess {
-  /** Undefined: requests are not checked, and cost nothing more. */
+  /** Undefined if there are no access rules. Requests are then not checked, and have no overhead. */
   readonly clients: Clients | undefined
 }
 

@@ -1,9 +1,10 @@
 /**
- * The time by which a process judges whether a token has expired. It is the cluster's, so that one wrong clock neither denies a valid
- * token nor accepts an expired one.
+ * The clock by which a process decides whether a token has expired. It follows the cluster's time, so that a machine
+ * with a wrong clock neither denies a valid token nor accepts an expired one.
  *
- * A member of a group of schedulers uses the group's clock. A store uses the time in the answers to its heartbeats, and its time for TTLs
- * until it has one. That time alone is not enough: it stays behind on a machine that started with a slow clock, so that no key ends early.
+ * A member of a scheduler group uses the group's clock. A store uses the time in the scheduler's heartbeat responses,
+ * and its TTL clock until the first response arrives. The TTL clock alone is not enough: on a machine that started with
+ * a slow clock it deliberately stays behind, so that no key expires early.
  */
 import { notableGapMs } from "@reefkv/scheduler/internal"
 
@@ -21,10 +22,13 @@ export class TokenTime {
     this.ownMs = ownMs
   }
 
-  /** `atMs` is from an answer that has just arrived; 0 if the scheduler sends no time. */
+  /**
+   * Records the scheduler's time. `atMs` comes from a response that has just arrived, and is 0 if the scheduler sends
+   * no time.
+   */
   onSchedulerTime(atMs: number, monotonicMs: () => number): void {
     const originMs = atMs - monotonicMs()
-    // The own time has no delay of the network, so it stays in use while it is right.
+    // Keep the local clock while it agrees with the scheduler's, because it is not affected by network delay.
     const isOwnRight = atMs === 0 || Math.abs(atMs - this.ownMs()) < notableGapMs
     this.schedulerMs = isOwnRight ? undefined : () => originMs + monotonicMs()
   }

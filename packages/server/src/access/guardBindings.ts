@@ -29,7 +29,10 @@ const refuseBy =
     return refusal !== undefined
   }
 
-/** For a gRPC or HTTP server, which calls it before it receives a request. */
+/**
+ * Returns the authentication check that a gRPC or HTTP server runs before it reads a request. The check returns the
+ * reason if the caller is not accepted.
+ */
 export const refusalOfCall = ({ clients }: PortAccess): ((call: Caller) => string | undefined) | undefined =>
   clients &&
   ((call) => {
@@ -37,7 +40,7 @@ export const refusalOfCall = ({ clients }: PortAccess): ((call: Caller) => strin
     return typeof client === "string" ? client : undefined
   })
 
-/** The same bindings, for the clients that may use them. */
+/** Wraps the bindings so that they refuse clients without the required access level. */
 export const guardBindings = ({ clients }: PortAccess, bindings: ReadonlyArray<Binding>): ReadonlyArray<Binding> => {
   if (clients === undefined) return bindings
   return bindings.map((binding) => {
@@ -101,7 +104,10 @@ class GuardedStream {
     this.refuse = refuse
   }
 
-  /** Once it is false, the handler is told that the client has left, but not while it sends something. */
+  /**
+   * Checks the client's rights again. After the first refusal, the handler is cancelled as if the client had left. The
+   * cancellation is deferred, because the handler may be in the middle of a write.
+   */
   private isAllowed(): boolean {
     if (this.isOver) return false
     if (!this.refuse()) return true

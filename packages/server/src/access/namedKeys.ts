@@ -34,26 +34,38 @@ const packedName = (name: string): Uint8Array => {
   return Uint8Array.from([stringCode, ...bytes, 0])
 }
 
-/** No part of a tuple begins with `escapeByte`, so this leaves out longer names that go on with a zero byte. */
+/**
+ * The range of all tuples that begin with `start`. The range ends at `escapeByte`, with which no tuple part begins.
+ * That excludes longer names that continue with an escaped zero byte.
+ */
 const tuplesWith = (start: Uint8Array): KeyRange => ({ start, end: joined(start, Uint8Array.of(escapeByte)) })
 
-/** A queue is a collection too. Each of these three throws an Error for a text that cannot be a name. */
+/**
+ * The keys of a collection, or of a queue, which is stored as a collection. Like `counterKeys` and `lockKeys`, throws
+ * an Error for an invalid name.
+ */
 export const collectionKeys = (name: string): KeyRange => tuplesWith(packedName(name))
-/** `name` is the first part of their keys, here and for locks. */
+/** The keys of the counters whose key has `name` as its first part. `lockKeys` selects locks by the same rule. */
 export const counterKeys = (name: string): KeyRange => tuplesWith(joined(countersHead, packedName(name)))
 export const lockKeys = (name: string): KeyRange => tuplesWith(joined(headOf(kinds.lock), packedName(name)))
 
-/** The expiries of all rows and counters by time. Each client scans them to delete what has expired, and sees only its own. */
+/**
+ * The ranges that list the expiries of all rows and counters, ordered by time. Each client scans these lists to delete
+ * expired data, and sees only the entries for which it has the right.
+ */
 export const expiryLists: ReadonlyArray<KeyRange> = [kinds.rowExpiry, kinds.counterDue].map(headOf).map(tuplesWith)
 
-/** All keys that can be an owner: each begins with a packed string. */
+/** The range of all keys that can own another key. Each of them begins with a packed string. */
 export const ownerKeys: KeyRange = { start: Uint8Array.of(stringCode), end: Uint8Array.of(stringCode + 1) }
 /** All keys that can have an owner. */
 export const ownedKeys: ReadonlyArray<KeyRange> = [kinds.rowExpiry, kinds.filler, kinds.counterExpiry, kinds.counterDue]
   .map(headOf)
   .map(tuplesWith)
 
-/** The length of the packed string with which `bytes` begin; undefined if they begin with none, or with the empty one. */
+/**
+ * Returns the length of the packed string at the start of `bytes`, or undefined if there is no such string or it is
+ * empty.
+ */
 const nameLengthIn = (bytes: Uint8Array): number | undefined => {
   if (bytes[0] !== stringCode) return undefined
   let end = bytes.indexOf(0)
@@ -61,7 +73,10 @@ const nameLengthIn = (bytes: Uint8Array): number | undefined => {
   return end > 1 ? end + 1 : undefined
 }
 
-/** The keys whose right holds for `key` too; undefined for all ordinary keys. `from`: the length of the keyspace's prefix. */
+/**
+ * Returns the owner of `key`: the keys whose access right also applies to `key`. Returns undefined for ordinary keys,
+ * which have no owner. `from` is the length of the keyspace prefix.
+ */
 export const ownerOf = (key: Uint8Array, from: number): KeyRange | undefined => {
   if (key[from] !== stringCode || key[from + 1] !== 0 || key[from + 2] !== smallIntegerCode) return undefined
   const prefix = key.subarray(0, from)

@@ -1,10 +1,10 @@
 /**
- * What the dashboard's API says of collections and queues. Keys and values are text for people, and times are ISO 8601. A scheduler
- * of an earlier release leaves out the optional fields.
+ * The types of the dashboard's API for collections and queues. Keys and values are formatted for display, and times are
+ * ISO 8601. A scheduler of an earlier release leaves out the optional fields.
  */
 
 export interface IndexRow {
-  /** For the parameter `index`. */
+  /** The name to pass as the request parameter `index`. */
   readonly name: string
   readonly fields: ReadonlyArray<string>
   readonly isUnique: boolean
@@ -20,36 +20,36 @@ export interface Count {
   readonly count: number
   /** There are more than `count`. */
   readonly hasMore: boolean
-  /** Not all messages were read, so there can be more than `count`. */
+  /** The count stopped before all messages were read, so there can be more than `count`. */
   readonly isPartial: boolean
 }
 
-/** `GET /dashboard/api/collections` has an array of them. */
+/** One element of the array that `GET /dashboard/api/collections` returns. */
 export interface CollectionRow {
   readonly name: string
   /** The types of the key's parts. */
   readonly key: ReadonlyArray<string>
   readonly unique: ReadonlyArray<string>
   readonly index: ReadonlyArray<string>
-  /** With expired rows that are not deleted yet. */
+  /** The number of rows, including expired rows that are not deleted yet. */
   readonly rows: number
-  /** The rows were not counted to their end. */
+  /** Counting stopped early, so there are more rows than `rows`. */
   readonly hasMore: boolean
-  /** All that can be searched. */
+  /** All indexes that can be searched. */
   readonly indexes?: ReadonlyArray<IndexRow>
   /** The fields that hold the key of a row in `parent`. */
   readonly references?: ReadonlyArray<{ readonly fields: ReadonlyArray<string>; readonly parent: string }>
   /** The collections that refer to this one. */
   readonly referencedBy?: ReadonlyArray<string>
-  /** Only a queue has it. */
+  /** The message counts by state. Present only if the collection is a queue. */
   readonly queue?: Readonly<Record<MessageState, Count>>
 }
 
-/** Which page is wanted. With neither, it is the first. */
+/** Selects a page. Without `after` and `before`, the first page is returned. */
 export interface PageRequest {
-  /** `next` of the page before. */
+  /** To page forward: the `next` cursor of the current page. */
   readonly after: string | undefined
-  /** `previous` of the page after. */
+  /** To page backward: the `previous` cursor of the current page. */
   readonly before?: string | undefined
   readonly reverse: boolean
 }
@@ -65,7 +65,7 @@ export interface RowsRequest extends PageRequest {
   readonly collection: string
   /** The first parts of the key. */
   readonly prefix: ReadonlyArray<string>
-  /** The same as one text: `["ada", 7]`, `ada` or `ad*`. */
+  /** The key prefix as one text: `["ada", 7]`, `ada` or `ad*`. */
   readonly find?: string | undefined
   /** The name of an index. The rows are in its order. */
   readonly index?: string | undefined
@@ -83,11 +83,11 @@ export interface RowsPage extends PageLinks {
     readonly cells: ReadonlyArray<string>
     /** Absent if the row does not expire. */
     readonly expires?: string
-    /** For `GET /dashboard/api/row`. */
+    /** Identifies the row in a request to `GET /dashboard/api/row`. */
     readonly id?: string
     /** The key as a program writes it: `["ada", 7]`. */
     readonly keyText?: string
-    /** The beginnings of the cells, as a program writes them. */
+    /** The beginning of each cell, formatted as in source code. */
     readonly previews?: ReadonlyArray<string>
     /** The value cannot be decoded, and is shown as its bytes. */
     readonly isDamaged?: boolean
@@ -96,7 +96,7 @@ export interface RowsPage extends PageLinks {
   readonly expired?: number
 }
 
-/** A value on several lines, as a program writes it. */
+/** A value formatted as in source code, on several lines. */
 export interface FullValue {
   readonly text: string
   /** The value is longer than `charsMax` characters, and the text is its beginning. */
@@ -106,15 +106,15 @@ export interface FullValue {
 
 /** `GET /dashboard/api/row`. */
 export interface RowDetail {
-  /** Each part as a program writes it. */
+  /** The parts of the key, each formatted as in source code. */
   readonly key: ReadonlyArray<string>
   readonly value: FullValue
   readonly isDamaged: boolean
   readonly expires?: string
-  /** How many migrations the value has behind it. */
+  /** How many migrations have been applied to the value. */
   readonly version: number
   readonly bytes: number
-  /** The searches that find this row, and others with the same values. */
+  /** The index searches that find this row, together with other rows that have the same indexed values. */
   readonly searches: ReadonlyArray<{ readonly index: string; readonly values: ReadonlyArray<string> }>
 }
 
@@ -127,9 +127,9 @@ export interface MessageRow {
   readonly id: string
   readonly state: MessageState
   readonly sent?: string
-  /** When the message is or was due. For a running one, the end of its lease. A dead letter has none. */
+  /** When the message is or was due. For a running message, this is the end of its lease. Absent for a dead letter. */
   readonly due?: string
-  /** Of a running job: when a consumer took it, and its process as `host:pid`. */
+  /** When a consumer took the running job. `process` is that consumer's process, as `host:pid`. */
   readonly started?: string
   readonly process?: string
   readonly group?: string
@@ -138,13 +138,13 @@ export interface MessageRow {
   readonly error?: string
   /** When the message became a dead letter. */
   readonly failed?: string
-  /** The first line of the last of its causes. */
+  /** The first line of the error's innermost cause. */
   readonly rootCause?: string
   /** The beginning of the value. */
   readonly preview: string
   /** The message cannot be decoded, and is shown as its bytes. */
   readonly isDamaged: boolean
-  /** The stored key, for the parameter `position`. It changes when a consumer takes the message. */
+  /** The stored key, to pass as the request parameter `position`. It changes when a consumer takes the message. */
   readonly position: string
 }
 
@@ -168,13 +168,15 @@ export interface MessagesPage extends PageLinks, Partial<QueueProgress>, QueueFa
 
 /** `GET /dashboard/api/message`. */
 export interface MessageDetail extends MessageRow {
-  /** Of a dead letter: the thrown error with its stack, and the errors behind it, outermost first. */
+  /**
+   * The stack of the error that made the message a dead letter. `causes` lists that error's causes, outermost first.
+   */
   readonly stack?: string
   readonly causes?: ReadonlyArray<string>
   /** Absent if it is 0. */
   readonly priority?: number
   readonly value: FullValue
-  /** How many migrations the value has behind it. */
+  /** How many migrations have been applied to the value. */
   readonly version: number
 }
 
@@ -206,7 +208,7 @@ export interface HeldGroup {
   readonly dueInMs: number
 }
 
-/** A count is absent if it is exactly 0. */
+/** The failed messages of a queue. A count is absent if it is exactly 0. */
 export interface QueueFailures {
   /** The delayed messages that wait for a retry. */
   readonly retrying?: Count
@@ -221,18 +223,21 @@ export interface QueueFailures {
   readonly heldGroupCount?: Count
 }
 
-/** `GET /dashboard/api/queues` has an array of them. */
+/** One element of the array that `GET /dashboard/api/queues` returns. */
 export interface QueueRow extends QueueProgress, QueueFailures {
   readonly name: string
   readonly dead: Count
 }
 
-/** `GET /dashboard/api/backlog`. A purge repeats it, and so deletes no more than a person has agreed to. */
+/**
+ * The response of `GET /dashboard/api/backlog`. A purge request sends this object back, so that the purge deletes no
+ * more than the user has confirmed.
+ */
 export interface Backlog {
   readonly queue: string
   readonly state: "waiting" | "delayed"
   readonly count: number
-  /** Messages that are sent from this time on stay. */
+  /** The purge keeps messages that were sent at or after this time. */
   readonly sentBeforeMs?: number
 }
 
@@ -242,7 +247,7 @@ export interface Backlog {
  */
 export interface GroupBacklog extends Omit<Backlog, "state"> {
   readonly group: string
-  /** Absent for both states. */
+  /** Absent if both waiting and delayed messages are meant. */
   readonly state?: Backlog["state"]
 }
 
@@ -256,13 +261,15 @@ export type QueueChange =
       readonly action: "resend" | "discard"
       readonly queue: string
       readonly id: string
-      /** Chooses among several dead letters with this id. Without it, the one that was sent first is taken. */
+      /** Chooses among several dead letters with this id. The default is the dead letter that was sent first. */
       readonly position?: string
     }
 
 export interface QueueChanged {
-  /** What has happened, for people. */
+  /** Describes the result for the user. */
   readonly text: string
-  /** How many messages were changed, or 1 if the pause was. Absent while the change goes on. */
+  /**
+   * How many messages were changed, or 1 if the queue was paused or resumed. Absent while the change is still running.
+   */
   readonly count?: number
 }

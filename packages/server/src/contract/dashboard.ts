@@ -1,10 +1,11 @@
 /**
- * What the scheduler's port tells the dashboard, as JSON. Both sides use these types: `apps/dashboard` draws them,
- * `packages/server/src/dashboard` sends them. Times are Unix milliseconds, sizes bytes, rates per second.
+ * The JSON that the scheduler's port sends to the dashboard. Both sides use these types:
+ * `packages/server/src/dashboard` sends the data, and `apps/dashboard` draws it. Times are Unix milliseconds, sizes are
+ * bytes, and rates are per second.
  *
- * `GET /dashboard/api/live` is a stream of server-sent events. The first message is a `state`; then follow `change`s, at most
- * one every `CHANGE_INTERVAL_MS`. Each message has an id. A page that connects again sends the last one, as browsers do, and gets
- * the `change`s that it missed; or a `state`, if it was away for too long.
+ * `GET /dashboard/api/live` is a stream of server-sent events. The first message is a `state`; then follow `change`s,
+ * at most one every `CHANGE_INTERVAL_MS`. Each message has an id. A page that reconnects sends the last id that it
+ * received, as browsers do, and gets the `change`s that it missed. If it was away for too long, it gets a new `state`.
  */
 export type LiveMessage =
   | { readonly type: "state"; readonly state: ClusterState }
@@ -13,7 +14,7 @@ export type LiveMessage =
 export const CHANGE_INTERVAL_MS = 250
 
 export interface ClusterState {
-  /** As a decimal string: it has 64 bits. */
+  /** A decimal string, because the id has 64 bits. */
   readonly clusterId: string
   readonly version: string
   readonly nowMs: number
@@ -34,7 +35,10 @@ export interface ClusterState {
   readonly events: ReadonlyArray<EventRow>
 }
 
-/** Only what differs from the message before. A list that is present replaces the old one, but for `regions` and `events`. */
+/**
+ * The differences from the previous message. A list that is present replaces the old list, except for `regions` and
+ * `events`.
+ */
 export interface ClusterChange {
   readonly nowMs: number
   readonly problems?: ReadonlyArray<Problem>
@@ -46,7 +50,7 @@ export interface ClusterChange {
   readonly removedRegionIds?: ReadonlyArray<number>
   readonly operators?: ReadonlyArray<OperatorRow>
   readonly schedulers?: ReadonlyArray<SchedulerRow>
-  /** To be added to the known ones. */
+  /** New events, to be appended to the events that the page already has. */
   readonly events?: ReadonlyArray<EventRow>
 }
 
@@ -71,9 +75,9 @@ export interface BackupRow {
 export interface MemberRow {
   readonly name: string
   readonly address: string
-  /** A learner has the records, but no vote. */
+  /** A learner replicates the scheduler's data, but does not vote. */
   readonly role: "leader" | "follower" | "learner"
-  /** It does not answer the leader. */
+  /** The member does not answer the leader. */
   readonly isSilent: boolean
 }
 
@@ -82,7 +86,9 @@ export interface StoreRow {
   readonly address: string
   readonly state: "up" | "offline" | "tombstone"
   readonly liveness: "alive" | "disconnected" | "unhealthy" | "down"
-  /** The kind of its problem, such as `slow-disk`, if it has one besides `liveness`. */
+  /**
+   * The kind of the store's problem, such as `slow-disk`. Absent if there is no problem beyond what `liveness` shows.
+   */
   readonly fault?: string
   readonly leaders: number
   readonly peers: number
@@ -102,10 +108,13 @@ export interface StoreRow {
 
 export interface RegionRow {
   readonly id: number
-  /** As people write keys; "" is the start or the end of all keys. */
+  /** The region's bounds, formatted as users write keys. "" means unbounded. */
   readonly start: string
   readonly end: string
-  /** What to sort by instead of `start`, if people write keys without a part of them, as with API version V2. */
+  /**
+   * The sort key to use instead of `start`. Present if the displayed keys omit a part of the stored key, as with API
+   * version V2.
+   */
   readonly order?: string
   readonly version: number
   readonly confVer: number
@@ -140,7 +149,7 @@ export interface OperatorRow {
 export interface SchedulerRow {
   readonly name: string
   readonly paused: boolean
-  /** Why it does nothing now; "" if it has work. */
+  /** Why the balancer is idle; "" if it has work. */
   readonly idleBecause: string
 }
 
@@ -157,24 +166,30 @@ export interface EventRow {
   /** 0 if the event is not of one region, or not of one store. */
   readonly regionId: number
   readonly storeId: number
-  /** The same in the reports of all replicas about one change, such as a split. The dashboard gets only the first report. */
+  /**
+   * Identifies a change that every replica reports, such as a split. All those reports have the same value, and the
+   * dashboard gets only the first of them.
+   */
   readonly change?: string
   /** Elections: the term of the new leader. */
   readonly term?: number
-  /** Splits: the regions that came out of it. Merges: the source and the target. */
+  /** For a split, the resulting regions. For a merge, the source and the target. */
   readonly regionIds?: ReadonlyArray<number>
-  /** The start and the end of an operator. Schedulers before 0.5 have only the text. */
+  /** Present in the events for the start and the end of an operator. Schedulers before 0.5 send only `text`. */
   readonly operator?: {
     /** Such as `balance-leader`. */
     readonly name: string
-    /** At the start: the steps in words, whether one of them moves the leader, and the target of a merge. */
+    /**
+     * The start event has the steps in words. It also says whether a step transfers the leader, and names the target of
+     * a merge.
+     */
     readonly steps?: ReadonlyArray<string>
     readonly movesLeader?: boolean
     readonly targetId?: number
-    /** At the end. */
+    /** Present in the event for the operator's end. */
     readonly isSuccess?: boolean
   }
-  /** Transactions: the start timestamp, which ties the steps of one transaction together, and what the step did. */
+  /** Present in the event for a step of a transaction. All steps of one transaction have the same `startTs`. */
   readonly transaction?: {
     readonly startTs: string
     readonly step: "lock" | "prewrite" | "commit" | "rollback" | "resolve" | "check"
@@ -187,7 +202,7 @@ export interface EventRow {
   }
 }
 
-/** `GET /dashboard/api/region/:id`: what its leader knows about it. */
+/** `GET /dashboard/api/region/:id`: what the region's leader knows about the region. */
 export interface RegionDetail {
   readonly region: RegionRow
   readonly lastIndex: number
@@ -208,7 +223,7 @@ export interface RegionDetail {
     readonly startTs: string
     readonly ttlMs: number
     readonly type: string
-    /** Number of requests that wait for it. */
+    /** The number of requests that wait for this lock. */
     readonly waiting: number
   }>
 }
@@ -225,8 +240,10 @@ export interface Heat {
 }
 
 /**
- * `POST /dashboard/api/keys`: one request to the store, with the way that it took. Raw keys and those of transactions are
- * apart. Without `isTransaction` the request is for raw keys, but with API version V1, which is for transactions.
+ * `POST /dashboard/api/keys`: one request to the store. The reply also lists the steps that the request took.
+ *
+ * Raw keys and transactional keys are separate. If `isTransaction` is absent, the request is for raw keys, except with
+ * API version V1, where it is for transactional keys.
  */
 export type KeyRequest = { readonly isTransaction?: boolean } & (
   | { readonly op: "get" | "delete"; readonly key: string }
@@ -257,7 +274,10 @@ export type Action =
   | { readonly action: "addPeer" | "removePeer"; readonly regionId: number; readonly storeId: number }
   | { readonly action: "drainStore" | "keepStore"; readonly storeId: number }
 
-/** Every refused request: status 4xx or 5xx, and what was expected, what was found, what to do. */
+/**
+ * The body of every refused request (status 4xx or 5xx). The message says what was expected, what was found, and what
+ * to do.
+ */
 export interface Refusal {
   readonly error: string
 }

@@ -19,7 +19,7 @@ const bracketed: { readonly [reason in SchedulerErrorReason]?: string } = {
 }
 
 export const toPdError = (error: SchedulerError): pdpb.Error => {
-  // With type OK a client would not see the failure.
+  // Replace the type OK, because a client would treat it as success.
   const type = error.type === ErrorType.OK ? ErrorType.UNKNOWN : error.type
   const plain = type !== ErrorType.UNKNOWN || STORE_NOT_FOUND.test(error.message)
   return { type, message: `${plain ? "" : (bracketed[error.reason] ?? "")}${error.message}` }

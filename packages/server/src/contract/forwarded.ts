@@ -1,2 +1,5 @@
-/** On a request that a member has forwarded. It is not forwarded again, so it cannot go round in a circle. */
+/**
+ * The header that marks a request which a group member has forwarded. Such a request is not forwarded again, which
+ * prevents loops.
+ */
 export const FORWARDED_HEADER = "reefkv-forwarded"

@@ -1,6 +1,6 @@
 /**
- * The latest changes as they were sent, for pages that connect again. A page that was away for longer, or that was connected to
- * the scheduler before its restart, gets the whole state again.
+ * Keeps the latest changes that were sent, so that a dashboard page can catch up when it reconnects. A page gets the
+ * whole state again if it has missed more changes than are kept, or if the scheduler has restarted.
  */
 
 const changesMax = 256
@@ -16,12 +16,15 @@ export class ChangeLog {
   private bytes = 0
   private lastId: number
 
-  /** `firstId` must be above all ids before a restart, such as Unix milliseconds times 1,000. */
+  /**
+   * `firstId` must be greater than every id that was used before a restart. Unix milliseconds times 1,000 is a suitable
+   * value.
+   */
   constructor(firstId: number) {
     this.lastId = firstId
   }
 
-  /** The id of the latest change; a new page's state has it too. */
+  /** The id of the latest change. The initial state that a new page receives carries this id too. */
   get latest(): number {
     return this.lastId
   }
@@ -36,14 +39,14 @@ export class ChangeLog {
     return change
   }
 
-  /** The changes behind this id; undefined if one of them is not known any more. */
+  /** Returns the changes after this id, or undefined if any of them is no longer kept. */
   after(id: number): ReadonlyArray<Change> | undefined {
     const isKnown = id <= this.lastId && id >= this.lastId - this.changes.length
     if (!isKnown) return undefined
     return this.changes.filter((change) => change.id > id)
   }
 
-  /** Changes that no page was sent are not kept: the next page needs a new state. */
+  /** Forgets all changes and skips an id, so that a page that reconnects gets the whole state. */
   clear(): void {
     this.changes = []
     this.bytes = 0

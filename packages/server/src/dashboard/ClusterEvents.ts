@@ -1,18 +1,19 @@
 /**
- * The events of the whole cluster for the pages: those of the scheduler, and those of all stores while a page is connected. They
- * get new ids here. What several replicas report is kept once.
+ * Collects the events of the whole cluster for the dashboard: the scheduler's events and, while a page is connected,
+ * the events of all stores. Each event gets a new id here. An event that several replicas report is kept once.
  *
- * Stores send their events a little later than the scheduler, and their past events at once when the stream opens. So an event waits
- * for `holdMs`, and is sorted by time with what arrives meanwhile: the question of a store then comes before the scheduler's answer.
+ * Events of stores arrive a little later than the scheduler's, and a store sends all its past events when its stream
+ * opens. Each event is therefore held for `holdMs`, and sorted by time with the events that arrive meanwhile. A store's
+ * request then appears before the scheduler's response.
  */
 
 import type { EventRow } from "../contract/dashboard.ts"
 import { EventRing } from "../events/EventRing.ts"
 import { makeFirstReport } from "../events/firstReport.ts"
 
-/** More than a store's stream collects before it sends. */
+/** How long an event is held for sorting. This is longer than a store buffers events before it sends them. */
 export const holdMs = 150
-/** Events that wait for the next change. More are dropped, the oldest first. */
+/** The most events that may wait for the next update of the pages. Beyond that, the oldest are dropped. */
 const waitingMax = 4_096
 
 interface Waiting {
@@ -29,7 +30,7 @@ export class ClusterEvents {
   constructor(nowMs: () => number) {
     this.nowMs = nowMs
     this.ring = new EventRing(nowMs, ({ transaction }) => transaction === undefined)
-    // The ring of each process has decided already what is worth keeping.
+    // A listener makes the ring keep every event. The ring of each source process has already filtered the events.
     this.ring.listen(() => {})
   }
 
@@ -39,7 +40,10 @@ export class ClusterEvents {
     this.waiting.push({ row, sinceMs: this.nowMs() })
   }
 
-  /** The events that have waited long enough, and all that happened before them, with their ids. */
+  /**
+   * Removes and returns the events that have been held for `holdMs`, and all waiting events that happened before them.
+   * Assigns their ids.
+   */
   take(): ReadonlyArray<EventRow> {
     const untilMs = this.nowMs() - holdMs
     let newestMs = Number.NEGATIVE_INFINITY

@@ -1,7 +1,9 @@
 /**
- * The dashboard's part of the scheduler's port: `/dashboard/api/…` has the data (contract.ts), `/dashboard/…` the page.
+ * The dashboard's part of the scheduler's port: `/dashboard/api/…` serves the data (contract/dashboard.ts), and
+ * `/dashboard/…` serves the page.
  *
- * What needs a client of the cluster, or an app, is given by the process: `connectKeys` and `files`.
+ * This package imports neither a cluster client nor the dashboard app, so the process passes them in as `connectKeys`
+ * and `files`.
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Result, Schema, type Scope } from "effect"
@@ -24,7 +26,10 @@ const scanMax = 1_000
 const alsoMax = 16
 
 export interface DashboardOptions {
-  /** A client of the cluster, for requests of people. Without it, keys cannot be read or written in the dashboard. */
+  /**
+   * Connects a cluster client for the requests of dashboard users. Without it, keys cannot be read or written in the
+   * dashboard.
+   */
   readonly connectKeys?: ConnectKeys | undefined
   /** The files of the page. Without it, only the API is served. */
   readonly files?: (() => Promise<DashboardFiles>) | undefined
@@ -55,7 +60,7 @@ const KeyBody = Schema.Union([
 
 interface Dashboard {
   readonly http: HttpHandler
-  /** For the metrics, which share the dashboard's client. */
+  /** Lists the queues. Exposed so that the queue metrics can share the dashboard's cluster client. */
   readonly queues: NonNullable<Collections["queues"]>
 }
 

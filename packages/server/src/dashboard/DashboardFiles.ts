@@ -1,6 +1,6 @@
 /**
- * The files of the page, under `/dashboard/`. They come from an app, because packages know no apps. Browsers keep them,
- * and ask each time whether they have changed.
+ * Serves the files of the page under `/dashboard/`. The caller supplies the files, because packages must not import
+ * apps. Browsers cache the files, and revalidate them on each use.
  */
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
@@ -31,12 +31,12 @@ export const makeFileHandler = (load: (() => Promise<DashboardFiles>) | undefine
   let files: DashboardFiles | undefined
   const find = (path: string): DashboardFile | undefined => {
     const name = path.replace(/^\/dashboard\/?/, "")
-    // The page itself shows views under paths of its own.
+    // The page does its own routing, so a path without a file extension gets `index.html`.
     return files?.get(name) ?? (/\.[a-z0-9]+$/i.test(name) ? undefined : files?.get("index.html"))
   }
   return (request: HttpRequest): Effect.Effect<HttpResponse> =>
     Effect.gen(function* () {
-      // With the slash, relative addresses in the page lead here.
+      // Redirect to the path with a trailing slash, so that relative URLs in the page resolve under `/dashboard/`.
       if (request.fullPath === "/dashboard") {
         return { ...text("", 308), headers: { location: "/dashboard/" } }
       }
