@@ -63,7 +63,7 @@ export class DataFile {
       this.copier = this.makeWorker()
       this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
     } catch (cause) {
-      // // Worker threads and snapshots open their connections at first use, so no other connection needs closing.
+      // Worker threads and snapshots open their connections at first use, so no other connection needs closing.
       this.opened.close({ checkpoint: false })
       throw cause
     }

@@ -141,7 +141,7 @@ export class FileWorker {
       return undefined
     }
     try {
-      // // Close what the calling thread has open: the worker opens the draft file of a shrink itself, and may delete
+      // Close what the calling thread has open: the worker opens the draft file of a shrink itself, and may delete
       // it.
       if (this.triedAt > 0) this.here.close()
       this.triedAt = 0

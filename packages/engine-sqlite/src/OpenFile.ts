@@ -34,7 +34,7 @@ export class OpenFile {
       if (hasOldLog) this.rewriteOldLog()
       migrate(this.db, schema, countCommit)
       this.keepLock(path, sharedBytes)
-      // // Linux only: on macOS this lock would cover the whole `-shm` file, and block SQLite's own exclusive locks.
+      // Linux only: on macOS this lock would cover the whole `-shm` file, and block SQLite's own exclusive locks.
       if (process.platform === "linux") this.keepLock(`${path}-shm`, inUseByte)
     } catch (cause) {
       this.close({ checkpoint: false })
@@ -73,7 +73,7 @@ export class OpenFile {
     const failure = checkpoint ? this.tryCheckpoint() : undefined
     this.wal.close()
     for (const release of this.releases.splice(0)) release()
-    // // SQLite runs a checkpoint when the last connection closes, unless that connection is read-only. To skip the
+    // SQLite runs a checkpoint when the last connection closes, unless that connection is read-only. To skip the
     // checkpoint, open a read-only connection and close it last.
     const last = checkpoint && failure === undefined ? undefined : this.openReader()
     // This also ends an open read transaction. A commit would do so too, but it throws if the file is corrupt.

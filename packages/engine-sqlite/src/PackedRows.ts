@@ -52,7 +52,7 @@ export class PackedRows {
   constructor(blob: Uint8Array) {
     this.buffer = blob.buffer
     this.offset = blob.byteOffset
-    // // Convert the Buffer to a plain Uint8Array, because loops that see both types are slower than loops that see
+    // Convert the Buffer to a plain Uint8Array, because loops that see both types are slower than loops that see
     // one.
     this.bytes = new Uint8Array(this.buffer, this.offset, blob.length)
   }

@@ -99,7 +99,7 @@ export class ReaderPool {
       return Effect.sync(() => {
         const at = this.waiting.indexOf(wake)
         if (at >= 0) this.waiting.splice(at, 1)
-        // // This waiter was woken and interrupted at the same time, so pass the wake-up to the next waiter.
+        // This waiter was woken and interrupted at the same time, so pass the wake-up to the next waiter.
         else this.waiting.shift()?.()
       })
     })

@@ -36,7 +36,7 @@ export class RowSeeks {
   /** Throws the binding's errors. */
   one(cf: ColumnFamily, key: Uint8Array): PackedRows {
     this.ofOne[cf] ??= this.prepare(cf, false)
-    // // Copy the key into a pooled Buffer. The binding would otherwise move a small array out of V8's heap, which is
+    // Copy the key into a pooled Buffer. The binding would otherwise move a small array out of V8's heap, which is
     // slower.
     const bound = Buffer.allocUnsafe(key.length)
     bound.set(key)
@@ -46,7 +46,7 @@ export class RowSeeks {
   /** Seeks between 1 and `seeksMax` keys. The results are in the order of the keys. */
   many(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): PackedRows {
     if (keys.length === 1) return this.one(cf, keys[0]!)
-    // // Allocate one extra byte, because `substr` of an empty blob is NULL.
+    // Allocate one extra byte, because `substr` of an empty blob is NULL.
     let length = 1
     for (const key of keys) length += key.length
     const joined = Buffer.allocUnsafe(length)

@@ -231,7 +231,7 @@ class SqliteEngineState {
       mayRetry: () => this.digests.mismatches.length === 0 && this.writeRefusal() === undefined,
       onRebuilt: () => this.health.onRebuilt(),
       onFailed: (damage) => {
-        // // If the copy has found digest mismatches, more ranges will be deleted and the rebuild will be retried.
+        // If the copy has found digest mismatches, more ranges will be deleted and the rebuild will be retried.
         if (this.digests.mismatches.length === 0) this.health.onRebuildFailed(damage)
       }
     })

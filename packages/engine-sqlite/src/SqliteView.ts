@@ -163,7 +163,7 @@ export class SqliteView implements FileView {
           row = this.firstRow(cf, found)
           rows[places[i]!] = row && { key: row[0], value: this.checkedValue(cf, row, false) }
         }
-        // // Report only the last seek of each statement. Many keys of one batch in the same gap are no evidence that
+        // Report only the last seek of each statement. Many keys of one batch in the same gap are no evidence that
         // later keys will fall into that gap.
         this.gaps.onSeek(sought[sought.length - 1]!, row?.[0], row?.[1])
       }
@@ -258,7 +258,7 @@ export class SqliteView implements FileView {
     const direction = reverse === true ? -1 : 1
     const { bytes } = rows
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-    // // Preallocate an estimated size, to avoid the copying of a growing array.
+    // Preallocate an estimated size, to avoid the copying of a growing array.
     const numbers = new Array<number>(4 * (Math.min(limit, bytes.length / usualRowBytesMin) | 0))
     let count = 0
     for (let before = 0, beforeEnd = 0; rows.advance(); before = rows.keyStart, beforeEnd = rows.keyEnd) {

@@ -30,15 +30,15 @@ export const isUnreadableInCheck = (cause: unknown): boolean =>
 export const checkPages = (path: string): void => {
   const db = connect(path, { cacheBytes, readonly: true })
   try {
-    // // `quick_check` is not enough: it misses a page that was written to the wrong place, and a corrupt key in an
+    // `quick_check` is not enough: it misses a page that was written to the wrong place, and a corrupt key in an
     // index.
     let found = String(db.pragma("integrity_check(1)", { simple: true }))
-    // // SQLite skips the free list if its list of tables begins with a view, whose root page 0 means "a partial
+    // SQLite skips the free list if its list of tables begins with a view, whose root page 0 means "a partial
     // check". This happens in `raft.db`, and in `data.db` after a VACUUM. Checking `sqlite_schema` covers the free
     // list.
     if (found === "ok") found = String(db.pragma("integrity_check(sqlite_schema)", { simple: true }))
     if (found === "ok") return
-    // // Take the last line, because the first line only names the database.
+    // Take the last line, because the first line only names the database.
     const detail = found.split("\n").at(-1)
     if (!failedRead.test(found)) throw wrongContent(`a page is corrupt, so rows may be missing: ${detail}`)
     throw Object.assign(new Error(`${unreadableLead}${detail}`), { code: "SQLITE_CORRUPT" })

@@ -14,8 +14,8 @@ const db = connect(path, { cacheBytes, readonly: false })
 const servant = new FileServant(db, path, () => statements)
 
 /**
- * Runs after each request, because Bun would let tens of megabytes of garbage accumulate. It is fast, because the
- * thread retains nothing from a request.
+ * Runs a minor garbage collection after each request, because Bun would let tens of megabytes of garbage accumulate.
+ * The collection is fast, because the thread retains nothing from a request.
  */
 const collectGarbage =
   typeof Bun === "undefined" ? undefined : (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).edenGC

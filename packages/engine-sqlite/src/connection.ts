@@ -6,9 +6,9 @@ import Database from "better-sqlite3"
 import { busyTimeoutMs } from "./options.ts"
 
 /**
- * Call it before each connection. SQLite gives its log and the log's index the mode of the database, but the owner and
- * the group only if it runs as root. Where a group shares the directory, both files would get their creator's primary
- * group, which locks the other users out.
+ * Creates the `-wal` and `-shm` files in a directory that a Unix group shares. Call it before each connection. SQLite
+ * gives these files the mode of the database, but copies the owner and the group only if it runs as root. The files
+ * would otherwise get their creator's primary group, which locks the other users out.
  */
 export const prepareLogFiles = (path: string): void => {
   if (process.platform === "win32" || !existsSync(path) || (statSync(dirname(path)).mode & 0o020) === 0) return
@@ -23,7 +23,8 @@ export const connect = (
   const db = new Database(path, { readonly: options.readonly, fileMustExist: true, timeout: busyTimeoutMs })
   try {
     db.pragma(`cache_size = -${Math.ceil(options.cacheBytes / 1024)}`)
-    // Otherwise statement journals and VACUUM use the system's directory for temporary files, which a container may not have.
+    // Keep temporary data in memory. Statement journals and VACUUM would otherwise use the system's temporary
+    // directory, which a container may not have.
     db.pragma("temp_store = MEMORY")
     if (options.readonly) return db
     // The worker thread runs the checkpoints. An automatic one would block the writer until it is done.

@@ -26,7 +26,7 @@ export const copyDataFile = Effect.fnUntraced(function* (
   const create = (): void => {
     makeDirectory(dirname(target))
     mkdirSync(target, { mode: 0o700 })
-    // SQLite copies into an empty file too.
+    // Create the file first. SQLite accepts an existing empty file as the target of a copy.
     createEmptyFile(file)
   }
   const publish = (): void => {

@@ -1,27 +1,32 @@
 /**
- * The two kinds of corruption that work on a SQLite file can throw. Both are identified by their code, which is all
- * that an error keeps between threads. Runs on the worker thread too, so it must not import Effect.
+ * Classifies the two kinds of corruption errors from a SQLite file: an unreadable page, and wrong content. Both are
+ * identified by their error code, because an error loses its class when it is sent between threads. Runs on the worker
+ * thread too, so it must not import Effect.
  */
 import { codeOf } from "@reefkv/disk"
 
 const wrongContentCode = "CORRUPT_CONTENT"
 
-/** For pages that were read, and have failed a check. */
+/** Creates the error for a page that could be read, but whose content has failed a check. */
 export const wrongContent = (message: string): Error => Object.assign(new Error(message), { code: wrongContentCode })
 
 /**
- * SQLite could not read or parse a page. Both failures have the same code: `unixRead` returns `SQLITE_IOERR_CORRUPTFS`
- * for EIO, ENXIO, ERANGE and EDEVERR, and a statement turns that into `SQLITE_CORRUPT`. So this proves no damage.
+ * True if SQLite could not read or could not parse a page. This does not prove corruption, because both failures have
+ * the same code: `unixRead` returns `SQLITE_IOERR_CORRUPTFS` for EIO, ENXIO, ERANGE and EDEVERR, and a statement turns
+ * that code into `SQLITE_CORRUPT`.
  */
 export const isUnreadablePage = (cause: unknown): boolean => codeOf(cause) === "SQLITE_CORRUPT"
 
 export const isCorruptPage = (cause: unknown): cause is Error =>
   codeOf(cause).startsWith("SQLITE_CORRUPT") || codeOf(cause) === wrongContentCode
 
-/** A read that fails this many times in a row is given up. */
+/** The maximum number of attempts at a read. */
 export const readAttemptsMax = 3
 
-/** Runs `work` again if a read has failed, which may be a passing fault. `work` must leave nothing half done. */
+/**
+ * Runs `work`, and retries it after a read error, which may be transient. A failed `work` must leave no partial
+ * changes.
+ */
 export const repeatingFailedReads = <A>(work: () => A): A => {
   for (let attempt = 1; ; attempt++) {
     try {

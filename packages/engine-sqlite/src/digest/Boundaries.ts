@@ -25,12 +25,15 @@ export const packBoundaries = (keys: ReadonlyArray<Uint8Array>): Boundaries => {
 
 /**
  * In API version V2, the family `default` has raw keys below this key, and the long values of transactions from this
- * key on. A salvage can identify each missing long value. Separate digests keep such a loss from making the raw keys
- * doubtful too.
+ * key on. A digest range always ends here. A salvage can identify each missing long value, and with separate digests
+ * such a loss does not put the raw keys in doubt too.
  */
 const firstLongValue = Uint8Array.of("x".charCodeAt(0))
 
-/** The first boundary that is not below `key`. The store's own records, in the family `raft`, belong to no region. */
+/**
+ * Returns the first boundary at or after `key`. The family `raft` has no boundaries, because it holds the store's own
+ * records, which belong to no region.
+ */
 export const boundaryFrom = ({ ends, keys }: Boundaries, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
   const keyAt = (i: number): Uint8Array => keys.subarray(ends[i - 1] ?? 0, ends[i])
   let low = 0

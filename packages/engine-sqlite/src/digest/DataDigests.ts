@@ -1,9 +1,11 @@
 /**
- * The engine's side of the digests: sends checks to the worker, and remembers the mismatches and the unreadable
- * ranges that were found. Only mismatches go back to the worker, which stores them.
+ * The main thread's part of the digest checks. It sends checks to the worker, and remembers their findings: digest
+ * mismatches and unreadable ranges. Mismatches are sent back to the worker, which records them in the file. Unreadable
+ * ranges are kept only in memory.
  *
- * The file can still mismatch in a range that a memtable has deleted, such as that of a replaced replica. No read sees those rows, and
- * the flush will clear the mismatch, so such ranges are left out of every result.
+ * The file can still have a mismatch in a range that a memtable has deleted, for example the range of a replaced
+ * replica. Such ranges are left out of every result, because no read sees their rows and the flush will clear the
+ * mismatch.
  */
 import { type ColumnFamily, damagedRow, type EngineError, type KeyRange, type WriteOp } from "@reefkv/engine"
 import { damagedRange, unreadableRange, type VerifiedStep } from "@reefkv/engine/internal"
@@ -21,8 +23,9 @@ import { type FamilyRange, type Finding, findingOfError, firstKey } from "./Rang
 type Bounds = Pick<FamilyRange, "start" | "end">
 
 /**
- * A thread takes tens of megabytes, so a check starts one only for a file of at least this size, which is less likely
- * to be in the system's cache. Without a thread, a step is as short as one of the scrub.
+ * A check starts the worker thread only for a file of at least this size, because a thread takes tens of megabytes. A
+ * smaller file is likely to be in the OS page cache. It is checked on the calling thread, in steps as short as the
+ * scrub's.
  */
 const threadFileBytesMin = 256 * 1024 * 1024
 const stepRanges = { onThread: 16, here: 1 }
@@ -32,7 +35,7 @@ const mismatchesPerFamilyMax = 256
 
 const emptiedRangesMax = 16
 
-/** Undefined is +∞. */
+/** True if `key` is below `end`. An undefined `end` is +∞. */
 const isBelow = (key: Uint8Array, end: Uint8Array | undefined): boolean =>
   end === undefined || compareBytes(key, end) < 0
 const endsLater = (a: Bounds, b: Bounds): boolean => b.end !== undefined && isBelow(b.end, a.end)
@@ -53,7 +56,7 @@ const beginsTransaction = (work: Work): boolean =>
 
 export interface DataDigestsParts {
   readonly path: string
-  /** If false, the worker does all steps that write, because a commit can sync. */
+  /** If false, every step that writes runs on the worker thread, because a commit may block on a sync. */
   readonly mayBlock?: boolean
   readonly worker: () => Pick<FileWorker, "hasThread" | "prepare" | "request" | "requestWithoutStart">
   readonly memtables: () => ReadonlyArray<TableState>
@@ -63,19 +66,19 @@ export interface DataDigestsParts {
 
 export class DataDigests {
   boundaries: () => ReadonlyArray<Uint8Array> = () => []
-  /** `known` as errors, so that asking for them is cheap. */
+  /** The findings in `known`, converted to errors in advance so that reading this field is cheap. */
   mismatches: ReadonlyArray<EngineError> = []
   /**
-   * The latest range deletes that overlapped an unreadable range, and into which no row was written since. Deleting the
-   * middle of a digest's range does not split the digest. Without this list, each check would report the deleted part
-   * again, and deleting a replica could never clear the finding.
+   * The most recent range deletions that overlapped an unreadable range, and into which no row has been written since.
+   * Deleting the middle of a digest's range does not split the digest. Without this list, each check would therefore
+   * report the deleted part again, and deleting a replica could never clear the finding.
    */
   emptied: ReadonlyArray<FamilyRange> = []
   private readonly parts: DataDigestsParts
   private known: ReadonlyArray<Finding> = []
   /**
-   * For each family, the start key of the last scan that hit a misplaced page. The page's region may be deleted before
-   * a check reaches it.
+   * For each family, the start key of the last scan that hit a misplaced page. The key is remembered because the page's
+   * region may be deleted before a check reaches the page.
    */
   private readonly badPages = new Map<ColumnFamily, Uint8Array>()
   /** True if all rows have a digest, or were unreadable. */
@@ -97,7 +100,8 @@ export class DataDigests {
       }
     }
     const send = "stepRanges" in work ? "requestWithoutStart" : "request"
-    // Answers arrive in order, so every memtable that the worker has written since the check is still in memory.
+    // The worker answers in order. When the answer to a check arrives, any memtable that the worker has flushed after
+    // that check is therefore still in memory.
     this.parts.worker()[send]({ ...work, ...context }, (answer) => {
       if (work.type === "verify" && answer.type === "done")
         this.forget({ ...work.range, end: answer.next ?? work.range.end }, (one) => one.isUnreadable === true)
@@ -126,7 +130,7 @@ export class DataDigests {
     })
   }
 
-  /** One step of computing the first digests. No flush may be under way. */
+  /** Runs one step of computing digests for rows that have none yet. Must not be called during a flush. */
   buildNext(): Effect.Effect<"worked" | "idle", Error> {
     if (this.hasSkippedRows && this.known.length === 0) this.isComplete = this.hasSkippedRows = false
     if (this.isComplete) return Effect.succeed("idle")
@@ -151,7 +155,10 @@ export class DataDigests {
     this.badPages.set(cf, new Uint8Array(key))
   }
 
-  /** True if these operations delete the last known finding or a bad page, and digests vouch for all other rows. */
+  /**
+   * Drops the findings that the range deletions in `ops` cover. Returns true if the file should now be rebuilt: the
+   * last finding or a misplaced page was deleted, and all remaining rows have digests with no known mismatch.
+   */
   onWrite(ops: ReadonlyArray<WriteOp>): boolean {
     if (this.known.length === 0 && this.badPages.size === 0 && this.emptied.length === 0) return false
     let wasDamaged = this.known.length > 0
@@ -175,7 +182,7 @@ export class DataDigests {
     return wasDamaged && this.coversAllRows
   }
 
-  /** True if every row has a digest, and none is known to fail it. */
+  /** True if every row has a digest, and no mismatch or unreadable range is known. */
   get coversAllRows(): boolean {
     return this.known.length === 0 && this.isComplete
   }

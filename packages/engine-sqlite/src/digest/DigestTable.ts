@@ -27,7 +27,10 @@ export interface DigestStatements extends TableStatements {
   >
 }
 
-/** The row with the empty position. The digests are valid only while this row exists. */
+/**
+ * The header of the digests, stored in the row of `row_digest` whose key is empty. The digests are valid only while
+ * this row exists.
+ */
 export interface DigestHeader {
   /** A copy of `last_batch` in `store_info`. If the two differ, one of their pages is outdated. */
   readonly lastBatch: number
@@ -43,7 +46,10 @@ const afterFamilies = Uint8Array.of(255)
 
 const corruptTable = (): Error => wrongContent("the table of digests is corrupt")
 
-/** A corrupt page can return any type, and positions out of order. A walk over the ranges would then never end. */
+/**
+ * Throws unless `position` is a blob on the expected side of `sought`. A corrupt page can return any type, and
+ * positions out of order, which would make a loop over the ranges run forever.
+ */
 const checkedPosition = (position: unknown, side: "before" | "after", sought: Uint8Array): Uint8Array => {
   if (!isBytes(position)) throw corruptTable()
   if (Math.sign(compareBytes(position, sought)) !== (side === "before" ? -1 : 1)) throw corruptTable()
@@ -75,7 +81,10 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     else this.db.exec(this.texts.digests.create)
   }
 
-  /** Undefined if the file has no digests, or if an older release has written to it since. */
+  /**
+   * Returns the header, or undefined if the file has no digests or an older release has written to the file since they
+   * were updated.
+   */
   header(): DigestHeader | undefined {
     const row = this.exists() ? this.row<DigestRow>(this.texts.digests.before, successor(firstKey)) : undefined
     if (row === undefined) return undefined
@@ -95,7 +104,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     this.statement(this.texts.digests.delete).run(firstKey, successor(firstKey))
   }
 
-  /** Undefined if the header agrees with `store_info`. */
+  /** Describes how the header differs from `store_info`. Returns undefined if they agree. */
   headerMismatch({ lastBatch }: DigestHeader): string | undefined {
     const stored = this.lastBatch()
     return stored === lastBatch ? undefined : `the digests are of batch ${lastBatch}, store_info has batch ${stored}`
@@ -106,7 +115,10 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     return Number(new Map(info).get("last_batch")) || 0
   }
 
-  /** The range that contains `key`. The keys before a family's first digest have no rows. */
+  /**
+   * Returns the digest of the range that contains `key`. For a key before the family's first stored digest, returns a
+   * digest of zero rows.
+   */
   at(cf: ColumnFamily, key: Uint8Array): RangeDigest {
     const sought = positionOf(cf, key)
     const next = this.row<[unknown]>(this.texts.digests.after, sought)
@@ -156,7 +168,10 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
     this.statement(this.texts.digests.delete).run(positionOf(cf, start), last)
   }
 
-  /** Reads the rows of a range. For `checkedTotals` the connection needs the function `check_row`. */
+  /**
+   * Computes the totals of the rows in a range. `checkedTotals` requires the SQL function `check_row` on the
+   * connection.
+   */
   measure(this: DigestTable, { cf, end, start }: FamilyRange, kind: "totals" | "checkedTotals" = "totals"): Totals {
     const texts = this.texts.families[cf]
     const [rows, bytes, sum] =

@@ -21,7 +21,9 @@ export type RowStatements = DigestStatements & {
 }
 
 interface RemovedRow {
-  /** Set only by a put, whose statement can replace the row of any of its keys. */
+  /**
+   * The row's key. Only a put sets it, because one put statement has many keys and can replace the row of any of them.
+   */
   readonly key: unknown
   readonly bytes: number
   readonly weight: number
@@ -33,7 +35,10 @@ export class DigestedRows {
   private readonly db: Database
   private readonly texts: RowStatements["families"]
   private readonly prepared = new Map<string, Statement<RowColumns>>()
-  /** The rows that the last statement has replaced or deleted. SQLite has found them anyway, so this costs no search. */
+  /**
+   * The rows that the last statement has replaced or deleted. Collecting them needs no extra lookup, because SQLite has
+   * already found them.
+   */
   private readonly removed: Array<RemovedRow> = []
 
   constructor(db: Database, statements: RowStatements) {
@@ -45,7 +50,7 @@ export class DigestedRows {
     )
   }
 
-  /** Takes one row, or `putsAtOnce` rows. */
+  /** Writes rows. `columns` must contain either one row or exactly `putsAtOnce` rows. */
   put(cf: ColumnFamily, columns: RowColumns): void {
     const { digest, removed } = this
     this.run(cf, columns.length === columnsPerRow ? "put" : "puts", columns)

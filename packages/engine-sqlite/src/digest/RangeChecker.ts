@@ -18,19 +18,22 @@ import {
 import { lower, RangeSizes, sizeOf } from "./RangeSizes.ts"
 
 export interface CheckedStep {
-  /** Undefined if the range is finished. */
+  /** The key at which the next step starts, or undefined if the whole range has been checked. */
   readonly next: Uint8Array | undefined
   readonly found: ReadonlyArray<Finding>
 }
 
-/** What an empty range costs, as a multiple of a range of the usual size. */
+/** The cost of checking an empty range, as a fraction of the cost of a range of the usual size. */
 const emptyRangeSize = 1 / 16
 
 export class RangeChecker {
   private readonly db: Database
   private readonly table: DigestTable
   private readonly sizes: RangeSizes
-  /** The keys of the current range's long rows whose checksum is wrong. A corrupt key sets `hasCorruptKey` instead. */
+  /**
+   * The keys of the long rows in the current range whose value fails its checksum. A corrupt key sets `hasCorruptKey`
+   * instead.
+   */
   private corruptKeys: Array<Uint8Array> = []
   private hasCorruptKey = false
 
@@ -79,7 +82,7 @@ export class RangeChecker {
       // The digests are unreadable, so the remaining rows cannot be verified.
       return { next: undefined, found: [...found, findingOfError({ ...range, start }, cause)] }
     } finally {
-      // A commit would throw after a read that has met a corrupt page.
+      // Roll back instead of committing, because COMMIT throws after a read has hit a corrupt page.
       if (this.db.inTransaction) this.db.exec("ROLLBACK")
     }
   }

@@ -1,10 +1,10 @@
 /**
- * The digest of a key range: how many rows it should have, their size, and a sum over their checksums. A write adds its new rows and
- * subtracts the rows that it finds in the file. If the disk has brought back an older row, the write subtracts that one, so the
- * difference stays in the digest.
+ * The digest of a key range: the expected number of rows, their total size, and a sum over their checksums. A write
+ * adds its new rows to the digest, and subtracts the rows that it replaces in the file. If the disk has reverted a row
+ * to an older version, the write subtracts that older version, so the mismatch survives the write.
  *
- * Each row of the table `row_digest` is one range, which ends where the next range of its family starts. Everything in this folder
- * except `DataDigests.ts` runs on the worker thread too, so it must not import Effect.
+ * Each row of the table `row_digest` describes one range, which ends where the next range of its family starts.
+ * Everything in this folder except `DataDigests.ts` runs on the worker thread too, so it must not import Effect.
  */
 import type { ColumnFamily } from "@reefkv/engine"
 import { isCorruptPage, isUnreadablePage } from "../corruption.ts"
@@ -27,9 +27,12 @@ export interface FamilyRange {
 
 export interface RangeDigest extends FamilyRange, Totals {}
 
-/** The rows did not match the digest. The range keeps this state until a range delete removes them. */
+/**
+ * The value of `rows` for a range whose rows did not match the digest. The range keeps this state until a range
+ * deletion removes the rows.
+ */
 export const mismatched = -1
-/** An older release has written the rows, and their first digest is still to be computed. */
+/** The value of `rows` for a range that an older release has written, and whose digest has not been computed yet. */
 export const unknown = -2
 
 export const isCounted = ({ rows }: Totals): boolean => rows >= 0
@@ -37,9 +40,9 @@ export const isCounted = ({ rows }: Totals): boolean => rows >= 0
 export const noRows: Readonly<Totals> = { rows: 0, bytes: 0, sum: 0 }
 
 /**
- * What a row's checksum adds to a digest. A CRC is linear, so in a plain sum the same change in two rows would cancel
- * out too often. The factor depends on the key alone and is odd, so a change of one row always changes the sum.
- * queries/digests.ts computes the same weight in SQL.
+ * Returns the amount that a row's checksum adds to a digest: its low 32 bits, multiplied by a factor that depends only
+ * on the key. A plain sum would not do: a CRC is linear, so the same change in two rows would cancel out too often. The
+ * factor is odd, so a change of one row always changes the sum. queries/digests.ts computes the same weight in SQL.
  */
 export const weightOf = (rowSum: number): number => Math.imul(rowSum % 2 ** 32, (rowSum / 2 ** 32) | 1) >>> 0
 
@@ -50,13 +53,16 @@ export const addTotals = (totals: Totals, other: Totals, sign: 1 | -1): void => 
   totals.sum = (totals.sum + sign * other.sum) >>> 0
 }
 
-/** Undefined if the two are equal. */
+/** Describes how `found` differs from `expected`. Returns undefined if they are equal. */
 export const differenceOf = (expected: Totals, found: Totals): string | undefined => {
   if (expected.rows !== found.rows) return `expected ${expected.rows} rows, found ${found.rows}`
   return expected.bytes === found.bytes && expected.sum === found.sum ? undefined : "a row has other content"
 }
 
-/** The first byte of a position. These numbers are stored. */
+/**
+ * The tag of each family, which is the first byte of its keys in `row_digest`. These numbers are part of the file
+ * format.
+ */
 export const familyTags: Readonly<Record<ColumnFamily, number>> = {
   default: 1,
   lock: 2,
@@ -76,15 +82,21 @@ export const positionOf = (cf: ColumnFamily, start: Uint8Array): Uint8Array => {
   return position
 }
 
-/** Damage as it is sent between threads. With `isValue`, only the value of the key `start` is corrupt. */
+/**
+ * Corruption that a check has found, in a form that can be sent between threads. If `isValue` is true, only the value
+ * of the key `start` is corrupt.
+ */
 export interface Finding extends FamilyRange {
   readonly cause: string
   readonly isValue?: boolean
-  /** The rows could not be compared. Such a finding is never stored. */
+  /** True if the rows could not be read for the comparison. Such a finding is never recorded in the file. */
   readonly isUnreadable?: boolean
 }
 
-/** Copies the keys, because a message between threads would contain the whole buffers that they are views of. */
+/**
+ * Creates a finding for a range. The keys are copied, because sending a view to another thread would copy its whole
+ * underlying buffer.
+ */
 export const findingOf = ({ cf, end, start }: FamilyRange, cause: string): Finding => ({
   cf,
   start: new Uint8Array(start),

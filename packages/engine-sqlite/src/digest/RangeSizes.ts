@@ -12,17 +12,20 @@ import {
   type Totals
 } from "./RangeDigest.ts"
 
-/** The size of a new range. It is split again at twice this size, and merged below a quarter. */
+/**
+ * The usual size of a range, which new ranges get. A range is split above twice this size, and merged below a quarter
+ * of it.
+ */
 const usualRows = 512
 const usualBytes = 2 * 1024 * 1024
 
-/** The size as a multiple of the usual one. */
+/** Returns the size of a range as a multiple of the usual size. */
 export const sizeOf = ({ bytes, rows }: Totals): number => Math.max(rows / usualRows, bytes / usualBytes)
 
 const isOversized = (totals: Totals): boolean => totals.rows > 1 && sizeOf(totals) > 2
 export const isUndersized = (totals: Totals): boolean => sizeOf(totals) < 1 / 4
 
-/** Undefined is +∞. */
+/** Returns the lower of two end keys. Undefined stands for +∞. */
 export const lower = (a: Uint8Array | undefined, b: Uint8Array | undefined): Uint8Array | undefined =>
   a === undefined || (b !== undefined && compareBytes(b, a) <= 0) ? b : a
 
@@ -51,7 +54,7 @@ export class RangeSizes {
     return difference
   }
 
-  /** Adds a small range to the one before it, if both are in one region and the result is not large. */
+  /** Merges a small range into the preceding range, if both are in the same region and the result is not too large. */
   merge(digest: RangeDigest): void {
     const { cf, start } = digest
     const boundary = boundaryFrom(this.boundaries, cf, start)
@@ -74,7 +77,10 @@ export class RangeSizes {
     }
   }
 
-  /** If the piece covers all of `range`, its `end` is the same object as `range.end`. */
+  /**
+   * Returns the digest of the first piece of `range`. If the piece covers all of `range`, its `end` is the same object
+   * as `range.end`.
+   */
   firstPiece(range: FamilyRange): RangeDigest {
     const { cf, start } = range
     const limit = this.endInRegion(range)

@@ -1,9 +1,10 @@
 /**
- * Keeps the digests current while one connection changes rows. Each transaction goes through `begin` and `commit`, so rows and digests
- * change atomically, and no crash can make them differ.
+ * Keeps the digests up to date while one connection changes rows. Each transaction goes through `begin` and `commit`,
+ * so rows and digests change atomically, and no crash can make them differ.
  *
- * Ranges are split and merged in a transaction of their own, after the commit. A split reads rows that the write has
- * not touched. If one of their pages is unreadable, SQLite refuses to commit, and that must not fail the write.
+ * Ranges are split and merged in a separate transaction after the commit, because a split reads rows that the write has
+ * not touched. If a page of those rows is unreadable, SQLite refuses to commit, and the write itself must not fail for
+ * that reason.
  */
 
 import type { ColumnFamily } from "@reefkv/engine"
@@ -49,14 +50,19 @@ export class RunningDigest {
   private readonly sizes: RangeSizes
   private mismatches: ReadonlyArray<FamilyRange> = []
   private isComplete = true
-  /** True between the transactions of a bulk load, which leave no header. */
+  /** True between the transactions of a bulk load. The digests have no header during that time. */
   private isLoading = false
-  /** The range of the last key, and the changes of its totals that are not in the table yet. Keys mostly come in order. */
+  /**
+   * The digest range that contains the last changed key, and the changes to its totals that are not in the table yet.
+   * Buffering them pays off because keys mostly arrive in order.
+   */
   private current: RangeDigest | undefined
   private readonly change = { ...noRows }
   /** Ranges that this transaction has made too large or too small. */
   private readonly due: Array<FamilyRange> = []
-  /** No range before this one is `unknown`, except those that could not be read. */
+  /**
+   * The range up to which `buildNext` has got. The only `unknown` ranges before it are ranges that could not be read.
+   */
   private built: FamilyRange | undefined
 
   constructor(db: Database, statements: DigestStatements) {
@@ -70,7 +76,7 @@ export class RunningDigest {
     this.mismatches = mismatches
   }
 
-  /** If this or any later call throws, the caller must call `rollback`. */
+  /** Begins a write transaction. If `begin` or any later call throws, the caller must call `rollback`. */
   begin(): void {
     this.db.exec("BEGIN IMMEDIATE")
     const header = this.table.header()
@@ -119,7 +125,10 @@ export class RunningDigest {
     Object.assign(this.change, noRows)
   }
 
-  /** Stores a digest from which rows may have been subtracted. False if its totals have become negative. */
+  /**
+   * Stores a digest from which rows may have been subtracted. If its totals have become negative, records a mismatch
+   * instead and returns false.
+   */
   private put(digest: RangeDigest): boolean {
     const isPossible = digest.rows >= 0 && digest.bytes >= 0
     this.table.put(isPossible ? digest : { ...digest, rows: mismatched })
@@ -127,7 +136,10 @@ export class RunningDigest {
     return isPossible
   }
 
-  /** Call it before the rows are deleted. The deleted keys get a new, empty digest, whatever the old ones said. */
+  /**
+   * Updates the digests for a range deletion, and must be called before the rows are deleted. The deleted range gets a
+   * new, empty digest, regardless of its previous digests.
+   */
   deleteRange(deleted: FamilyRange): void {
     this.writeCurrent()
     const { cf, end, start } = deleted
@@ -147,7 +159,7 @@ export class RunningDigest {
       this.keep({ ...last, start: end }, { cf, start: last.start, end })
   }
 
-  /** Stores what remains of a digest without the rows in `deleted`. */
+  /** Stores `digest` after subtracting the rows that are in `deleted`. */
   private keep(digest: RangeDigest, deleted: FamilyRange): void {
     if (!isCounted(digest)) this.table.put(digest)
     else {
@@ -166,7 +178,10 @@ export class RunningDigest {
     this.found.push(mismatch)
   }
 
-  /** Call it after the changes of `store_info`, which delete the header. */
+  /**
+   * Writes the header and commits. Make all changes to `store_info` first, because they trigger the deletion of the
+   * header.
+   */
   commit(): void {
     this.writeCurrent()
     this.table.putHeader(this.isComplete)
@@ -183,8 +198,9 @@ export class RunningDigest {
   }
 
   /**
-   * Commits a part of a bulk load, and leaves the header out until `endLoad`. An older release can continue an
-   * interrupted load, and its bulk load does not run the trigger that deletes the header.
+   * Commits a part of a bulk load without a header; `endLoad` writes the header. The header must be absent because an
+   * older release can continue an interrupted load. That release neither updates the digests nor runs the trigger that
+   * deletes the header.
    */
   commitLoaded(): void {
     this.writeCurrent()
@@ -220,8 +236,8 @@ export class RunningDigest {
   }
 
   /**
-   * Computes the first digests of about `stepRanges` ranges of the usual size. False if only unreadable ranges remain
-   * without a digest. The next call then tries those again.
+   * Computes the missing digests for about `stepRanges` ranges of the usual size. Returns false if all ranges have a
+   * digest now, apart from unreadable ranges. The next call then retries the unreadable ranges.
    */
   buildNext(stepRanges: number): boolean {
     this.begin()
@@ -251,7 +267,7 @@ export class RunningDigest {
    */
   private reading(work: (read: (digest: RangeDigest) => RangeDigest) => void): FamilyRange | undefined {
     let last: RangeDigest | undefined
-    // The counter comes first, so that a failure of its page is not blamed on a range.
+    // Increment the commit counter first, so that an error on the counter's page is not blamed on a range.
     const transaction = this.db.transaction((run: () => void) => {
       countCommit(this.db)
       run()

@@ -3,7 +3,7 @@ import type { Database } from "better-sqlite3"
 import { tableStatements } from "../writerStatements.ts"
 import { type DigestHeader, DigestTable } from "./DigestTable.ts"
 
-/** For a new `data.db`, which has no rows. */
+/** Creates empty, complete digests in a new `data.db` that has no rows. */
 export const addDataDigests = (db: Database): void => {
   const table = new DigestTable(db, tableStatements())
   table.reset()
@@ -11,8 +11,8 @@ export const addDataDigests = (db: Database): void => {
 }
 
 /**
- * Throws if the header's page is corrupt. Like `store_info`, the header says where the journal continues, and no flush
- * can commit without it.
+ * Reads the header of the digests, and throws if its page is corrupt. The header is as essential as `store_info`: it
+ * records the batch after which the journal continues, and no flush can commit without it.
  */
 export const readDigestHeader = (db: Database): DigestHeader | undefined =>
   new DigestTable(db, tableStatements()).header()

@@ -1,4 +1,7 @@
-/** What a running store needs. The main entry also exports the schema, and so loads drizzle. */
+/**
+ * Exports only what a running store needs. Unlike the main entry point, this one does not export the schema, and so
+ * does not load drizzle.
+ */
 
 export { takeLock } from "../lockFile.ts"
 export { checkLogPages } from "../log/checkLogPages.ts"

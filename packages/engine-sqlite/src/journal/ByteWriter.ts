@@ -25,7 +25,7 @@ export class ByteWriter {
     const at = this.skip(4)
     this.view.setUint32(at, value, true)
   }
-  /** For integers up to 2^53. */
+  /** Writes a number in 8 bytes. Integers up to 2^53 are exact. */
   float64(value: number): void {
     const at = this.skip(8)
     this.view.setFloat64(at, value, true)
@@ -49,7 +49,7 @@ export class ByteWriter {
   setFloat64(at: number, value: number): void {
     this.view.setFloat64(at, value, true)
   }
-  /** A view of the written bytes, until the next write. */
+  /** Returns a view of the written bytes, which is valid until the next write. */
   written(from = 0): Uint8Array {
     return this.bytes.subarray(from, this.length)
   }
@@ -70,7 +70,10 @@ export class ByteWriter {
   }
 }
 
-/** `Uint8Array.set` also accepts a string or an array of numbers, and would silently write wrong bytes. */
+/**
+ * Throws unless `bytes` is a byte array. `Uint8Array.set` also accepts a string or an array of numbers, and would
+ * silently write wrong bytes.
+ */
 export const assertBytes = (bytes: Uint8Array): void => {
   if (!isBytes(bytes)) throw new TypeError("keys, values and entries are bytes")
 }

@@ -3,7 +3,9 @@ import { syncDirectory, syncDirectoryLater } from "@reefkv/disk/internal"
 
 export class FileNames {
   private readonly directory: string
-  /** The number of files that were opened, and of those whose names are durable. */
+  /**
+   * `opened` counts the files that were opened, and `synced` counts how many of them have a durable directory entry.
+   */
   private opened = 0
   private synced = 0
 

@@ -1,6 +1,7 @@
 /**
- * The two files of a journal, which are used in turn: `data.journal0` and `data.journal1` in front of `data.db`, and the same for
- * `raft.db`. `path` is that of the SQLite file, or of RocksDB's folder `data`.
+ * The two files of a journal, which are written alternately: `data.journal0` and `data.journal1` for `data.db`, and
+ * `raft.journal0` and `raft.journal1` for `raft.db`. `path` is the path of the SQLite file, or of RocksDB's folder
+ * `data`.
  */
 
 import { close, openSync, readFileSync, rmSync, statSync } from "node:fs"
@@ -72,7 +73,7 @@ export class JournalFiles {
   }
 }
 
-/** A file as a crash has left it. */
+/** The content of a journal file that was found after a crash. */
 export interface FoundFile {
   readonly side: Side
   readonly bytes: Buffer
@@ -80,7 +81,10 @@ export interface FoundFile {
   readonly records: ReadonlyArray<StoredRecord>
 }
 
-/** The files that have a head. Changes nothing. Throws EngineError for another store or version, and for lost records. */
+/**
+ * Reads the journal files that have a header, without changing them. Throws EngineError if a file belongs to another
+ * store or format version, or if records were lost.
+ */
 export const readJournalFiles = (path: string, format: RecordFormat, pairId: string): ReadonlyArray<FoundFile> =>
   sides.flatMap((side) => {
     const file = journalPath(path, side)
@@ -130,10 +134,11 @@ const openUnlessShort = (file: string): number | undefined => {
   }
 }
 
-/** The files must be closed, and their records durable in the SQLite file. */
+/** Deletes the journal's files. They must be closed, and their records must be durable in the SQLite file. */
 export const removeJournal = (path: string): void => {
   for (const file of sides.map((side) => journalPath(path, side)).filter(isPresent)) {
-    // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
+    // Hold the file open while deleting it, and close it on a pool thread. The OS frees the space when the last
+    // descriptor is closed, which takes 80 ms for a full file.
     const fd = process.platform === "win32" ? undefined : openUnlessShort(file)
     try {
       rmSync(file)

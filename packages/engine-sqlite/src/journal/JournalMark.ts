@@ -1,13 +1,14 @@
 /**
- * Records in a SQLite file that its store is open, so that missing journals are not mistaken for a normal stop.
+ * Records in a SQLite file that its store is open, so that missing journals are not mistaken for a clean shutdown.
  *
- * The mark is the number of a journal record. It is written only after that record is durable, and it counts only while the SQLite file
- * does not contain the record. Every release removes a record from its journal only after it has moved the record into the file. So the
- * mark never has to be cleared, and it cannot be wrong after a crash, or after an older release that ignores it has opened the store.
+ * The mark is the number of a journal record, and is written only after that record is durable. The mark is in effect
+ * only while the SQLite file does not contain the record. Every release removes a record from its journal only after it
+ * has moved the record into the file. The mark therefore never has to be cleared. It stays correct after a crash, and
+ * after the store was opened by an older release that ignores the mark.
  *
- * A new mark is written at the first sync of each journal file, so that the loss of either file is noticed. If the previous mark did not
- * count any more, a checkpoint follows, because people also copy a database without its write-ahead log. After a start that takes three syncs,
- * and leaves the write-ahead log empty.
+ * A new mark is written at the first sync of each journal file, so that the loss of either file is noticed. If the
+ * previous mark was no longer in effect, a checkpoint follows, because users may copy a database without its
+ * write-ahead log. After a start, the mark and its checkpoint take three syncs, and leave the write-ahead log empty.
  */
 
 import { syncFile } from "@reefkv/disk/internal"
@@ -24,7 +25,7 @@ import { markName } from "./neededRecord.ts"
 /** The part of a journal that a sync has made durable. */
 export interface DurableRecords {
   readonly last: number
-  /** The first record of the journal file that has `last`. */
+  /** The number of the first record in the journal file that contains record `last`. */
   readonly firstOfFile: number
 }
 
@@ -41,7 +42,7 @@ export interface MarkedFile {
 
 export class JournalMark {
   private readonly file: MarkedFile
-  /** The file may have a later mark than this one. */
+  /** The last mark known to this object. The file may already contain a later mark. */
   private marked = 0
   private needsCheckpoint = false
 
@@ -49,12 +50,12 @@ export class JournalMark {
     this.file = file
   }
 
-  /** The next `update` reads the mark from the file. */
+  /** Discards the cached mark, so that the next `update` reads it from the file. */
   forget(): void {
     this.marked = 0
   }
 
-  /** Returns true if a checkpoint was due, which is then the caller's job. */
+  /** Returns true if a checkpoint was due. The caller must then run the checkpoint. */
   handOverCheckpoint(): boolean {
     const wasDue = this.needsCheckpoint
     this.needsCheckpoint = false
@@ -66,7 +67,7 @@ export class JournalMark {
     try {
       this.marked = readInfo(this.file.connection()).progress.neededRecord
     } catch (cause) {
-      // The mark stays due, as in `update`.
+      // Ignore SQLite and file errors, as `update` does: the mark then stays due, and is written later.
       if (!isSqliteOrFileError(cause)) throw cause
     }
   }
@@ -82,8 +83,9 @@ export class JournalMark {
   }
 
   /**
-   * Call it after each sync of the journal. Throws only if a sync fails. The records are safe without the mark, so if the disk is full
-   * or another connection is writing, the mark stays due and the next call tries again.
+   * Writes a new mark if one is due. Call it after each sync of the journal. Throws only if a sync fails. The records
+   * are safe without the mark, so if the disk is full or another connection is writing, the mark stays due and the next
+   * call retries.
    */
   update(durable: DurableRecords): void {
     if (!this.isDue(durable)) return
@@ -95,8 +97,9 @@ export class JournalMark {
       this.marked = readInfo(db).progress.neededRecord
       if (this.isOutdated(durable)) {
         const isFirst = this.marked <= this.file.contained()
-        // SQLite syncs the header of a new log on its own, so that a power loss cannot leave only the first frames of an older log.
-        // This commit writes just the first frame, so one sync of both is enough, and the checkpoint does it.
+        // Save one sync if the write-ahead log is empty. SQLite normally syncs a new log's header separately, so that a
+        // power loss cannot leave only the first frames of an older log. This commit writes just the first frame, so
+        // the checkpoint's single sync of header and frame is enough.
         isUnsynced = isFirst && sizeOf(wal) === 0
         if (isUnsynced) db.pragma("synchronous = OFF")
         try {
@@ -126,7 +129,10 @@ export class JournalMark {
   }
 }
 
-/** For a copy of a SQLite file that is complete without a journal. It also gets its own commit counter. The caller syncs the copy. */
+/**
+ * Removes the mark from a copy of a SQLite file that is complete without a journal. Also gives the copy a new commit
+ * counter. The caller must sync the copy.
+ */
 export const removeJournalMark = (path: string): void => {
   const db = new Database(path, { fileMustExist: true })
   try {

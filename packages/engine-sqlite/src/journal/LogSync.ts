@@ -1,11 +1,11 @@
 /**
- * Syncs one journal file, on a thread of the runtime's pool or on the calling thread. A sync covers every write that returned before
- * the sync was requested.
+ * Syncs one journal file, on the runtime's thread pool or on the calling thread. A sync covers every write that
+ * returned before the sync was requested.
  *
  * After a failed sync the disk may have lost acknowledged data, so all later syncs fail with the same error. Linux
  * reports a lost write only once per descriptor. If two syncs ran on one descriptor at the same time, one of them would
- * succeed, and might return first. So the pool and the calling thread have a descriptor each, and the pool runs one
- * sync at a time.
+ * wrongly succeed, and might return first. To prevent that, the pool and the calling thread use separate descriptors,
+ * and the pool runs one sync at a time.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
@@ -14,7 +14,7 @@ import { Effect } from "effect"
 import { toEngineError } from "../sqliteError.ts"
 import type { FileNames } from "./FileNames.ts"
 
-/** A disk whose syncs take less than this on average may block the calling thread. */
+/** `syncSmall` syncs on the calling thread while the average sync takes less than this time. */
 const quickMs = 2
 /** The weight of the last sync in the average. */
 const averageWeight = 1 / 8
@@ -72,7 +72,10 @@ export class LogSync {
     if (!this.isRunning) this.runOnPool()
   }
 
-  /** Runs `work` when the running sync has ended, and before any of its callers can write again. Without a sync, it runs at once. */
+  /**
+   * Runs `work` when the running sync has ended, before any of that sync's callers can write again. If no sync is
+   * running, runs `work` at once.
+   */
   afterSync(work: () => void): void {
     if (this.isRunning) this.afterRunning.push(work)
     else work()
@@ -104,9 +107,9 @@ export class LogSync {
   })
 
   /**
-   * For a small write of an embedded database. Waking a thread and being woken by it takes longer than a sync on a fast
-   * disk, and costs more CPU time than the rest of the write. So such a disk blocks the calling thread; a slow one does
-   * not.
+   * Syncs a small write of an embedded database: on the calling thread if the disk is fast, and otherwise on the pool.
+   * On a fast disk, the round trip to a pool thread takes longer than the sync, and costs more CPU time than the rest
+   * of the write.
    */
   readonly syncSmall: Effect.Effect<void, EngineError> = Effect.suspend(() =>
     !this.isRunning && this.averageMs < quickMs ? this.syncHere : this.sync
@@ -130,7 +133,7 @@ export class LogSync {
     this.averageMs += (performance.now() - startedMs - this.averageMs) * averageWeight
   }
 
-  /** Records a failed sync, also one of the directory. Returns the first failure, which all later syncs report. */
+  /** Records a failed sync of the file or its directory. Returns the first failure, which all later syncs report. */
   fail(cause: unknown): EngineError {
     this.failedWith ??= toEngineError(cause, this.what, this.path)
     return this.failedWith

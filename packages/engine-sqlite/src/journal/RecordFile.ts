@@ -12,8 +12,9 @@ export interface RecordFileOptions {
   readonly format: RecordFormat
   readonly pairId: string
   /**
-   * The file has preallocated space after its last record, and is never truncated: a sync of a file that grows also
-   * waits for the journal of the file system. Only for a format that is overwritten.
+   * If true, the file keeps preallocated space after its last record, and is not truncated on reuse. This makes syncs
+   * faster, because a sync of a growing file also waits for the file system's journal. Requires a format whose old
+   * records are overwritten in place.
    */
   readonly keepsSpace: boolean
   /** The first part of the message after a failed sync. */
@@ -63,8 +64,9 @@ export class RecordFile {
   }
 
   /**
-   * Continues after `bytes`, the beginning of the file as it was read. They are written again: if a sync of the
-   * previous process has failed, they are only in the system's memory, and no sync would write them.
+   * Continues appending after `bytes`, the valid prefix of the file that recovery has read. The prefix is written
+   * again, because after a failed sync in the previous process it exists only in the OS page cache, and no sync would
+   * write it.
    */
   resume(bytes: Uint8Array, head: JournalHead): void {
     this.write(bytes, 0)
@@ -73,7 +75,10 @@ export class RecordFile {
     this.length = bytes.length
   }
 
-  /** `out` has the content, after `RecordFormat.begin`. If it throws, nothing is added. */
+  /**
+   * Appends a record. `out` must contain the space that `RecordFormat.begin` reserved, followed by the content. If
+   * `append` throws, nothing is added.
+   */
   append(out: ByteWriter, number: number): void {
     const { format, keepsSpace } = this.options
     format.finish(out, this.head, number, this.log.synced)
@@ -83,7 +88,8 @@ export class RecordFile {
     try {
       this.write(out.written(), this.length)
     } catch (cause) {
-      // On a full disk the written part has taken the last space, which smaller writes and SQLite's own files need.
+      // Truncate the partial record. On a full disk it has used up the last free space, which smaller writes and
+      // SQLite's own files need.
       this.allocated = allocated
       ftruncateSync(this.fd, this.diskBytes)
       throw cause
@@ -134,7 +140,7 @@ export class RecordFile {
       from = found.next
     }
     if (records.length > 0 || at === this.length) return { records, next: at + from }
-    // Either the first record is larger, or it is corrupt.
+    // No record was parsed: the first record is either larger than `bytes`, or corrupt.
     if (at + bytes < this.length) return this.read(at, bytes * 4)
     throw format.damagedRecord(this.path)
   }
