@@ -5,10 +5,15 @@
 import type { AdminDone, Answer, ReadDone, RequestHeader, RouterService, WriteDone } from "@reefkv/core"
 import type { World } from "../world/World.ts"
 
-/** Most unanswered requests of one store. More mean that some are never answered. */
+/**
+ * The maximum number of unanswered requests of one store. A higher number means that some requests are never answered.
+ */
 const openMax = 20_000
 
-/** A request may wait in the mailbox before its timeout starts, and for the tick that ends it. */
+/**
+ * Extra ticks that are allowed beyond the timeout. A request may wait in the mailbox before its timeout starts, and the
+ * timeout is only noticed at the next tick.
+ */
 const slackTicks = 5
 
 interface Clock {

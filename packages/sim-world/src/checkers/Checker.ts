@@ -1,7 +1,7 @@
 /**
- * A checker observes a run and calls `world.fail` when a promise is broken, which ends the run. To add one, write a file
- * with a class that has some of these methods, and add a line to the list in cluster/Cluster.ts. A workload can add one of
- * its own for its run.
+ * A checker observes a run and calls `world.fail` when an invariant is violated, which ends the run. To add a checker,
+ * write a file with a class that has some of these methods, and add a line to the list in cluster/Cluster.ts. A
+ * workload can also add its own checker for its run.
  */
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
@@ -9,13 +9,13 @@ import type { TransactionStep } from "@reefkv/storage"
 import type { pdpb, StoreId } from "@reefkv/wire"
 import type { RunningStore, SimStore } from "../cluster/SimStore.ts"
 
-/** Called when the scheduler has accepted what it received. */
+/** A callback that runs when the scheduler has accepted the heartbeat. */
 type Accepted = () => void
 
 export interface Checker {
   onStoreEvent?(event: StoreEvent, store: SimStore): void
   onSchedulerEvent?(event: SchedulerEvent): void
-  /** The scheduler has started. It knows only what it has written down. */
+  /** Called when the scheduler has started. At this point the scheduler knows only what it has persisted. */
   onSchedulerStart?(): void
   onRegionHeartbeat?(heartbeat: pdpb.RegionHeartbeatRequest): Accepted | undefined
   onStoreHeartbeat?(storeId: StoreId): Accepted | undefined
@@ -23,8 +23,8 @@ export interface Checker {
   onRequest?(request: object, store: SimStore): void
   /** A store has answered a request of a transaction. */
   onTransactionStep?(step: TransactionStep, store: SimStore): void
-  /** Every 50 virtual milliseconds, while the scheduler runs. */
+  /** Called every 50 virtual milliseconds while the scheduler runs. */
   probeScheduler?(): void
-  /** Every 50 virtual milliseconds, for each running store. */
+  /** Called every 50 virtual milliseconds for each running store. */
   probe?(store: SimStore, running: RunningStore): void
 }

@@ -4,7 +4,7 @@ import { checkHistory, type HistoryEntry, type Operation } from "./linearizabili
 const nothing: ReadonlySet<string> = new Set()
 
 export class History {
-  /** Keys whose check took too long, so their history may be linearizable or not. */
+  /** The number of keys whose check took too long, so that it is unknown whether their history is linearizable. */
   undecided = 0
   operations = 0
   unknown = 0
@@ -16,7 +16,10 @@ export class History {
   now(): number {
     return this.clock++
   }
-  /** A client writes this key now, or has read it. From now on, a scan without this key counts as a read of its absence. */
+  /**
+   * Records that a client is writing this key or has read it. From now on, a scan that does not return the key counts
+   * as a read that found the key absent.
+   */
   mention(cf: string, key: string): void {
     const known = this.touched.get(cf)
     if (known === undefined) this.touched.set(cf, new Set([key]))
@@ -25,7 +28,7 @@ export class History {
   mentioned(cf: string): ReadonlySet<string> {
     return this.touched.get(cf) ?? nothing
   }
-  /** `cf` is the column family, "" the default one. */
+  /** Records an operation on a key. `cf` is the column family; "" stands for the default column family. */
   add(ofKey: string, entry: HistoryEntry, cf = ""): void {
     const key = cf === "" ? ofKey : `${cf} ${ofKey}`
     this.operations++
@@ -48,7 +51,10 @@ export class History {
   }
 }
 
-/** The last operations of the shortest prefix, ordered by returns, that is not linearizable. */
+/**
+ * Shortens a history for the failure message. Finds the shortest prefix (in order of return time) that is not
+ * linearizable, and returns its last operations.
+ */
 const shortestBad = (entries: ReadonlyArray<HistoryEntry>): Array<HistoryEntry> => {
   const byReturn = entries.filter(({ returned }) => returned !== Number.POSITIVE_INFINITY)
   byReturn.sort((a, b) => a.returned - b.returned)

@@ -1,4 +1,4 @@
-/** The scheduler allocates no id twice. */
+/** Checks that the scheduler never allocates an id twice. */
 export class Ids {
   private readonly given = new Set<number>()
 

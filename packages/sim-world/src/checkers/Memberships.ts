@@ -1,4 +1,4 @@
-/** The members and roles in Raft's configuration are those of the region. */
+/** Checks that each peer's Raft configuration has the same members and roles as the peer list of its region. */
 import { formatRegion, isInJointState, metapb } from "@reefkv/wire"
 import type { RunningStore, SimStore } from "../cluster/SimStore.ts"
 import type { World } from "../world/World.ts"
@@ -30,7 +30,10 @@ const print = ({ voters, votersOutgoing, learners, learnersNext }: Configuration
 
 export class Memberships implements Checker {
   private readonly world: World
-  /** Regions and configurations are replaced, never changed. So a pair of the same objects is checked once. */
+  /**
+   * The region that each configuration was last checked against. Both objects are immutable, so each pair needs only
+   * one check.
+   */
   private readonly checked = new WeakMap<Configuration, metapb.Region>()
 
   constructor(world: World) {

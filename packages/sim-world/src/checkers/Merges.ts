@@ -1,8 +1,8 @@
 /**
  * Checks merges:
  *
- * - The target gets exactly the source's range, and a version above those of both.
- * - When a merge is committed, every replica of its source is frozen, also after a power loss.
+ * - The target region gains exactly the source's range, and gets a higher version than either region had.
+ * - When a merge is committed, every replica of its source is frozen, even after a power loss.
  * - A source that has merged never serves again, on any store.
  */
 import type { StoreEvent } from "@reefkv/core"
@@ -12,9 +12,9 @@ import type { World } from "../world/World.ts"
 import type { Checker } from "./Checker.ts"
 
 export class Merges implements Checker {
-  /** The sources of committed merges, as they were frozen. */
+  /** The source region of each committed merge, in the state in which it was frozen. */
   private readonly merged = new Map<RegionId, metapb.Region>()
-  /** By source, the highest version after a rollback. */
+  /** For each source region whose merge was rolled back, its highest version after a rollback. */
   private readonly thawed = new Map<RegionId, number>()
   private readonly world: World
 
@@ -25,7 +25,7 @@ export class Merges implements Checker {
   get committed(): number {
     return this.merged.size
   }
-  /** Regions that have rolled a merge back. */
+  /** The number of regions that have rolled back a merge. */
   get rolledBack(): number {
     return this.thawed.size
   }

@@ -1,4 +1,7 @@
-/** Stores what a RegionObserver is notified of. This must always equal the regions that the store's router returns. */
+/**
+ * Tracks a store's regions from the notifications that a RegionObserver receives, and checks that they always equal the
+ * regions that the store's router returns.
+ */
 import type { RegionChange, RegionObserver, RouterService } from "@reefkv/core"
 import { compareBytes, epochOf, type metapb, type RegionId } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
@@ -8,7 +11,7 @@ export class ObservedRegions implements RegionObserver {
   /** The term in which this store leads the region. */
   private readonly ledTerms = new Map<RegionId, number>()
   private readonly router: RouterService
-  /** The first change whose type did not say what had changed. */
+  /** The failure message for the first notification whose `type` did not match the actual change. */
   private misnamed: string | undefined
 
   constructor(router: RouterService) {

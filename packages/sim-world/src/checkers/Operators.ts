@@ -1,9 +1,10 @@
 /**
  * Checks the operators of the scheduler:
  *
- * - A region has one operator at a time, and a step is sent only after the one before is done.
- * - No step of the scheduler's own plans leaves a region with fewer voters than configured, with fewer tolerated failures
- *   than both before and after the plan, or with two voters on the way to three.
+ * - A region has one operator at a time, and a step is sent only after the previous step is done.
+ * - In plans that the scheduler makes itself, no step leaves a region with fewer voters than configured. No step makes
+ *   the region tolerate fewer failures than it does both before and after the plan. No step leaves two voters where
+ *   three are wanted.
  * - A store that is being removed receives no replica. A learner without data is not promoted.
  * - A replica is replaced as down only after its store counts as down.
  */
@@ -24,7 +25,7 @@ interface Running {
   readonly desc: string
   readonly steps: ReadonlyArray<string>
   readonly plan: ReadonlyArray<Step>
-  /** Its start, or the last progress of a snapshot of its region. */
+  /** The time when the operator started, or when a snapshot of its region last made progress. */
   sinceMs: number
   done: number
 }
@@ -32,13 +33,13 @@ interface Running {
 export interface OperatorsOptions {
   readonly maxReplicas: number
   readonly useJointConsensus: boolean
-  /** Longest time of an operator, including the interval of the scheduler's timer. */
+  /** The longest time that an operator may run, including the interval of the scheduler's timer. */
   readonly operatorMaxMs: number
   /** The reason why the replica does not count as down; undefined if it does. */
   readonly whyNotDown: (storeId: StoreId, peerId: number) => string | undefined
   /** True if the store is being removed, or was removed. */
   readonly isLeaving: (storeId: StoreId) => boolean
-  /** True if the peer has received its data; undefined if it does not run. */
+  /** Returns true if the peer has received its data, and undefined if the peer is not running. */
   readonly hasData: (regionId: number, replica: Replica) => boolean | undefined
 }
 
@@ -50,7 +51,7 @@ export class Operators implements Checker {
   private readonly world: World
   private readonly options: OperatorsOptions
   private running = new Map<number, Running>()
-  /** By the last heartbeat that the scheduler accepted. */
+  /** Each region and its leader's store, according to the last heartbeat that the scheduler accepted. */
   private regions = new Map<number, { readonly region: metapb.Region; readonly leaderStoreId: StoreId }>()
 
   constructor(world: World, options: OperatorsOptions) {
@@ -58,7 +59,7 @@ export class Operators implements Checker {
     this.options = options
   }
 
-  /** The scheduler does not store operators. */
+  /** Forgets all operators and regions, because the scheduler does not persist operators across a restart. */
   onSchedulerStart(): void {
     this.running = new Map()
     this.regions = new Map()
@@ -125,9 +126,11 @@ export class Operators implements Checker {
   }
 
   /**
-   * Checks a plan of the scheduler, not of an admin request. After each step the region must have as many voters as before,
-   * up to the configured number, and tolerate as many failures as at the start or at the end, whichever is less. On the way
-   * to three voters it may have two only if it had two before.
+   * Checks a plan that the scheduler made itself; plans for admin requests are skipped. After each step:
+   *
+   * - The region has at least as many voters as at the start, or at least the configured number.
+   * - The region tolerates at least as many failures as at the start or at the end, whichever is less.
+   * - If three or more voters are wanted, the region has two voters only if it started with two.
    */
   private judgePlan(event: Started): void {
     const { desc, plan, regionId, steps } = event
@@ -223,7 +226,9 @@ export class Operators implements Checker {
     }
   }
 
-  /** The running operator of the event. Fails if it is at another step. */
+  /**
+   * Returns the running operator that the event refers to. Fails the run if the operator is not at the event's step.
+   */
   private current(event: {
     readonly regionId: number
     readonly operatorId: number
@@ -238,8 +243,8 @@ export class Operators implements Checker {
 }
 
 /**
- * True for plans that must keep the region's voters. Admin requests need not. A damaged replica is removed before its
- * replacement is added if no other store can receive one.
+ * Returns true for plans that must not reduce the number of voters. Admin requests are exempt. So is the removal of a
+ * damaged replica, which precedes the replacement if no other store can receive a new replica.
  */
 const isOwn = (desc: string): boolean => !desc.startsWith("admin-") && desc !== "remove-damaged-replica"
 
@@ -277,7 +282,7 @@ const isDone = (step: Step, region: metapb.Region, leaderStoreId: StoreId): bool
     case "split":
       return true
     case "merge":
-      // A merged region is no longer known.
+      // // After a merge the source region is no longer known. This region is still known, so the merge is not done.
       return false
   }
 }

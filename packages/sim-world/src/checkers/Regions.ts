@@ -1,9 +1,9 @@
 /**
  * Checks how regions change:
  *
- * - An epoch belongs to one range and one list of peers for ever.
+ * - A given epoch of a region always has the same range and the same list of peers.
  * - The regions of a split cover the range of their parent without gaps.
- * - The epoch of a running peer, and the one that the running scheduler has, never decreases.
+ * - A region's epoch never decreases, neither on a running peer nor in the running scheduler.
  * - Ids are unique, and a destroyed peer is not created again.
  */
 import type { StoreEvent } from "@reefkv/core"
@@ -47,7 +47,7 @@ export class Regions implements Checker {
   private readonly peerPlaces = new Map<number, string>()
   private readonly uses = new Map<number, string>()
   private readonly splitsSeen = new Map<string, string>()
-  /** The regions that each incarnation of a store had last. */
+  /** For each store, the last seen state of its regions. The state is reset when the store restarts. */
   private readonly stores = new Map<
     Host,
     {
@@ -102,7 +102,11 @@ export class Regions implements Checker {
     const termBefore = this.termsAtScheduler.get(region.id) ?? 0
     return () => this.onAccepted(region, term, termBefore)
   }
-  /** Heartbeats that the scheduler handles at the same time can end in another order than it has judged them in. */
+  /**
+   * Checks that the scheduler did not accept a heartbeat of an outdated term. Concurrent heartbeats can finish in a
+   * different order than the scheduler validated them. The term is therefore compared with `termBefore`, the highest
+   * term accepted when this heartbeat arrived.
+   */
   private onAccepted(region: metapb.Region, term: number, termBefore: number): void {
     const known = this.termsAtScheduler.get(region.id) ?? 0
     if (term < Math.min(known, termBefore))
@@ -111,7 +115,7 @@ export class Regions implements Checker {
       )
     this.termsAtScheduler.set(region.id, Math.max(known, term))
   }
-  /** Also called for the regions in the scheduler's responses. */
+  /** Checks a region as the scheduler reports it, in an event or in a response. Its epoch must not decrease. */
   onSchedulerRegion(region: metapb.Region): void {
     this.onRegion(region)
     const { version, confVer } = epochOf(region)
@@ -121,7 +125,10 @@ export class Regions implements Checker {
     }
     this.epochsAtScheduler.set(region.id, { version, confVer })
   }
-  /** The records of the scheduler can be older than its memory was, so its epochs may decrease now. */
+  /**
+   * Forgets what the previous scheduler knew. The persisted records can be older than that scheduler's in-memory state,
+   * so epochs may decrease after a restart.
+   */
   onSchedulerStart(): void {
     this.epochsAtScheduler = new Map()
     this.atScheduler = new Map()
@@ -139,7 +146,7 @@ export class Regions implements Checker {
       this.stores.set(host, store)
     }
     const known = store.peers.get(region.id)
-    // Regions are replaced, never changed. The same object was checked before.
+    // Region objects are immutable, so an object that was already checked can be skipped.
     if (known?.region === region && known.peerId === peerId) return
     this.onRegion(region)
     if (known?.peerId === peerId) {
@@ -202,7 +209,8 @@ export class Regions implements Checker {
     for (let i = 1; i < regions.length; i++) {
       if (!equalBytes(regions[i - 1]!.endKey, regions[i]!.startKey)) this.world.fail(`a split leaves a gap: ${text}`)
     }
-    // Unknown if the change before it was applied directly before a crash, and has sent no event.
+    // The parent's range before the split. It is unknown if the parent's previous change was applied just before a
+    // crash and therefore emitted no event.
     const before = this.rangeOfVersion.get(
       `region ${parentId} version ${epochOf(parent).version - (regions.length - 1)}`
     )

@@ -18,11 +18,11 @@ interface Content {
 }
 /** What the replicas of one region have contained so far. */
 interface Shown {
-  /** By term, then by index: every entry of every log. */
+  /** Every entry seen in any replica's log, keyed by term and then by index. */
   readonly entries: Map<number, Map<number, Content>>
-  /** By index: the applied entry. */
+  /** The entry that was applied at each index. */
   readonly applied: Map<number, { readonly term: number; readonly content: Content }>
-  /** By applied index: the data of the region. */
+  /** A digest of the region's data at each applied index. */
   readonly states: Map<number, State>
 }
 interface State {
@@ -32,7 +32,10 @@ interface State {
   readonly hash: number
 }
 
-/** The positions up to which a peer of one incarnation was compared: its applied entries, and its data. */
+/**
+ * How far a peer has been compared since its store started. `entry` is the last applied log entry that was compared,
+ * and `state` is the applied index at which the data was last compared.
+ */
 interface Progress {
   readonly peerId: number
   entry: number
@@ -42,7 +45,9 @@ interface Progress {
 export class Replicas implements Checker {
   statesCompared = 0
   entriesCompared = 0
-  /** The stores on which a scenario has changed the data of a replica. They are not compared. */
+  /**
+   * The stores that are not compared, because a scenario has deliberately changed the data of one of their replicas.
+   */
   readonly ignored: Set<SimStore> = new Set()
   private readonly shown = new Map<number, Shown>()
   private readonly progress = new Map<
@@ -67,9 +72,11 @@ export class Replicas implements Checker {
     }
     for (const status of running.router.regions()) {
       if (status.role === "applying snapshot" || status.region.peers.length === 0) continue
-      // The engine contains the data of a snapshot before the peer has its applied index.
+      // While a snapshot is installed, the engine contains the snapshot's data before the peer's applied index is
+      // updated.
       if (running.handle.incoming.replacesData(status.region.id)) continue
-      // A snapshot of its target replaces the data of a merged source, which serves no requests.
+      // Skip the source region of a merge if a snapshot of the merge's target is replacing its data. The source serves
+      // no requests.
       if (running.handle.peers.get(status.region.id)?.destroyOrder?.isByTarget) continue
       if (store.disk.lostWrites.affects(status.region.startKey, status.region.endKey)) continue
       let progress = peers.byRegion.get(status.region.id)
@@ -91,7 +98,10 @@ export class Replicas implements Checker {
     }
   }
 
-  /** The region goes on from one replica, without what only the others had: other entries can follow at the same indexes. */
+  /**
+   * Forgets the region's history. Call this when the region continues from a single replica and loses the entries that
+   * only other replicas had, because different entries may then appear at the same indexes.
+   */
   restart(regionId: number): void {
     this.shown.delete(regionId)
   }

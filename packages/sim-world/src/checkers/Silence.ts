@@ -1,8 +1,8 @@
 /**
- * Decides whether a replica may count as down:
+ * Decides whether the scheduler may treat a replica as down. One of these conditions must hold:
  *
- * - its store has sent no heartbeat for `maxStoreDownMs`, or was removed, or
- * - its leader has received nothing from it for `maxStoreDownMs`, and its store is disconnected.
+ * - The replica's store has sent no heartbeat for `maxStoreDownMs`, or was removed.
+ * - The leader has received nothing from the replica for `maxStoreDownMs`, and the replica's store is disconnected.
  */
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { pdpb, StoreId } from "@reefkv/wire"
@@ -13,14 +13,14 @@ export interface SilenceOptions {
   readonly maxStoreDownMs: number
   readonly storeUnhealthyMs: number
   readonly storeDisconnectedMs: number
-  /** True while all wall clocks of the scheduler show the world's time. */
+  /** Returns true while the wall clocks of all scheduler hosts show the true simulated time. */
   readonly areClocksRight: () => boolean
   /** The rate of the fastest monotonic clock that the scheduler may have. */
   readonly clockRateMax: number
   readonly isTombstone: (storeId: StoreId) => boolean
 }
 
-/** The scheduler reads its clocks in whole milliseconds. */
+/** Tolerance for rounding, because the scheduler reads its clocks in whole milliseconds. */
 const slackMs = 2
 
 export class Silence implements Checker {
@@ -29,7 +29,10 @@ export class Silence implements Checker {
   /** By peer id: the longest `downSeconds` that a leader has reported, in milliseconds. */
   private readonly missedMs = new Map<number, number>()
   private startedMs = 0
-  /** True after a jump of the scheduler's wall clock: any time before its start may then count as silence. */
+  /**
+   * True once the scheduler's wall clock has been wrong. The scheduler may then believe that a store was silent for any
+   * length of time before the scheduler started.
+   */
   private isMoved = false
 
   constructor(options: SilenceOptions) {
@@ -66,7 +69,8 @@ export class Silence implements Checker {
     if (isTombstone(storeId)) return undefined
     const heardMs = this.heardMs.get(storeId) ?? 0
     const silentMs = (nowMs - heardMs) * clockRateMax + slackMs
-    // The scheduler measures the silence before its start with its wall clock. `storeUnhealthyMs` it always waits itself.
+    // The scheduler uses its wall clock to measure how long a store was silent before the scheduler started. Even if
+    // that clock is wrong, the scheduler always waits for `storeUnhealthyMs` after its own start.
     const waitedMs = (nowMs - Math.max(heardMs, this.startedMs)) * clockRateMax + slackMs
     const isOver = this.isMoved && heardMs < this.startedMs ? waitedMs > storeUnhealthyMs : silentMs > maxStoreDownMs
     if (isOver) return undefined

@@ -1,4 +1,7 @@
-/** The states of a store at the scheduler: Up, Offline, Tombstone. A tombstone store never joins again. */
+/**
+ * Tracks the state of each store in the scheduler (Up, Offline, Tombstone), and checks that a tombstone store never
+ * joins again.
+ */
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import { metapb, type StoreId } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
@@ -29,7 +32,10 @@ export class StoreStates implements Checker {
       this.states.set(event.storeId, StoreState.Up)
     } else if (event.type === "StoreStateChanged") this.onState(event.storeId, event.to)
   }
-  /** Also called with the scheduler's responses: if it crashes after it has saved a change, there is no event. */
+  /**
+   * Records a store's state, and fails if a tombstone changes state. Besides events, this is also called for the
+   * scheduler's responses, because a scheduler that crashes just after saving a change emits no event.
+   */
   onState(storeId: StoreId, state: metapb.StoreState): void {
     if (this.isTombstone(storeId) && state !== StoreState.Tombstone) {
       this.world.fail(`store ${storeId} was a tombstone, and is in state ${state} now`)

@@ -1,4 +1,7 @@
-/** Timestamps are unique. If a request is sent after the answer to another one, its timestamp is larger. */
+/**
+ * Checks that timestamps are unique, and that a request gets a larger timestamp than all that were received before it
+ * was sent.
+ */
 interface Span {
   readonly first: bigint
   readonly last: bigint
@@ -10,7 +13,7 @@ export class Timestamps {
   /** All timestamps received so far, in ascending order. */
   private readonly given: Array<Span> = []
 
-  /** The answer to a request that is sent now must be above this. */
+  /** Returns the newest timestamp received so far. A request that is sent now must get a larger timestamp. */
   floor(): bigint {
     return this.newest
   }

@@ -1,13 +1,13 @@
 /**
- * Checks whether the history of one key (get, put, delete, compare-and-swap) is linearizable. A depth-first search looks for
- * an order of the operations that respects real time and explains every result. It remembers each pair of placed operations
- * and value, so that it searches no state twice.
+ * Checks whether the history of one key (get, put, delete, compare-and-swap) is linearizable. A depth-first search
+ * looks for an order of the operations that respects real time and explains every result. The search memoizes each
+ * state (the set of operations placed so far and the key's value), so that no state is explored twice.
  *
- * An operation of unknown outcome may take effect at any time after its call. If that is after all other operations, it is
- * the same as never.
+ * An operation of unknown outcome may take effect at any time after its call. Placing it after all other operations
+ * covers the case that it never took effect.
  *
- * Source: Wing and Gong, "Testing and verifying concurrent objects" (1993). The memory is from Lowe, "Testing for
- * linearizability" (2016), the list of calls and returns from Porcupine.
+ * Source: Wing and Gong, "Testing and verifying concurrent objects" (1993). The memoization is from Lowe, "Testing for
+ * linearizability" (2016), and the list of calls and returns is from Porcupine.
  */
 export type Operation =
   | { readonly type: "get"; readonly found: string | undefined }
@@ -18,7 +18,7 @@ export type Operation =
   | {
       readonly type: "cas"
       readonly expected: string | undefined
-      /** Undefined: the swap deletes the key. */
+      /** The new value, or undefined if the swap deletes the key. */
       readonly value: string | undefined
       /** Undefined if the outcome is unknown. */
       readonly result: { readonly succeeded: boolean; readonly previous: string | undefined } | undefined
@@ -40,13 +40,16 @@ const stepsMax = 2_000_000
 interface Node {
   /** Position of the operation in the history. */
   readonly id: number
-  /** For a call: the node of its return. Undefined for a return. */
+  /** The node of the matching return if this node is a call. Undefined if this node is a return. */
   readonly match: Node | undefined
   previous: Node | undefined
   next: Node | undefined
 }
 
-/** The value after the operation; undefined if the operation cannot have this result with `value` before it. */
+/**
+ * Applies the operation to `value` and returns the new value. Returns undefined if the operation's recorded result is
+ * impossible for `value`.
+ */
 const apply = (operation: Operation, value: string | undefined): { readonly value: string | undefined } | undefined => {
   switch (operation.type) {
     case "get":
@@ -67,8 +70,8 @@ const apply = (operation: Operation, value: string | undefined): { readonly valu
 }
 
 /**
- * Removes writes of unknown outcome whose value no operation has seen: no result depends on them. A swap of unknown outcome
- * that remains has seen the value that it expected.
+ * Removes writes of unknown outcome whose value no operation has seen, because no result depends on those writes. If a
+ * compare-and-swap of unknown outcome is kept, its expected value counts as seen too.
  */
 const withoutUnseen = (history: ReadonlyArray<HistoryEntry>): Array<HistoryEntry> => {
   const seen = new Set<string>()
@@ -83,7 +86,7 @@ const withoutUnseen = (history: ReadonlyArray<HistoryEntry>): Array<HistoryEntry
       if (operation.value === undefined || seen.has(operation.value)) seen.add(operation.expected)
     }
   }
-  // An `exists` does not show which value there was. It can be that of any write.
+  // An `exists` does not reveal which value the key had, so it may have seen the value of any write.
   const anySeen = history.some(({ operation }) => operation.type === "exists" && operation.found)
   return history.filter(({ returned, operation }) => {
     if (returned !== Number.POSITIVE_INFINITY) return true
@@ -140,7 +143,7 @@ const setBit = (bits: Uint32Array, at: number, on: boolean): void => {
   bits[word] = on ? bits[word]! | mask : bits[word]! & ~mask
 }
 
-/** A linked list of all calls and returns in real-time order. The first node is only the head. */
+/** Builds a linked list of all calls and returns in real-time order. The first node is a sentinel. */
 const buildList = (entries: ReadonlyArray<HistoryEntry>): Node => {
   const points = entries.flatMap(({ called, returned }, id) => [
     { at: called, id, isCall: true },

@@ -31,7 +31,7 @@ import { SimStore } from "./SimStore.ts"
 
 /** Interval of the checks on all running stores. */
 const probeMs = 50
-/** An operator may exceed its timeout by this, until the scheduler's timer ends it. */
+/** How long an operator may exceed its timeout before the scheduler's timer ends the operator. */
 const operatorSlackMs = 1_000
 
 export class Cluster {
@@ -40,7 +40,7 @@ export class Cluster {
   readonly network: Network
   readonly rpc: Rpc
   readonly scheduler: Schedulers
-  /** The same as `scheduler`, if that is a group. */
+  /** The same object as `scheduler` if the scheduler is a replicated group, and undefined otherwise. */
   readonly group: SimGroup | undefined
   readonly stores: ReadonlyArray<SimStore>
   /** The host of all clients. It is never killed. */
@@ -54,9 +54,12 @@ export class Cluster {
   readonly replicas: Replicas
   readonly storeStates: StoreStates
   readonly operators: Operators
-  /** All that observe the run, in the order in which they are called. Workloads can add their own. */
+  /** The checkers that observe the run, in the order in which they are called. Workloads can add their own checkers. */
   readonly checkers: Array<Checker>
-  /** Loses, holds and records Raft messages; breaks and holds snapshots. */
+  /**
+   * Injects faults into the traffic between stores: drops, delays and records Raft messages, and breaks or delays
+   * snapshots.
+   */
   readonly wires = new Interference(this)
   private readonly byStoreId = new Map<StoreId, SimStore>()
   private readonly byHost: ReadonlyMap<Host, SimStore>
@@ -77,7 +80,7 @@ export class Cluster {
       maxStoreDownMs: waits.maxStoreDownMs,
       storeUnhealthyMs: waits.storeUnhealthyMs,
       storeDisconnectedMs: waits.storeDisconnectedMs,
-      // The wall clocks of members differ from the start if their rates do.
+      // A clock with a rate other than 1 counts as wrong too, because it drifts from the start of the run.
       areClocksRight: () => this.scheduler.hosts.every(({ rate, wallSkewMs }) => rate === 1 && wallSkewMs === 0),
       clockRateMax: group === undefined ? 1 : 1 + options.clockDrift,
       isTombstone: (storeId) => this.storeStates.isTombstone(storeId) || this.isSavedAsTombstone(storeId)
@@ -94,7 +97,8 @@ export class Cluster {
       isLeaving: (storeId) => this.storeStates.isLeaving(storeId),
       hasData: (regionId, { peerId, storeId }) => {
         const here = this.byStoreId.get(storeId)?.running?.router.region(regionId)
-        // A damaged peer had data before. The scheduler is notified later, by a store heartbeat.
+        // Report a damaged peer as unknown. The peer did have data, and the scheduler only learns of the damage from a
+        // later store heartbeat.
         return here?.peerId === peerId && here.role !== "damaged" ? here.appliedIndex > 0 : undefined
       }
     })
@@ -111,7 +115,7 @@ export class Cluster {
     this.network = new Network(world, { ...options.network })
     this.rpc = new Rpc(world, this.network)
     this.clients = new Host(world, "clients")
-    // This host has no program. Workloads add its events themselves.
+    // No process is started on this host, so mark it as up by hand. Workloads schedule its events themselves.
     this.clients.phase = "up"
     const net: StoreNetwork = {
       network: this.network,
@@ -249,7 +253,10 @@ export class Cluster {
     return lines.join("\n")
   }
 
-  /** A removal has no event if its scheduler ended between the write and the answer. */
+  /**
+   * Returns true if the scheduler's records show the store as removed. Events alone are not enough: a scheduler that
+   * stops just after it has saved the removal emits no event.
+   */
   private isSavedAsTombstone(storeId: number): boolean {
     const { service } = this.scheduler
     const stores = service === undefined ? [] : Effect.runSync(service.stores)
@@ -264,7 +271,8 @@ export class Cluster {
   private onStoreEvent(store: SimStore, event: StoreEvent): void {
     this.world.logMarked(markOfValue(store.host.index, event), () => `${store.host.name} ${printEvent(event)}`)
     for (const checker of this.checkers) checker.onStoreEvent?.(event, store)
-    // Other stores can send messages to this one from now on, before `onStarted`: the scheduler knows its address.
+    // Register the store now rather than in `onStarted`. The scheduler already knows its address, so other stores can
+    // send messages to it.
     if (event.type === "StoreStarted") {
       store.storeId = event.storeId
       this.onRunning(store)
@@ -316,5 +324,5 @@ const markOfValue = (mark: number, value: unknown): number => {
 const isRegion = (value: unknown): value is metapb.Region =>
   typeof value === "object" && value !== null && "regionEpoch" in value && "peers" in value
 
-/** Some workloads pad their keys with thousands of dots. */
+/** Abbreviates the thousands of dots with which some workloads pad their keys. */
 const withoutPadding = (text: string): string => text.replace(/(\\377\.{8}){2,}/g, "…")

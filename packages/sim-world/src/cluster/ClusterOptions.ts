@@ -13,7 +13,10 @@ export interface GroupOptions {
   readonly spares?: number
   /** Member N runs on the machine of store N, as in a node: they share clocks, links, pauses and kills. */
   readonly sharesMachines: boolean
-  /** With `node` the spare members run from the start, and the group replaces its members itself. */
+  /**
+   * Options for each member. If `node` is set, the spare members run from the start, and the group replaces lost
+   * members automatically.
+   */
   readonly member: Pick<GroupMemberOptions<unknown>, "node" | "replica">
 }
 
@@ -24,28 +27,31 @@ export interface ClusterOptions {
   readonly keys: number
   /** Duration of faults and load after the start of the cluster. */
   readonly troubleMs: number
-  /** Longest time until the cluster has settled after that. */
+  /** The longest time that the cluster may take to settle after the faults and the load have ended. */
   readonly settleMs: number
   readonly preemption: number
   readonly faultEveryMs: number
   readonly adminEveryMs: number
   readonly thinkMs: number
   readonly valueBytesMax: number
-  /** Clients use compare-and-swap, and send all other writes with `forCas`, which orders them with it. */
+  /**
+   * If true, clients use compare-and-swap. They also set `forCas` on all other writes, so that these are serialized
+   * with the swaps.
+   */
   readonly swaps: boolean
   /** Share of operations that are sent to a random peer instead of the cached leader. */
   readonly wander: number
   readonly network: NetworkFaults
   readonly store: StoreConfig
   readonly scheduler: Partial<SchedulerConfig>
-  /** Without it the scheduler is a single process. */
+  /** Runs the scheduler as a replicated group. By default the scheduler is a single process. */
   readonly group?: GroupOptions | undefined
   readonly disk: { readonly syncMaxMs: number; readonly writeMaxMs: number; readonly hasDigests?: boolean }
   /** For each store: the size of its disk. Default: 1 GiB. */
   readonly diskBytes?: ReadonlyArray<number>
   /** Largest deviation of a clock's rate. */
   readonly clockDrift: number
-  /** Default: V1. V1TTL stores an expiry behind each value. */
+  /** The API version of the stores. Default: V1. V1TTL appends an expiry time to each value. */
   readonly apiVersion?: "V1" | "V1TTL" | "DUAL"
   /** As in StorageConfig, with the same default. */
   readonly expiryMarginSeconds?: number
@@ -53,6 +59,9 @@ export interface ClusterOptions {
   readonly storeRecords?: ReadonlyArray<Partial<metapb.Store>>
   /** For each store: see `SimStore.kind`. */
   readonly storeKinds?: ReadonlyArray<StoreKind>
-  /** The connections to a group, and the stores' work in the background, have the times of production. Default: much shorter ones. */
+  /**
+   * If true, connections to the scheduler group and the stores' background jobs use the timeouts and intervals of
+   * production. By default they use much shorter times.
+   */
   readonly hasProductionTimes?: boolean
 }

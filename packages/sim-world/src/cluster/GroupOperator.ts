@@ -1,6 +1,7 @@
 /**
- * Changes the members of a group as a careful operator would: one change at a time, and only if the group keeps a majority of
- * its directories. Each method does nothing otherwise. Other faults go on during a change.
+ * Changes the members of a scheduler group as a careful administrator would: one change at a time, and only if a
+ * majority of the members keep their data directories. A method does nothing if its change would break these rules.
+ * Other faults continue during a change.
  */
 import type { GroupError } from "@reefkv/scheduler-group"
 import { isInJointState, isVoter } from "@reefkv/wire"
@@ -19,13 +20,19 @@ interface Group {
 export class GroupOperator {
   /** Number of changes so far. */
   changes = 0
-  /** After a wipe during the founding, another member may be left with the id of a cluster that never served. */
+  /**
+   * True once a member was wiped while the group was being founded. Another member may then be left with the id of a
+   * cluster that never served requests.
+   */
   private expectsOrphan = false
   private leaving: { readonly member: SimMember; readonly id: number } | undefined
   private gone: SimMember | undefined
   private readonly world: World
   private readonly group: Group
-  /** The number of seats if the members are nodes, which fill their seats themselves. */
+  /**
+   * The wanted number of members if the members run in nodes, which replace missing members automatically. Undefined
+   * otherwise.
+   */
   private readonly seats: number | undefined
 
   constructor(world: World, group: Group, seats: number | undefined) {
@@ -45,11 +52,14 @@ export class GroupOperator {
   remove(member: SimMember): void {
     if (this.canSpare(member) && !member.running!.isStandby()) this.beginRemoval(member)
   }
-  /** The member's machine is gone for good, and a spare one is started or a standby takes its seat. At most once in a run. */
+  /**
+   * Shuts down the member's machine permanently. Either a spare member is started, or a standby node takes over. This
+   * happens at most once in a run.
+   */
   bury(member: SimMember): void {
     const spare = this.spare() ?? this.group.members.find(({ running }) => running?.isStandby())
     if (this.gone !== undefined || spare === undefined || !this.canSpare(member)) return
-    // Stores and clients that start must know a member that is left.
+    // Keep the member if it is the only configured endpoint, because stores and clients need it when they start.
     if (this.group.endpoints.length === 1 && this.isEndpoint(member)) return
     this.world.log(`${member.host.name} is gone for good`)
     this.changes++
@@ -59,7 +69,10 @@ export class GroupOperator {
     member.kill(true)
     if (this.seats === undefined) this.startEmpty(spare, "replaces it", 0)
   }
-  /** Without the checks of `wipe`, for a group of several that has not changed yet. */
+  /**
+   * Wipes a member without the safety checks of `wipe`. Meant for a group of several members, and does nothing after
+   * the first change.
+   */
   wipeAtFounding(member: SimMember, downMs: number): void {
     if (this.changes > 0) return
     this.expectsOrphan = true
@@ -76,7 +89,10 @@ export class GroupOperator {
     member.restartAtMs = this.world.nowMs + downMs
   }
 
-  /** Called at intervals. Repeats the request for a removal, which may have been lost with a leader. */
+  /**
+   * Repeats a pending request to remove a member, because the request may have been lost in a leader change. Called
+   * periodically.
+   */
   tend(): void {
     const { leader } = this.group
     if (this.leaving === undefined || leader.host.paused) return
@@ -88,7 +104,8 @@ export class GroupOperator {
 
   onRefused(member: SimMember, { foreign, isRemoved, message }: GroupError): void {
     if (this.expectsOrphan && foreign !== undefined) {
-      // With a directory of its own it starts again; with an empty one it only has to ask again.
+      // A member whose directory belongs to the lost cluster is wiped and restarted. A member with an empty directory
+      // only has to retry.
       if (foreign === "directory") this.startEmpty(member, "is wiped: its founding was lost", 0)
     } else if (isRemoved === true && (member === this.leaving?.member || this.seats !== undefined)) {
       if (member === this.leaving?.member) this.leaving = undefined
@@ -97,7 +114,10 @@ export class GroupOperator {
     } else this.world.fail(`${member.host.name} is refused: ${message}`)
   }
 
-  /** Undefined if all members have the records and know each other, and no learner is due to become a voter. */
+  /**
+   * Returns the reason why the group is incomplete. Returns undefined if all members have the scheduler's records and
+   * agree on the membership, and no learner is waiting for promotion.
+   */
   whyNotWhole(): string | undefined {
     const members = this.group.members.filter(({ running }) => running?.isStandby() !== true)
     if (members.length < Math.min(this.seats ?? 0, this.group.members.length)) return "a seat is empty"

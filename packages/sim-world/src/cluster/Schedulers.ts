@@ -21,14 +21,22 @@ export interface SchedulerProcess {
   stop(onStopped: () => void): void
 }
 
-/** In a group `host`, `disk`, `kill` and `stop` mean the member that led last, and `start` means all that are down. */
+/**
+ * A single scheduler or a group. In a group, `host`, `disk`, `kill` and `stop` refer to the most recent leader, and
+ * `start` starts all members that are down.
+ */
 export interface Schedulers extends PdPorts, SchedulerProcess {
   readonly processes: ReadonlyArray<SchedulerProcess>
-  /** Undefined while no scheduler serves. Another object after each restart and failover. */
+  /**
+   * The scheduler's service, or undefined while no scheduler is serving. Each restart or failover creates a new object.
+   */
   readonly service: SchedulerServiceShape | undefined
-  /** The allocator of timestamps in the process of the store with this slot, while its scheduler leads. */
+  /**
+   * Returns the timestamp allocator that runs in the same process as the store with this slot. Returns undefined unless
+   * that process has the leading scheduler.
+   */
   localTso(slot: number): LocalTso | undefined
-  /** Runs a request on the scheduler's host, if one serves. The answer is ignored. */
+  /** Runs a request on the scheduler's host and ignores the answer. Does nothing if no scheduler is serving. */
   ask(question: Question): void
 }
 
@@ -40,16 +48,16 @@ export interface SchedulerEnvironment {
   readonly onEvent: (event: SchedulerEvent) => void
   /** Called when a region heartbeat arrives. The returned function is called when the scheduler has accepted it. */
   readonly onHeartbeat: (heartbeat: pdpb.RegionHeartbeatRequest) => () => void
-  /** The same for store heartbeats. */
+  /** Like `onHeartbeat`, but for store heartbeats. */
   readonly onStoreHeartbeat: (storeId: StoreId) => () => void
-  /** The scheduler has loaded its records and accepts requests. */
+  /** Called when the scheduler has loaded its records and accepts requests. */
   readonly onRunning: () => void
 }
 
-/** Clocks jump on purpose here. */
+/** Disables the detection of clock jumps and its warning, because the simulation makes clocks jump on purpose. */
 export const machineTime = { elapsedOf: () => 0, warn: () => Effect.void }
 
-/** Shows heartbeats to the checkers, while `isWatched`. */
+/** Wraps the service so that its heartbeats are reported to the checkers while `isWatched` returns true. */
 export const watched = (
   service: SchedulerServiceShape,
   env: SchedulerEnvironment,
@@ -72,7 +80,7 @@ export const watched = (
   }
 }
 
-/** A request may fail, but a defect in it fails the run. */
+/** Runs a request and ignores its result and its expected errors. A defect (an unexpected exception) fails the run. */
 export const unanswered = (world: World, request: Effect.Effect<unknown, unknown>): Effect.Effect<unknown> =>
   Effect.ignore(request).pipe(
     Effect.catchCause((cause) =>
