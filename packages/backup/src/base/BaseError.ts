@@ -1,4 +1,4 @@
-/** The errors of writing and restoring a base. */
+/** The errors of writing and restoring a base, which is the backup of a database at one timestamp. */
 import type { ArchiveError } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
 import { Effect, Schedule } from "effect"
@@ -10,8 +10,8 @@ const repeatsMax = 3
 const firstPauseMs = 500
 
 /**
- * Repeats the work on one file if the connection to the archive breaks. Otherwise a large base might never be finished. A request
- * to a silent server has taken a minute already, so it is not repeated.
+ * Retries the work on one file if the connection to the archive breaks. Without retries, a large backup might never
+ * finish. A request that has timed out is not retried, because it has already taken a minute.
  */
 export const withArchiveRetries = <A, E extends BaseError, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.retry(work, {

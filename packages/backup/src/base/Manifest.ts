@@ -10,7 +10,10 @@ import { BackupError } from "../common/BackupError.ts"
 import { DataKind, Kind } from "../common/Kind.ts"
 import { pathOf } from "./dataFile.ts"
 
-/** How much of a region's log the file has: for the next incremental backup. */
+/**
+ * The position in a region's Raft log at which the file was read. The next incremental backup uses it to find out what
+ * has changed.
+ */
 const Mark = Schema.Struct({
   region: Schema.Int,
   version: Schema.Int,
@@ -26,38 +29,44 @@ export const FileEntry = Schema.Struct({
   /** `[start, end)` in hex; an empty end is the end of all keys. */
   start: Schema.String,
   end: Schema.String,
-  /** With those that are deleted, in an incremental backup. */
+  /** The number of keys in the file. In an incremental backup this includes deleted keys. */
   items: Schema.Int,
   bytes: Schema.Int,
   crc32: Schema.Int,
-  /** Absent if the range was in several regions. */
+  /** The position in the region's Raft log. Absent if the file's range spanned several regions. */
   mark: Schema.optionalKey(Mark)
 })
 export type FileEntry = typeof FileEntry.Type
 
 const Since = Schema.Struct({
-  /** The folder of the backup before, relative to this one, or its whole location if there is no relative path. */
+  /**
+   * The folder of the previous backup, relative to this backup's folder, or its full location if there is no relative
+   * path.
+   */
   folder: Schema.String,
-  /** The checksum of its manifest. */
+  /** The checksum of the previous backup's manifest. */
   sha256: Schema.String
 })
 export type Since = typeof Since.Type
 
 export const Manifest = Schema.Struct({
-  /** With 3 the files are compressed. A release that cannot read them then refuses the manifest, and reports no damage. */
+  /**
+   * Format 3 means that the files are compressed. A release that cannot read compressed files thus refuses the
+   * manifest, instead of reporting the files as damaged.
+   */
   format: Schema.Literals([2, 3]),
   cluster: Schema.String,
   apiVersion: Schema.Literals(apiVersions),
   keyspace: Schema.optionalKey(Schema.String),
   /** All transactional data is as of this timestamp. */
   timestamp: Schema.String,
-  /** How far that timestamp was ahead of the clock. Absent means 0. */
+  /** How far `timestamp` was ahead of the wall clock. Absent means 0. */
   leadMs: Schema.optionalKey(Schema.Int),
-  /** An incremental backup has only what has changed since this one. */
+  /** Set in an incremental backup: identifies the previous backup, whose unchanged data this backup does not repeat. */
   since: Schema.optionalKey(Since),
-  /** What the source had and the backup does not. Each is a text that continues "Left out: ". */
+  /** Describes data that the source had and the backup does not contain. Each text is shown after "Left out: ". */
   leftOut: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** In the order of `DataKind`, and then of their keys. */
+  /** The data files, sorted by kind in the order of `DataKind`, and then by key. */
   files: Schema.Array(FileEntry)
 })
 export type Manifest = typeof Manifest.Type
@@ -65,7 +74,10 @@ export type Manifest = typeof Manifest.Type
 /** The date of a backup, in Unix milliseconds. */
 export const dateOfBackup = ({ leadMs = 0, timestamp }: Manifest): number => physicalMsOf(BigInt(timestamp)) - leadMs
 
-/** Earlier releases know only two kinds in `files`. The other files have a list of their own, which those releases ignore. */
+/**
+ * The manifest as it is stored. Earlier releases accept only the kinds `txn` and `raw` in `files`. Files of other kinds
+ * are therefore listed in `moreFiles`, which those releases ignore.
+ */
 const Stored = Schema.Struct({ ...Manifest.fields, moreFiles: Schema.optionalKey(Schema.Array(FileEntry)) })
 const Sealed = Schema.Struct({ sha256: Schema.String, backup: Schema.Unknown })
 
@@ -79,7 +91,7 @@ export interface Layer {
   readonly sha256: string
 }
 
-/** Undefined if the archive has no manifest. */
+/** Reads and verifies the manifest. Returns undefined if the archive has no manifest. */
 export const readManifest = Effect.fnUntraced(function* (archive: Archive) {
   const bytes = yield* readWhole(archive, manifestName)
   if (bytes === undefined) return undefined
@@ -108,7 +120,8 @@ export const writeManifest = Effect.fnUntraced(function* (archive: Archive, mani
   const layer: Layer = { archive, manifest, sha256: sha256Of(JSON.stringify(backup)) }
   const text = `${JSON.stringify({ sha256: layer.sha256, backup }, null, 1)}\n`
   if ((yield* createOrRecognize(archive, manifestName, Buffer.from(text))) === "own") return layer
-  // A second writer may have finished the same plan.
+  // A manifest exists already. Accept it if it has the same timestamp, because a second writer may have finished the
+  // same backup.
   const present = yield* readManifest(archive)
   if (present?.manifest.timestamp === manifest.timestamp) return present
   return yield* new BackupError({ message: `another backup has written ${pathOf(archive, manifestName)}` })

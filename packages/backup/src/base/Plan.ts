@@ -1,8 +1,9 @@
 /**
- * What an unfinished backup keeps beside its files, so that it can continue: `plan.json`, and `NAME.done` with the manifest's entry
- * for each finished file. They are deleted after the manifest was written.
+ * The progress files from which an interrupted backup resumes: `plan.json`, and for each finished data file a file
+ * `NAME.done` with its manifest entry. They are deleted after the manifest has been written.
  *
- * Earlier releases kept both in `progress.jsonl`, a line for each. Such a backup can be continued too.
+ * Earlier releases kept the plan and the entries as lines of `progress.jsonl`. A backup in that format can be resumed
+ * too.
  */
 import { type Archive, createOrRecognize, readWhole } from "@reefkv/archive/internal"
 import { compareBytes, EMPTY, hex, type KeyRange, makeKeyCodec, textOfFile } from "@reefkv/wire"
@@ -19,10 +20,10 @@ import { FileEntry, Manifest } from "./Manifest.ts"
 const planName = "plan.json"
 export const journalName = "progress.jsonl"
 const doneSuffix = ".done"
-/** Objects that are deleted at the same time. */
+/** The maximum number of concurrent deletes. */
 const deletesMax = 16
 
-/** `keys` is an estimate. */
+/** A key range that becomes one data file. `keys` is the estimated number of its keys. */
 const Part = Schema.Struct({ kind: DataKind, start: Schema.String, end: Schema.String, keys: Schema.Number })
 export type Part = typeof Part.Type
 const { files: _, ...head } = Manifest.fields
@@ -43,12 +44,12 @@ export interface Begun {
   readonly inJournal: ReadonlyMap<string, FileEntry> | undefined
 }
 
-/** Undefined if no backup was begun in the archive. */
+/** Reads the plan of an unfinished backup. Returns undefined if no backup was begun in the archive. */
 export const readPlan = Effect.fnUntraced(function* (archive: Archive) {
   const own = yield* readText(archive, planName)
   const [first = "", ...rest] = (own ?? (yield* readText(archive, journalName)) ?? "").split("\n")
   const plan = Option.getOrUndefined(planIn(first))
-  // A line that was cut by a crash does not count.
+  // Skip a line that cannot be parsed, because a crash may have truncated it.
   const entries = rest.flatMap((line) => Option.toArray(entryIn(line)))
   const begun: Begun | undefined = plan && {
     plan,
@@ -57,7 +58,10 @@ export const readPlan = Effect.fnUntraced(function* (archive: Archive) {
   return begun
 })
 
-/** An identical plan has the same cluster and timestamp, so it is the same backup, whichever process has written it. */
+/**
+ * Writes the plan, and fails if the archive already has a different plan. An identical plan is accepted, whichever
+ * process wrote it: it has the same cluster and timestamp, so it is the same backup.
+ */
 export const writePlan = Effect.fnUntraced(function* (archive: Archive, plan: Plan) {
   if ((yield* createJson(archive, planName, plan)) === "own") return
   return yield* new BackupError({ message: `another backup has written ${pathOf(archive, planName)}` })
@@ -66,14 +70,17 @@ export const writePlan = Effect.fnUntraced(function* (archive: Archive, plan: Pl
 export const readDone = (archive: Archive, name: string) =>
   Effect.map(readText(archive, name + doneSuffix), (text) => Option.getOrUndefined(entryIn(text)))
 
-/** An entry that exists describes the same file, because no file is overwritten. */
+/**
+ * Records that a data file is finished. An existing record is left in place: it must describe the same file, because
+ * data files are never overwritten.
+ */
 export const noteDone = (archive: Archive, file: FileEntry) => createJson(archive, file.name + doneSuffix, file)
 
-/** Deletes a file and its entry. */
+/** Deletes a data file and its `.done` file. */
 export const discardFile = (archive: Archive, name: string) =>
   withArchiveRetries(Effect.andThen(archive.delete(name + doneSuffix), archive.delete(name)))
 
-/** Also deletes the half-written files of earlier releases. */
+/** Deletes the progress files of a complete backup, and any half-written `.part` files of earlier releases. */
 export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
   const names = (yield* Stream.runCollect(archive.list(""))).map(({ name }) => name)
   const isLeftOver = (name: string) =>
@@ -82,7 +89,8 @@ export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
     concurrency: deletesMax,
     discard: true
   }).pipe(
-    // Credentials that may only add objects are a protection that users choose. Readers ignore the plan of a complete backup.
+    // Only warn if deleting is not permitted, because users may choose credentials that can only add objects. Readers
+    // ignore the plan of a complete backup.
     Effect.catchIf(
       ({ reason }) => reason === "denied",
       ({ message }) =>
@@ -91,13 +99,16 @@ export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
   )
 }, withArchiveRetries)
 
-/** The data that most databases do not have. It gets one file for each kind, and only if there is a key. */
+/**
+ * Returns the kinds of data that most databases do not have: the extra column families of raw keys, and etcd's keys.
+ * Each of these kinds gets a single file, and only if it has any keys.
+ */
 export const otherDataOf = ({ data, etcd }: BackupEndpoint): ReadonlyArray<KindData<DataKind>> => [
   ...(data.kinds.some(({ kind }) => isRaw(kind)) ? data.families : []),
   ...(etcd === undefined ? [] : [etcd])
 ]
 
-/** For each kind of keys, parts that together cover all keys: one for each region. */
+/** Divides the keys of each kind into parts, one for each region. The parts of a kind cover all its keys. */
 export const partsOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint, timestamp: bigint) {
   const { form, kinds } = endpoint.data
   const regions = yield* endpoint.regions
@@ -105,7 +116,8 @@ export const partsOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint, ti
     const codec = makeKeyCodec(form.apiVersion, kind, form.keyspace?.id)
     const found = regions
       .flatMap(({ bounds, keys }) => {
-        // A region can be outside the keyspace, or begin at a key of the other kind.
+        // Skip a region whose bounds cannot be decoded: it is outside the keyspace, or begins at a key of the other
+        // kind.
         const range = Option.liftThrowable((): KeyRange => codec.decodeRegionRange(bounds))()
         return Option.isNone(range) ? [] : [{ start: range.value.start, keys }]
       })
@@ -113,7 +125,8 @@ export const partsOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint, ti
       .filter(({ start }, i, all) => i === 0 || compareBytes(start, all[i - 1]!.start) !== 0)
     return (found.length === 0 ? [{ start: EMPTY, keys: 0 }] : found).map(({ keys, start }, i) => ({
       kind,
-      // The ranges have no gaps, whatever the scheduler knows of the regions.
+      // Let each part end where the next begins, so that there are no gaps even if the scheduler does not know all
+      // regions.
       start: i === 0 ? "" : hex(start),
       end: hex(found[i + 1]?.start ?? EMPTY),
       keys

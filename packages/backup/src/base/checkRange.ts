@@ -1,11 +1,17 @@
-/** Lets the stores check rows for lost writes that a backup has read without blocks. A store checks only its blocks by itself. */
+/**
+ * Makes the stores check for lost writes in rows that a backup has read with ordinary scans. A store runs that check by
+ * itself only for block reads, which return a range in the format of a backup file.
+ */
 import type { KvError } from "@reefkv/client"
 import type { KeyRange } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type DataKind, isRaw } from "../common/Kind.ts"
 import type { ClusterData, KindData } from "../endpoint/clusterData.ts"
 
-/** Reads the blocks of a range, and drops them. A damaged replica halts then, and an only copy fails with the code `damaged`. */
+/**
+ * Reads the range in blocks and discards them, only to trigger the store's check. A damaged replica then halts. If it
+ * is the only replica, the read fails with the code `damaged`.
+ */
 export const checkRange = Effect.fnUntraced(function* (
   { block }: Pick<KindData, "block">,
   range: KeyRange,
@@ -17,8 +23,9 @@ export const checkRange = Effect.fnUntraced(function* (
 })
 
 /**
- * The further families of raw keys are read with scans, but the check of a raw block covers them. One check before the first page
- * moves the scan away from a damaged replica, and one after the last page vouches for the scan.
+ * Wraps the scan of an extra column family of raw keys in two checks. These families have no block reads, but the check
+ * of a raw block covers them too. The check before the first page moves the scan away from a damaged replica, and the
+ * check after the last page confirms that the scanned data was intact.
  */
 export const withChecks = ({ isTikv, kinds }: ClusterData, data: KindData<DataKind>): KindData<DataKind> => {
   const raw = kinds.find(({ kind }) => kind === "raw")

@@ -1,7 +1,7 @@
 /**
- * A file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of the whole file
- * is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256 (docs/decisions/0024).
- * The size and the checksum of a compressed file are those of its plain bytes.
+ * A data file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of
+ * the whole file is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256
+ * (docs/decisions/0024). For a compressed file, the size and the checksum refer to the uncompressed bytes.
  */
 import { type Archive, ArchiveError } from "@reefkv/archive/internal"
 import { crc32 } from "@reefkv/checksum"
@@ -13,15 +13,17 @@ import type { Pages } from "../common/pages.ts"
 import { compressedPieces, plainPieces } from "./compressedFile.ts"
 
 const magic = Buffer.from("REEFKV-1")
-/** A page of a file has at least so many bytes, unless it is the last. */
+/** The minimum number of bytes that are read from a file for one page, except for the last page. */
 const pageBytesMin = 1024 * 1024
 
-/** Items in the form of the file. */
+/** Items, encoded as they are stored in the file. */
 export interface Chunk {
   readonly bytes: Uint8Array
   readonly count: number
 }
-/** The next chunk, in key order; undefined after the last one. It can be empty. */
+/**
+ * Each run of this effect returns the next chunk in key order, or undefined after the last chunk. A chunk can be empty.
+ */
 export type Chunks<E> = Effect.Effect<Chunk | undefined, E>
 
 export const encodePage = (page: ReadonlyArray<Item>): Chunk => {
@@ -59,14 +61,15 @@ class Sum implements Checksum {
   }
 }
 
-/** The place of a file, for messages. */
+/** Returns the location of a file, for use in messages. */
 export const pathOf = (archive: Archive, name: string): string => `${archive.name.replace(/\/$/, "")}/${name}`
 
 export const missingText = (archive: Archive, name: string): string => `${pathOf(archive, name)}: ENOENT (no such file)`
 
 /**
- * Undefined if the file exists already. The next chunk is read while one is written. A written one is freed if it owns its buffer,
- * which a block from another process does not.
+ * Writes the chunks into a new data file, and returns its size and checksum, or undefined if the file exists already.
+ * The next chunk is read while the current chunk is written. A written chunk's memory is freed at once if the chunk
+ * owns its buffer, which a block received from another process does not.
  */
 export const writeDataFile = <E>(
   archive: Archive,
@@ -124,7 +127,7 @@ const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string
       if (piece === undefined) isEnded = true
       else gathered.push(sum.add(piece))
     }
-    // A new buffer for each page: its items are views.
+    // Use a new buffer for each page, because the page's items are views of it.
     const read = Buffer.concat(gathered)
     if (start === 0 && !read.subarray(0, magic.length).equals(magic)) {
       return yield* refuse("is not a file of a backup that this version can read")
@@ -137,7 +140,10 @@ const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string
   return pages
 })
 
-/** Instead of its end, the pages fail if the file does not fit its checksum. */
+/**
+ * Reads a data file page by page. The checksum is verified at the end: on a mismatch, the read after the last page
+ * fails instead of returning undefined.
+ */
 export const readDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, expected: Checksum) {
   const sum = new Sum()
   const pages: Pages<ArchiveError | BackupError> = Effect.tap(
@@ -150,7 +156,7 @@ export const readDataFile = Effect.fnUntraced(function* (archive: Archive, name:
   return pages
 })
 
-/** Reads a file whose checksum is not known. */
+/** Reads a whole file to compute its checksum, its size and its number of items. */
 export const describeDataFile = Effect.fnUntraced(function* (archive: Archive, name: string) {
   const sum = new Sum()
   const pages = yield* openDataFile(archive, name, sum)

@@ -1,4 +1,4 @@
-/** A range of keys as a backup has it, together with the backups that it builds on. */
+/** Reads a range of keys from a backup, merged with the earlier backups that it builds on. */
 import type { ArchiveError } from "@reefkv/archive/internal"
 import { compareBytes, fromHex, type KeyRange } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
@@ -19,7 +19,10 @@ const isBefore = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0
 /** Keys of one kind in `[start, end)`. The bounds are in hex, which sorts like the bytes. */
 export type Span = Pick<FileEntry, "kind" | "start" | "end">
 
-/** The files that overlap the span, in key order. It is called for each region, so a linear search would take quadratic time. */
+/**
+ * Returns the files that overlap the span, in key order. This uses a binary search, because it is called for each
+ * region, and a linear search would make the total time quadratic.
+ */
 export const filesIn = ({ manifest: { files } }: Layer, { end, kind, start }: Span): ReadonlyArray<FileEntry> => {
   const kindOrder = DataKind.literals.indexOf(kind)
   const firstNot = (isEarlier: (file: FileEntry) => boolean): number =>
@@ -58,9 +61,12 @@ const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
   return next
 })
 
-/** `layers`: the newest first. The files stay open until the scope closes. */
+/**
+ * Returns the span's keys as of the newest backup. `layers` is the chain of backups, the newest first. The files stay
+ * open until the scope closes.
+ */
 export const backedUp = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, span: Span) {
   const all = yield* Effect.forEach(layers, (layer) => layerPages(layer, span))
-  // A full backup has no deleted keys.
+  // A single layer needs no merge, because a full backup contains no deleted keys.
   return all.length === 1 ? all[0]! : merged(all)
 })

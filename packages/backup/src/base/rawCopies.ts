@@ -1,6 +1,8 @@
 /**
- * The log has neither raw keys nor etcd's keys. When raw keys change, the writer adds a *raw copy* to the current base: a backup of
- * only those kinds, in a folder below the base. For later times it replaces the base's own files of those kinds.
+ * The change log of a continuous backup contains neither raw keys nor etcd's keys. When raw keys change, the writer
+ * therefore adds a *raw copy* to the current base (the latest full backup). A raw copy is a backup of only these kinds
+ * of keys, in a subfolder of the base. A restore to a later time uses it instead of the base's own files of these
+ * kinds.
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect } from "effect"
@@ -13,10 +15,13 @@ interface BaseTimes {
   readonly raw?: ReadonlyArray<bigint>
 }
 
-/** Relative to the folder of the base. */
+/** Returns the folder of a raw copy, relative to the folder of the base. */
 export const rawCopyPrefix = (timestamp: bigint): string => `raw/${timestamp}/`
 
-/** The timestamp of the raw keys that a restore of `target` gets from this base. Without a target, it is the newest one. */
+/**
+ * Returns the timestamp of the raw keys that a restore to `target` gets from this base: that of the newest raw copy up
+ * to `target`, or else of the base itself. Without a target, all raw copies qualify.
+ */
 export const rawTimestampOf = ({ raw, timestamp }: BaseTimes, target?: bigint): bigint =>
   raw?.findLast((copy) => target === undefined || copy <= target) ?? timestamp
 
@@ -32,7 +37,10 @@ export const readRawCopy = Effect.fnUntraced(function* (baseFolder: Archive, tim
   })
 })
 
-/** The base with the raw keys of `timestamp`, which comes from `rawTimestampOf`. Its files of transactions keep their positions. */
+/**
+ * Returns the base with its raw keys replaced by the raw copy of `timestamp`, which comes from `rawTimestampOf`. The
+ * files of transactional keys keep their positions in the list.
+ */
 export const withRawKeysOf = Effect.fnUntraced(function* (base: Base, timestamp: bigint) {
   const [layer] = base
   if (layer.manifest.timestamp === String(timestamp)) return base

@@ -1,4 +1,4 @@
-/** Finds a backup and those that it builds on, and checks their files. */
+/** Finds a backup and the earlier backups that it builds on, and checks their files. */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -8,15 +8,15 @@ import { withArchiveRetries } from "./BaseError.ts"
 import { checkDataFile, missingText, pathOf } from "./dataFile.ts"
 import { type FileEntry, type Layer, manifestName, readManifest } from "./Manifest.ts"
 
-/** A backup and those that it builds on, the newest first. */
+/** A backup and the earlier backups that it builds on, the newest first. */
 export type Base = readonly [Layer, ...Array<Layer>]
 
 /** Opens the archive that a manifest of `from` names in its field `since`. */
 export type OpenEarlier = (from: Archive, folder: string) => Effect.Effect<Archive, ArchiveError | BackupError>
 
-/** The most backups that build on each other. */
+/** The maximum length of a chain of incremental backups. */
 const layersMax = 1_000
-/** Files that are checked at the same time. */
+/** The maximum number of files that are checked concurrently. */
 const checksMax = 4
 
 const noEarlier: OpenEarlier = ({ name }) =>
@@ -60,7 +60,10 @@ export const withFiles = ([layer, ...earlier]: Base, isWanted: (file: FileEntry)
   ...earlier
 ]
 
-/** The manifest tells all that a file without keys has, so a restore does not read that file. */
+/**
+ * Leaves out the newest backup's files that have no keys. A restore need not read them, because the manifest already
+ * says that they are empty.
+ */
 export const neededFiles = (base: Base): Base => withFiles(base, ({ items }) => items > 0)
 
 /** Reads all files, and returns a message for each one that is damaged or absent. */
@@ -87,11 +90,15 @@ export const findDamagedFiles = Effect.fnUntraced(function* (base: Base, progres
   )
 })
 
-/** Each line after the first is indented like the text after "error: ". */
+/**
+ * Makes one error from several messages. Each line after the first is indented to align with the text after "error: ".
+ */
 export const damageError = (lines: ReadonlyArray<string>): BackupError =>
   new BackupError({ code: "damaged", message: lines.join("\n       ") })
 
-/** The check before the first write. It fails with the names of the files that are damaged or absent. */
+/**
+ * Verifies all files before a restore writes anything. Fails with the names of the files that are damaged or missing.
+ */
 export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {
   const problems = yield* findDamagedFiles(base, progress)
   if (problems.length > 0) return yield* damageError([...problems, "Nothing was written."])

@@ -1,6 +1,7 @@
 /**
- * Reads a range of a cluster for the file of a backup, in the form of the file. If an earlier backup has a mark of the range, the
- * store can often tell what has changed since. Then only that is read.
+ * Reads a key range from a cluster, encoded for a backup's data file. If an earlier backup has recorded its position in
+ * the region's Raft log (a `Mark`), the store can often determine what has changed since. In that case only the changes
+ * are read.
  */
 import type { Block, KvError } from "@reefkv/client"
 import { backuppb, type KeyRange, metapb } from "@reefkv/wire"
@@ -10,20 +11,26 @@ import type { KindData } from "../endpoint/clusterData.ts"
 import { type Chunks, encoded } from "./dataFile.ts"
 import type { Mark } from "./Manifest.ts"
 
-/** A range was deleted while its changes were read, so they are not complete. */
+/** Signals that a range was deleted while its changes were being read, so that the changes are incomplete. */
 export class RangeDeleted extends Data.TaggedError("RangeDeleted") {}
 
 export interface RangeReading {
   readonly chunks: Chunks<KvError | RangeDeleted>
-  /** The chunks have what has changed since the earlier backup, with deleted keys. Otherwise all keys. */
+  /**
+   * True if the chunks contain only the changes since the earlier backup, including deleted keys. False if they contain
+   * all keys.
+   */
   readonly hasChangesOnly: boolean
-  /** After the last chunk: undefined if the range is in several regions. */
+  /**
+   * Returns the position in the region's Raft log, or undefined if the range spans several regions. Call it after the
+   * last chunk.
+   */
   readonly mark: () => Mark | undefined
 }
 
 export interface Earlier {
   readonly mark: Mark
-  /** The timestamp of that backup; 0n if versions since then may have been deleted. */
+  /** The timestamp of the earlier backup, or 0n if GC may have deleted versions since then. */
   readonly timestamp: bigint
 }
 
@@ -36,7 +43,10 @@ const markOf = ({ mark }: Block): Mark | undefined =>
     hasNewer: mark.hasNewer
   }
 
-/** Two blocks of one region get the mark of the first block, because that block may lack later writes. */
+/**
+ * Combines the marks of two consecutive blocks. If both are from the same region and epoch, the first mark is kept,
+ * because the first block may lack later writes. Otherwise the range has no mark.
+ */
 const combined = (first: Mark | undefined, next: Mark | undefined): Mark | undefined =>
   first !== undefined &&
   next !== undefined &&
@@ -65,7 +75,9 @@ export const readRange = Effect.fnUntraced(function* (
   if (readBlock === undefined) return inPages()
   const first = yield* Effect.result(readBlock(range, timestamp, since))
   if (first._tag === "Failure") {
-    // TiKV's stores have no blocks. If there is another reason, the pages fail with it, but they would miss lost rows.
+    // Fall back to scans if the block read is refused, because TiKV's stores do not support it. If the refusal has
+    // another cause, the scans fail with it too. Never fall back after damage, because scans would not notice lost
+    // rows.
     return first.failure.reason === "refused" && first.failure.code !== "damaged" ? inPages() : yield* first.failure
   }
   const { hasChangesOnly } = first.success

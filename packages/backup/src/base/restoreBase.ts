@@ -29,14 +29,14 @@ export interface RestoredPart {
 }
 
 export interface RestoreJournal<E = BaseError> {
-  /** The parts that were finished before this start. */
+  /** The parts that an earlier, interrupted run has finished. */
   readonly done: ReadonlyArray<RestoredPart>
   readonly add: (part: RestoredPart) => Effect.Effect<void, E>
 }
 
 export interface RestoreBaseOptions<E> {
   readonly journal: RestoreJournal<E>
-  /** Ranges at the same time. */
+  /** The number of ranges that are restored concurrently. */
   readonly jobs: number
   readonly progress?: ShownProgress | undefined
 }
@@ -47,7 +47,10 @@ export interface RestoredBase {
   readonly leftOut: ReadonlyArray<string>
 }
 
-/** The keys of etcd do not count: other programs may use the scheduler. */
+/**
+ * Returns the first key that the endpoint has, or undefined if it is empty. The keys of etcd do not count, because
+ * other programs may use the scheduler's etcd API.
+ */
 export const firstKeyOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { data } = endpoint
   for (const { kind, pages } of [...data.kinds, ...otherDataOf(endpoint)]) {
@@ -66,7 +69,7 @@ export const refuseUnlessEmpty = Effect.fnUntraced(function* (endpoint: BackupEn
   })
 })
 
-/** The kinds of which the backup may have keys. */
+/** Returns the kinds of keys that the backup may contain. */
 const kindsOf = (base: Base): ReadonlySet<DataKind> => {
   const withKeys = new Set(
     base.flatMap(({ manifest }) => manifest.files.flatMap(({ items, kind }) => (items > 0 ? kind : [])))
@@ -74,7 +77,10 @@ const kindsOf = (base: Base): ReadonlySet<DataKind> => {
   return new Set(base[0].manifest.files.flatMap(({ kind }) => (withKeys.has(kind) ? kind : [])))
 }
 
-/** Fails if the API version of the target does not fit the keys of the backup, and the kinds that its log adds. */
+/**
+ * Fails if the target's API version cannot store the kinds of keys in the backup. `ofLog` lists further kinds that the
+ * change log of a continuous backup contains.
+ */
 export const checkTarget = Effect.fnUntraced(function* (
   base: Base,
   { data }: BackupEndpoint,
@@ -119,7 +125,10 @@ const noPlaceText = (kind: DataKind): string =>
     ? "the backup's keys of etcd's API. Only a cluster takes them, in a restore without --keyspace."
     : `the backup's raw keys in the column family ${kind.replace("raw-", "")}. Only a cluster with API version dual, v1 or v1ttl takes them.`
 
-/** Passes the pages on, and sums up their keys that do not expire. The others may be gone when they are read again. */
+/**
+ * Forwards each page, and computes a CRC of its keys and values. Keys with a TTL are left out, because they may have
+ * expired when the restored range is verified.
+ */
 const summing = <E>(source: Pages<E>) => {
   let sum = 0
   const pages: Pages<E> = Effect.map(source, (page) => {
@@ -129,7 +138,10 @@ const summing = <E>(source: Pages<E>) => {
   return { pages, sum: () => sum }
 }
 
-/** The keys that do not expire and differ. With `ofBackupOnly`, keys that only the target has do not count. */
+/**
+ * Returns the keys that differ between the backup and the target, ignoring keys with a TTL. With `ofBackupOnly`, keys
+ * that only the target has are ignored too.
+ */
 const differences = (expected: Pages<BaseError>, found: Pages<BaseError>, { ofBackupOnly = false } = {}) =>
   join([expected, found], ([wanted, stored]) => {
     if ((wanted?.expiresAt ?? 0) > 0 || (wanted === undefined && (ofBackupOnly || stored?.expiresAt !== 0))) {
@@ -140,7 +152,7 @@ const differences = (expected: Pages<BaseError>, found: Pages<BaseError>, { ofBa
     return isSame ? undefined : (wanted ?? stored)
   })
 
-/** Returns the number of keys that were written. */
+/** Restores the range of one file and verifies it. Returns the number of keys that were written. */
 const restoreRange = Effect.fnUntraced(function* (
   base: Base,
   endpoint: BackupEndpoint,
@@ -157,7 +169,8 @@ const restoreRange = Effect.fnUntraced(function* (
   const { loader } = endpoint
   const { kind } = data
   if (loader !== undefined && (kind === "txn" || kind === "raw")) {
-    // A file is checked only at its end, so the keys of a file that fails must not stay.
+    // Roll back if reading fails. A file's checksum is verified only at its end, so the keys that were already loaded
+    // may be corrupt.
     const checked = Effect.tapError(pages, () => loader.rollback)
     yield* writeAll({ write: (some) => loader.write(kind, some, false) }, checked, onWritten)
     return items
@@ -169,7 +182,7 @@ const restoreRange = Effect.fnUntraced(function* (
   const stored = summing(decoded((yield* readRange(data, range, timestamp, undefined)).chunks))
   while ((yield* Effect.catchTag(stored.pages, "RangeDeleted", Effect.die)) !== undefined);
   if (stored.sum() === written.sum()) return items
-  // The archive is read again only to name the key.
+  // The checksums differ. Read the backup again to find a key that the error can name.
   const item = yield* firstItem(differences(yield* backedUp(base, file), data.pages(range, timestamp)))
   if (item === undefined) return items
   return yield* new BackupError({
@@ -177,7 +190,10 @@ const restoreRange = Effect.fnUntraced(function* (
   })
 }, Effect.scoped)
 
-/** A key that the scheduler had already keeps its value. */
+/**
+ * Reports the backup's etcd keys that the scheduler already had with another value. A restore does not overwrite such
+ * keys.
+ */
 const keptInEtcd = Effect.fnUntraced(function* (base: Base, { pages }: KindData<"etcd">) {
   const wanted = yield* backedUp(base, { kind: "etcd", start: "", end: "" })
   const kept = differences(wanted, pages(everything, 0n), { ofBackupOnly: true })
@@ -207,7 +223,10 @@ export const restoreBase = Effect.fnUntraced(function* <E = never>(
 
   const isDone = new Set(journal.done.map(({ name }) => name))
   let keys = journal.done.reduce((sum, part) => sum + part.items, 0)
-  /** A key can be in several backups. */
+  /**
+   * Returns an upper bound for the number of keys in the file's range. A key that is in several backups of the chain is
+   * counted several times.
+   */
   const mostKeysOf = (file: FileEntry) =>
     base.reduce((sum, layer) => filesIn(layer, file).reduce((so, one) => so + one.items, sum), 0)
   const total = manifest.files.reduce((sum, file) => sum + mostKeysOf(file) + 1, 0)
@@ -234,7 +253,7 @@ export const restoreBase = Effect.fnUntraced(function* <E = never>(
     passed += most + 1 - own
     show()
   })
-  // A loader has one transaction, which must hold whole files.
+  // Restore one file at a time with a loader, because it has a single transaction, which must hold whole files.
   const concurrency = endpoint.loader === undefined ? jobs : 1
   yield* Effect.forEach(manifest.files, restorePart, { concurrency, discard: true }).pipe(
     Effect.ensuring(Effect.sync(() => progress?.end()))

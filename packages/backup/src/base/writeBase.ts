@@ -35,21 +35,21 @@ import type { Base } from "./readBase.ts"
 import { type Earlier, type RangeDeleted, readRange } from "./readRange.ts"
 
 export interface WriteBaseOptions {
-  /** The caller keeps the versions of this timestamp. */
+  /** The timestamp at which the data is read. The caller must keep GC from deleting its versions. */
   readonly timestamp: bigint
-  /** Ranges at the same time. */
+  /** The number of ranges that are backed up concurrently. */
   readonly jobs: number
   readonly progress?: ShownProgress | undefined
   readonly isCompressed?: boolean
-  /** The keys of transactions are left out (rawCopies.ts). */
+  /** If true, transactional keys are left out (rawCopies.ts). */
   readonly isRawCopy?: boolean
-  /** Only the changes since this backup are written. */
+  /** The previous backup. If given, only the changes since then are written. */
   readonly since?:
     | {
         readonly base: Base
-        /** Its place, as the manifest names it. */
+        /** The location of the previous backup, as the manifest will record it. */
         readonly folder: string
-        /** The stores have all versions since that backup. */
+        /** True if the stores still have all versions since the previous backup. */
         readonly hasAllSince: boolean
       }
     | undefined
@@ -59,7 +59,7 @@ export interface WrittenBase {
   /** The checksum of the manifest. */
   readonly sha256: string
   readonly dateMs: number
-  /** Of all kinds. */
+  /** The number of keys of all kinds. */
   readonly items: number
   readonly rawItems: number
   readonly etcdItems: number
@@ -107,10 +107,14 @@ const beginPlan = Effect.fnUntraced(function* (
   return plan
 })
 
-/** The entry of a file that an earlier start has finished. A file that was damaged since then is deleted. */
+/**
+ * Returns the manifest entry of a file that an earlier run has finished, or undefined if there is no valid entry. A
+ * file that was damaged since then is deleted.
+ */
 const finishedFile = Effect.fnUntraced(function* (archive: Archive, { inJournal }: Begun, name: string) {
   const file = (yield* readDone(archive, name)) ?? inJournal?.get(name)
-  // A file without an entry is complete, unless an earlier release wrote it.
+  // Keep a file that has no entry, because this release creates files atomically and `writeFile` reuses them. In a
+  // backup that an earlier release began, such a file may be incomplete and is deleted below.
   if (file === undefined && inJournal === undefined) return undefined
   const found =
     file &&
@@ -147,8 +151,9 @@ const writeFile = (
     const written = yield* writeDataFile(archive, name, chunks, { isCompressed })
     const mark = written && reading.mark()
     const { end, kind, start } = part
-    // The file exists after a lost answer or an interruption. Any complete file of this plan is valid, even if raw keys have changed
-    // since. So it is not compared with the new bytes, and the manifest describes the stored ones.
+    // If the file exists already, after a lost response or an interruption, describe the stored file in the manifest.
+    // It is not compared with the new bytes, because any complete file of this plan is valid, even if raw keys have
+    // changed since.
     const content = written ?? (yield* describeDataFile(archive, name))
     const file: FileEntry = { name, kind, start, end, ...content, ...(mark && { mark }) }
     return file
@@ -162,7 +167,10 @@ const writeFile = (
   )
 }
 
-/** `archive` holds only this base. If it is complete already, nothing is written. */
+/**
+ * Writes a backup into `archive`, which must hold nothing else, or resumes it. If the backup is already complete,
+ * nothing is written.
+ */
 export const writeBase = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
@@ -187,7 +195,8 @@ export const writeBase = Effect.fnUntraced(function* (
   const backUpPart = Effect.fnUntraced(function* (part: Part, index: number) {
     const name = `${String(index + 1).padStart(6, "0")}.${part.kind}`
     let own = 0
-    // The estimate may be wrong, so a part counts as much as was estimated.
+    // Cap a part's progress at its estimated number of keys, because the total is the sum of the estimates, which may
+    // be wrong.
     const onItems = (items: number): void => {
       const more = Math.min(items, part.keys - own)
       own += more
@@ -211,7 +220,8 @@ export const writeBase = Effect.fnUntraced(function* (
   })
   const backUpAll = Effect.gen(function* () {
     const files = yield* Effect.forEach(parts, backUpPart, { concurrency: jobs })
-    // A family may have looked empty on a damaged replica, which the check of the raw keys has halted since.
+    // Look again at the raw column families that seemed empty when the plan was made. That read may have come from a
+    // damaged replica, which has since been halted by the check of the raw keys.
     for (const { kind, pages } of otherDataOf(endpoint)) {
       if (!isRaw(kind) || parts.some((part) => part.kind === kind)) continue
       if ((yield* firstItem(pages(everything, timestamp))) === undefined) continue

@@ -4,15 +4,18 @@ import { Schema } from "effect"
 
 export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
   message: Schema.String,
-  /** The cluster or the archive did not answer, so another attempt may succeed. */
+  /** Set if the cluster or the archive did not answer, so that a retry may succeed. */
   reason: Schema.optionalKey(Schema.Literal("unavailable")),
-  /** Why one object cannot be read. An `unusable` one may be intact: it is of another version or backup, or was never written. */
+  /**
+   * Why an object in the archive cannot be read. With `unusable`, the object may be intact: it has an unsupported
+   * version, belongs to another backup, or was never written.
+   */
   code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable"])),
   /** The code of a failed operation on a local file, such as `ENOENT`. */
   errno: Schema.optional(Schema.String)
 }) {}
 
-/** True if the error concerns one object, so that others may still be readable. */
+/** True if the error concerns a single object in the archive, so that other objects may still be readable. */
 export const isDamage = (error: ArchiveError | BackupError): boolean =>
   error._tag === "BackupError" ? error.code !== undefined : error.reason === "damaged"
 

@@ -1,4 +1,7 @@
-/** The items of one write. It is bounded by bytes too, so that large values neither fill the memory nor outlast its timeout. */
+/**
+ * Collects the items of one write. A batch is limited in bytes as well as in items, so that large values neither fill
+ * the memory nor make the write time out.
+ */
 import type { Item } from "@reefkv/wire"
 
 export const batchItemsMax = 1_000
@@ -19,7 +22,7 @@ export class Batch {
     this.bytes += bytesOf(item)
   }
 
-  /** Empties the batch. */
+  /** Returns the items, and empties the batch. */
   take(): ReadonlyArray<Item> {
     const { items } = this
     this.items = []

@@ -5,7 +5,10 @@ import { Schema } from "effect"
 export const Kind = Schema.Literals(["txn", "raw"])
 export type Kind = typeof Kind.Type
 
-/** All that a backup can have, in the order of its files. `raw-lock` and `raw-write` are column families of raw keys. */
+/**
+ * All kinds of keys that a backup can contain, in the order of its files. `raw-lock` and `raw-write` are the raw keys
+ * in the column families `lock` and `write`.
+ */
 export const DataKind = Schema.Literals([...Kind.literals, "raw-lock", "raw-write", "etcd"])
 export type DataKind = typeof DataKind.Type
 

@@ -3,23 +3,29 @@
  *
  *   plain length (4 bytes) │ stored length (4) │ a zlib stream, or the plain bytes if both lengths are equal
  *
- * The calls of zlib are synchronous, because its thread pool would make a simulation depend on real time. So a frame is small, and
- * other work runs between two frames.
+ * zlib is called synchronously, because its thread pool would make a simulation depend on real time. Frames are
+ * therefore small, and the code yields to other work between two frames.
  */
 import { Effect, Result } from "effect"
 import { messageOf } from "./BackupError.ts"
 
-/** It is loaded on first use, because most programs have no backup. */
+/** Loads zlib on first use, because most programs never make a backup. */
 const zlib = () => process.getBuiltinModule("node:zlib")
 
 const frameHeadBytes = 8
 export const frameBytesMax = 256 * 1024
-/** The writer shares its thread with the database. So the level is a fast one. */
+/** The compression level. It is a fast level, because the backup shares its thread with the database. */
 const level = 2
-/** zlib is slowest for bytes that it cannot shrink, such as images. A few samples of a frame reveal those. */
+/**
+ * The number of samples that are compressed first, to detect incompressible data such as images. zlib is slowest for
+ * exactly such data.
+ */
 const samples = 4
 const sampleBytes = 2048
-/** Keys and timestamps alone save about a tenth, which is not worth the time. */
+/**
+ * A frame is compressed only if its samples shrink below this share of their size. Compressing just the keys and
+ * timestamps saves about a tenth, which is not worth the time.
+ */
 const worthwhileShare = 0.8
 
 const mayShrink = (plain: Uint8Array): boolean => {
@@ -31,7 +37,7 @@ const mayShrink = (plain: Uint8Array): boolean => {
   return zlib().deflateSync(sample, { level }).length < worthwhileShare * sample.length
 }
 
-/** The result shares no memory with `bytes`. */
+/** Compresses `bytes` into frames. The result shares no memory with `bytes`. */
 export const compress = Effect.fnUntraced(function* (bytes: Uint8Array): Effect.fn.Return<Uint8Array> {
   const parts: Array<Uint8Array> = []
   for (let at = 0; at < bytes.length; at += frameBytesMax) {
@@ -57,7 +63,10 @@ export interface Frame {
   readonly rest: Uint8Array
 }
 
-/** The first frame of `bytes`, or undefined if they have only a part of it. A failure continues "… is damaged: ". */
+/**
+ * Decompresses the first frame of `bytes`. Returns undefined if `bytes` holds only a part of that frame. A failure is a
+ * text that completes the message "… is damaged: ".
+ */
 export const expandFrame = (bytes: Uint8Array): Result.Result<Frame | undefined, string> => {
   if (bytes.length < frameHeadBytes) return Result.succeed(undefined)
   const view = new DataView(bytes.buffer, bytes.byteOffset, frameHeadBytes)
@@ -70,7 +79,7 @@ export const expandFrame = (bytes: Uint8Array): Result.Result<Frame | undefined,
   const [stored, rest] = [bytes.subarray(frameHeadBytes, end), bytes.subarray(end)]
   if (storedBytes === plainBytes) return Result.succeed({ plain: stored, rest })
   try {
-    // With room to spare, zlib needs only one buffer.
+    // Make the chunk slightly larger than the output, so that zlib needs only one buffer.
     const plain = zlib().inflateSync(stored, { maxOutputLength: plainBytes, chunkSize: plainBytes + 64 })
     return plain.length === plainBytes ? Result.succeed({ plain, rest }) : Result.fail(shortText(plainBytes))
   } catch (error) {
@@ -79,7 +88,7 @@ export const expandFrame = (bytes: Uint8Array): Result.Result<Frame | undefined,
   }
 }
 
-/** Fails unless the frames have exactly `plainBytes`. */
+/** Decompresses all frames. Fails unless they expand to exactly `plainBytes` bytes. */
 export const expand = Effect.fnUntraced(function* (
   frames: Uint8Array,
   plainBytes: number

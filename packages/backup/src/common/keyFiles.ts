@@ -1,4 +1,7 @@
-/** Commands and settings take keys from files, because other users of the machine can see the arguments of a process. */
+/**
+ * Reads encryption keys from files. Commands and settings never take a key directly, because other users of the machine
+ * can see the arguments of a process.
+ */
 import { existsSync } from "node:fs"
 import { readFile } from "node:fs/promises"
 import { shownPath } from "@reefkv/wire/internal"
@@ -6,15 +9,18 @@ import { Effect } from "effect"
 import { BackupError } from "./BackupError.ts"
 
 /**
- * The user may have given the key instead of its path, in any form. So a text that names no file is shown only if it ends like a
- * file's name, which no key does.
+ * Returns the path for an error message, but hides it if it might be the key itself, which a user may have passed by
+ * mistake. A path that does not exist is shown only if it ends in a file extension, which no key does.
  */
 const shownKeyFile = (path: string): string =>
   existsSync(path) || /\.[a-z]{1,6}$/.test(path)
     ? shownPath(path)
     : "the given text (not shown, because it could be the key itself)"
 
-/** The system's error repeats the path, so the message has only its code. */
+/**
+ * Reads a key file. The error message includes only the system's error code, because the system's message repeats the
+ * path, which might be the key itself.
+ */
 const readKeyFile = (path: string, what: string): Effect.Effect<Uint8Array, BackupError> =>
   Effect.tryPromise({
     try: () => readFile(path),
@@ -24,7 +30,10 @@ const readKeyFile = (path: string, what: string): Effect.Effect<Uint8Array, Back
       })
   })
 
-/** A field is absent if no file is given for it, so that the archive takes it from the environment. */
+/**
+ * Reads the current key and the old keys. A field is left out if no file is given for it, so that the archive takes
+ * that value from the environment.
+ */
 export const readKeyFiles = Effect.fnUntraced(function* (
   keyFile: string | undefined,
   oldKeyFiles: ReadonlyArray<string>

@@ -1,6 +1,6 @@
 /**
- * Reads the location of a backup as a user has written it. Every option, setting and command uses this rule. A mistyped URL must
- * not become a folder: the backup would look well, and would be lost with the machine.
+ * Parses the location of a backup as a user has written it, for every option, setting and command. A mistyped URL must
+ * not be taken for a local folder: the backup would seem to work, but would be lost with the machine.
  */
 import { existsSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
@@ -9,22 +9,28 @@ import { expandHome } from "@reefkv/disk/internal"
 import { Result } from "effect"
 import { BackupError } from "./BackupError.ts"
 
-/** `path.join` turns "s3://" into "s3:/". That is a mistake which the archive reports, and no folder. */
+/**
+ * True unless the location begins like a URL. A single slash after the scheme counts as a URL too, because `path.join`
+ * turns "s3://" into "s3:/". The archive then reports that mistake.
+ */
 export const isFolder = (location: string): boolean => !/^\s*[a-z][a-z0-9+]{1,15}:\//i.test(location)
 
-/** The archive checks the rest of such a URL. */
+/** True if the text begins with a scheme and "://". The archive validates the rest of the URL. */
 const isUrl = (text: string): boolean => /^\s*[a-z][a-z0-9+]{1,15}:\/\//i.test(text)
 
-/** For example `s3:/bucket`, `s3//bucket`, `/app/s3:/bucket`, or a URL in quotes. A single letter is a drive of Windows. */
+/**
+ * Matches mistyped URLs such as `s3:/bucket`, `s3//bucket`, `/app/s3:/bucket`, or a URL in quotes. A single letter
+ * before the colon is not matched, because it is a Windows drive.
+ */
 const mistypedUrl = /(^|[/\\])["'\s]*s3:|^["'\s]*s3;?\/\/|(?<!^[a-z]):\/\//i
 
 /**
- * For example `minio:9000/bucket` or `user@host:backups`. Manual backups accept these, because their folders often have a time in
- * the name.
+ * Matches locations that seem to be on another machine, such as `minio:9000/bucket` or `user@host:backups`. Only
+ * continuous backups refuse them, because the folders of manual backups often have a time with a colon in their name.
  */
 const otherMachine = /^[^/\\]{2,}?:/
 
-/** A refusal does not repeat the text, which can contain credentials. */
+/** Makes the error for a bad location. It does not quote the location, which can contain credentials. */
 const refuse = (problem: string) => Result.fail(new BackupError({ message: `the location of the backup ${problem}` }))
 
 /** Returns a URL or the path of a folder, which can be relative. A folder that exists is always accepted. */
@@ -47,11 +53,17 @@ export const parseLocation = (text: string, kind: "manual" | "continuous"): Resu
   return Result.succeed(path)
 }
 
-/** A folder must stay the same if the program changes its working directory. */
+/**
+ * Resolves a relative folder, so that it stays the same if the program changes its working directory. URLs are
+ * unchanged.
+ */
 export const absoluteLocation = (location: string): string =>
   isFolder(location) && location !== "" ? resolve(location) : location
 
-/** The absolute location of a continuous backup. `directory` is that of the database, if this process knows it. */
+/**
+ * Returns the absolute location of a continuous backup. `directory` is the database's directory, if this process knows
+ * it. A location inside that directory is refused.
+ */
 export const continuousLocation = (text: string, directory?: string): Result.Result<string, BackupError> =>
   Result.flatMap(Result.map(parseLocation(text, "continuous"), absoluteLocation), (location) =>
     directory !== undefined && join(location, sep).startsWith(join(resolve(directory), sep))

@@ -1,17 +1,20 @@
 /**
- * Sorted keys and values that are read page by page: from a cluster or from the files of a backup. Several sources are walked
- * together with `join`, in memory for a page of each. Merging the files of several backups, finding what has changed, and
- * comparing a restored range with its backup are three choices of `pick`.
+ * Sorted keys and values that are read page by page, from a cluster or from the files of a backup. `join` merges
+ * several such sources by key, and holds only one page of each in memory. With different `pick` callbacks it merges the
+ * files of several backups, finds what has changed, or compares a restored range with its backup.
  */
 import { compareBytes, EMPTY, type Item, type KeyRange } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** The next page, in ascending key order; undefined after the last one. It can be empty. */
+/**
+ * Each run of this effect returns the next page in ascending key order, or undefined after the last page. A page can be
+ * empty.
+ */
 export type Pages<E> = Effect.Effect<ReadonlyArray<Item> | undefined, E>
 
 export const everything: KeyRange = { start: EMPTY, end: EMPTY }
 
-/** Undefined if all pages are empty. */
+/** Returns the first item, or undefined if all pages are empty. */
 export const firstItem = Effect.fnUntraced(function* <E>(pages: Pages<E>) {
   for (let page = yield* pages; page !== undefined; page = yield* pages) if (page.length > 0) return page[0]
   return undefined
@@ -26,7 +29,10 @@ interface Cursor<E> {
 
 const hasItem = <E>({ at, page }: Cursor<E>): boolean => at < page.length
 
-/** `pick` gets the item of each source, for one key after another, and returns the item of the result, if there is one. */
+/**
+ * Merges the sources by key. For each key, `pick` receives every source's item with that key, or undefined where a
+ * source lacks it. It returns the item for the result, or undefined to leave the key out.
+ */
 export const join = <E>(
   sources: ReadonlyArray<Pages<E>>,
   pick: (found: ReadonlyArray<Item | undefined>) => Item | undefined
@@ -44,7 +50,7 @@ export const join = <E>(
     for (const cursor of cursors) yield* fill(cursor)
     if (!cursors.some(hasItem)) return undefined
     const picked: Array<Item> = []
-    // The smallest key is known only as long as each source has an item, or has ended.
+    // Stop as soon as a source needs its next page, because that page may contain the smallest key.
     while (cursors.every((cursor) => cursor.isEnded || hasItem(cursor)) && cursors.some(hasItem)) {
       let key: Uint8Array | undefined
       for (const { at, page } of cursors) {
@@ -64,14 +70,17 @@ export const join = <E>(
   })
 }
 
-/** The state after several backups, the newest first. */
+/** Merges a chain of backups, given newest first. Each key gets its newest value, and deleted keys are left out. */
 export const merged = <E>(newestFirst: ReadonlyArray<Pages<E>>): Pages<E> =>
   join(newestFirst, (found) => {
     const newest = found.find((item) => item !== undefined)
     return newest?.value === undefined ? undefined : newest
   })
 
-/** Stores tell how many seconds are left, so the time of the expiry is not exact. */
+/**
+ * Expiry times that differ by at most this much count as equal. They are not exact, because stores report only the
+ * remaining seconds.
+ */
 const expiryToleranceSeconds = 2
 
 export const isSame = (a: Item, b: Item): boolean =>
@@ -81,7 +90,7 @@ export const isSame = (a: Item, b: Item): boolean =>
   (a.expiresAt === 0) === (b.expiresAt === 0) &&
   Math.abs(a.expiresAt - b.expiresAt) <= expiryToleranceSeconds
 
-/** What turns `before` into `after`: new values, and deleted keys. */
+/** Returns the changes that turn `before` into `after`: new values, and deleted keys. */
 export const changes = <E>(before: Pages<E>, after: Pages<E>): Pages<E> =>
   join([before, after], ([old, now]) => {
     if (now !== undefined) return old !== undefined && isSame(old, now) ? undefined : now

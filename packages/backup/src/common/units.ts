@@ -1,7 +1,7 @@
 /** Sizes and numbers for people. */
 const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]
 
-/** With up to three digits: `1.25 GiB`. */
+/** Formats a size with up to three significant digits, such as `1.25 GiB`. */
 export const bytesText = (bytes: number): string => {
   let value = bytes
   let unit = 0

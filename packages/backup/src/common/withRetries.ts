@@ -1,4 +1,4 @@
-/** Repeats a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
+/** Retries a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
 import type { KvError } from "@reefkv/client"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
@@ -7,7 +7,10 @@ export const attemptsMax = 7
 const firstPauseMs = 200
 const repeated: ReadonlyArray<KvError["reason"]> = ["conflict", "deadline", "unavailable", "undetermined"]
 
-/** `call` must be safe to repeat. All attempts together can take minutes, so each failure but a conflict is printed. */
+/**
+ * Retries `call`, which must be idempotent, with exponential backoff. Each failure except a conflict is printed,
+ * because all attempts together can take minutes.
+ */
 export const withRetries = <A>(call: Effect.Effect<A, KvError>, attempt = 1): Effect.Effect<A, KvError> =>
   Effect.catch(
     call,

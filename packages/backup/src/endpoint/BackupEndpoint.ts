@@ -9,11 +9,11 @@ import type { ClusterData, KindData } from "./clusterData.ts"
 import type { PdReports } from "./pdReports.ts"
 
 export interface Hold {
-  /** The stores still have all versions since `since`. */
+  /** True if the stores still have all versions since the previous backup (`since` of `hold`). */
   readonly hasAllSince: boolean
   /**
-   * Lets the stores delete the versions again; those after `timestamp` only after `keepSeconds`, or when the next backup with that
-   * one as its `since` is complete.
+   * Lets GC delete old versions again. The versions after the backup's timestamp are kept for the next incremental
+   * backup: for `keepSeconds`, or until a backup that builds on this backup is complete.
    */
   readonly release: (keepSeconds: number) => Effect.Effect<void>
 }
@@ -26,26 +26,37 @@ export interface ShownProgress {
 export interface BackupEndpoint {
   readonly noun: "cluster" | "database"
   readonly data: ClusterData
-  /** Only the target of a restore into a new directory has it: see loaderEndpoint.ts. */
+  /** The bulk loader. It exists only for the target of a restore into a new directory: see loaderEndpoint.ts. */
   readonly loader?: Loader
-  /** True if only restores have written transactions. Absent if other writes cannot be counted. */
+  /**
+   * Returns true if no transaction was written except by restores. Absent if the endpoint cannot count other writes.
+   */
   readonly isOnlyWriter?: (() => boolean) | undefined
   readonly clusterId: bigint
   readonly records: BackupRecords
-  /** Only a cluster of TiKV has it. ReefKV's scheduler takes the reports over HTTP. */
+  /**
+   * Stores the status reports of continuous backups in PD. Only a TiKV cluster needs this, because ReefKV's scheduler
+   * receives the reports over HTTP.
+   */
   readonly reports?: PdReports
-  /** The keys of etcd's API. Absent for an embedded store, and for any keyspace but the default one. */
+  /** The keys of etcd's API. Absent for an embedded store, and for every keyspace except the default keyspace. */
   readonly etcd?: KindData<"etcd">
-  /** What a backup of this endpoint does not have. Each is a text that continues "Left out: ". */
+  /** Describes the data that a backup of this endpoint will not contain. Each text is shown after "Left out: ". */
   readonly leftOut: Effect.Effect<ReadonlyArray<string>, BackupError | KvError>
-  /** Afterwards all new timestamps are greater than `above`. Fails if the target is far behind and its time cannot be moved. */
+  /**
+   * Makes all new timestamps greater than `above`. Fails if the target's time is far behind and cannot be moved
+   * forward.
+   */
   readonly raiseTimestamps: (above: bigint) => Effect.Effect<void, BackupError | KvError>
-  /** In the form of region bounds, with an estimate of the keys. */
+  /** Lists the regions, with their bounds in the encoding of region keys, and the estimated number of their keys. */
   readonly regions: Effect.Effect<
     ReadonlyArray<{ readonly bounds: KeyRange; readonly keys: number }>,
     BackupError | KvError
   >
-  /** Keeps the versions that a backup reads. `since`: the timestamp of the backup before, if there is one. */
+  /**
+   * Keeps GC from deleting the versions that a backup at `timestamp` reads. For an incremental backup, `since` is the
+   * timestamp of the previous backup.
+   */
   readonly hold: (
     timestamp: bigint,
     since: bigint | undefined

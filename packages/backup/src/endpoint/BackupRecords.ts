@@ -1,6 +1,6 @@
 /**
- * Small named records that a database keeps durably in its scheduler. They are no user's keys: no backup contains them, no watch
- * shows them, and a database that has only such records is empty.
+ * Small named records that a database keeps durably in its scheduler. They are separate from the user's keys: no backup
+ * contains them, no watch shows them, and a database that has only such records counts as empty.
  */
 import { KvError } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
@@ -11,18 +11,24 @@ import { answerDeadline } from "./schedulerCalls.ts"
 export interface RecordChanges {
   readonly put?: ReadonlyArray<pdpb.BackupRecord>
   readonly remove?: ReadonlyArray<string>
-  /** Keeps the versions after `ts` from GC. A TTL of 0 ends the hold. It is set after the records are durable. */
+  /**
+   * Keeps GC from deleting the versions after `ts`. A TTL of 0 ends the hold. The hold is set after the records are
+   * durable.
+   */
   readonly hold?: pdpb.BackupHold
-  /** The records change only if this record has this text, or is absent and the text is empty. Read them to learn the outcome. */
+  /**
+   * A compare-and-set condition: the records change only if this record has this text. An absent record matches an
+   * empty text. The call does not report the outcome, so read the records afterwards.
+   */
   readonly onlyIf?: pdpb.BackupRecord
 }
 
 export interface BackupRecords {
   get(name: string): Effect.Effect<string | undefined, KvError>
-  /** Undefined removes the record. */
+  /** Writes the record, or removes it if `text` is undefined. */
   set(name: string, text: string | undefined): Effect.Effect<void, KvError>
   list(prefix: string): Effect.Effect<ReadonlyArray<pdpb.BackupRecord>, KvError>
-  /** The records change atomically. */
+  /** Applies the changes. All puts and removals of records are atomic. */
   update(changes: RecordChanges): Effect.Effect<void, KvError>
 }
 
