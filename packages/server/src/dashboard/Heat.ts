@@ -1,13 +1,14 @@
 /**
- * The traffic of the key space over the last hour, from the heartbeats of the regions. It is always recorded, so that a page
- * also shows the time before it was opened.
+ * The traffic of the key space over the last hour, from the heartbeats of the regions. It is always recorded, so that a
+ * dashboard page also shows the time before it was opened.
  *
- * Time is cut into columns of `columnMs`, and a column into key ranges. Each has the keys that were read and written between its
- * start key and the next one. A heartbeat covers the time since the one before, so its keys are spread over the columns of that
- * time. A region that splits within a column leaves a part of its traffic at its old start key.
+ * Time is divided into columns of `columnMs`, and each column into key ranges. A range counts the keys that were read
+ * and written between its start key and the next range's start key. A heartbeat covers the time since the previous
+ * heartbeat, so its counts are spread over the columns of that time. A region that splits within a column leaves a part
+ * of its traffic at its old start key.
  *
- * Memory is bounded: a column that has too many ranges merges neighbours with little traffic. All columns together need at most
- * `columnsMax` × `rangesMax` ranges, some ten megabytes.
+ * Memory is bounded: a column that has too many ranges merges neighbours with little traffic. All columns together need
+ * at most `columnsMax` × `rangesMax` ranges, some ten megabytes.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
 import { boundText, compareBytes, copyBytes } from "@reefkv/wire"
@@ -32,7 +33,7 @@ interface Column {
   ranges: Array<KeyTraffic>
 }
 
-/** The position of the first range that starts at `key` or behind it. */
+/** The position of the first range that starts at or after `key`. */
 const positionOf = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array): number =>
   firstNotBelow(ranges.length, (at) => compareBytes(ranges[at]!.start, key) < 0)
 
@@ -49,7 +50,8 @@ const rangeAt = (ranges: Array<KeyTraffic>, start: Uint8Array): KeyTraffic => {
 const merged = (ranges: ReadonlyArray<KeyTraffic>, max: number): Array<KeyTraffic> => {
   if (ranges.length <= max) return [...ranges]
   const total = ranges.reduce((sum, { reads, writes }) => sum + reads + writes, 0)
-  // Two neighbours together have more than the limit. So there are at most twice as many as limits in the total.
+  // After merging, any two neighbours together exceed `limit`. So at most 2 × total / limit + 1 ranges remain, which is
+  // `max`.
   const limit = (total * 2) / (max - 1)
   const result: Array<KeyTraffic> = []
   for (const range of ranges) {
@@ -120,7 +122,7 @@ export class HeatMap {
       ranges.forEach((range, at) => {
         if (range[of] === 0) return
         const next = ranges[at + 1]
-        // The row in which the range starts, and the rows up to its end.
+        // Spread the range's traffic evenly over the rows that it covers.
         const from = rowOf(rows, range.start)
         const to = next === undefined ? rows.length : Math.max(from + 1, positionOf(rows, next.start))
         const rate = range[of] / seconds / (to - from)

@@ -1,7 +1,7 @@
 /**
- * `POST /dashboard/api/keys`: requests of people for keys, with the way that each one took. They go through a client of the
- * cluster, as those of any program. It is connected at the first request, because it needs a running store, and because most
- * schedulers never need it.
+ * Serves `POST /dashboard/api/keys`: reads and writes keys for a dashboard user, and reports the steps that each
+ * request took. The requests go through an ordinary cluster client. That client connects at the first request, because
+ * it needs a running store, and because most schedulers never need it.
  */
 
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
@@ -28,7 +28,7 @@ export interface KeyClient {
 export interface ConnectedKeys {
   readonly raw: KeyClient
   readonly collections?: Collections
-  /** Commits what `use` has written. */
+  /** Runs `use` in a transaction, and commits its writes. */
   readonly transaction: <A>(
     use: (keys: KeyClient) => Effect.Effect<A, Failed>
   ) => Effect.Effect<{ readonly startTs: bigint; readonly result: A }, Failed>
@@ -49,7 +49,7 @@ const Config = Schema.Struct({
   })
 })
 
-/** All stores of a cluster have the same one; the first that answers is asked. */
+/** Finds the cluster's API version. All stores have the same version, so the first store that answers decides. */
 const apiVersionOf = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
   for (const { liveness, store } of yield* scheduler.stores) {
     if (liveness !== "alive" || store.statusAddress === "") continue

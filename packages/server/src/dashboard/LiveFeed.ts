@@ -33,7 +33,10 @@ const rowsAtOnce = 512
 
 export interface LiveFeed {
   readonly open: (request: HttpRequest) => Effect.Effect<HttpResponse, HttpRefusal>
-  /** Oldest first; those of the stores only from the times when a page was connected, and shortly before. */
+  /**
+   * The known events, oldest first. Events of stores are known only for the periods in which a page was connected, and
+   * shortly before.
+   */
   readonly events: () => ReadonlyArray<EventRow>
 }
 
@@ -49,11 +52,11 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   const streams = yield* makeStoreStreams((row) => events.add(row))
   const pages = new Set<HttpStream>()
   const running = yield* FiberHandle.make<void>()
-  /** Undefined while no page is connected. */
+  /** Stops observing regions and events. Undefined while the feed is not running. */
   let stopObserving: (() => void) | undefined
   let pageSeenMs = 0
   let iteration = 0
-  /** The last event of the scheduler itself that the pages have. */
+  /** The id of the last event of the scheduler itself that was added to `events`. */
   let ownEventId = 0
   const addOwnEvent = (recorded: Recorded<ProcessEvent>): void => {
     ownEventId = recorded.id
@@ -91,13 +94,13 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   })
 
   const stop = Effect.andThen(
-    // At once, so that a page that connects now starts everything again.
+    // Reset the state synchronously, so that a page that connects during the shutdown restarts the feed.
     Effect.sync(() => {
       stopObserving?.()
       stopObserving = undefined
       snapshot.clear()
       log.clear()
-      // There are pages only after an error. They connect again.
+      // Pages are still connected only if the feed has failed. They will reconnect.
       for (const page of pages) page.end()
     }),
     streams.set([])
@@ -124,7 +127,8 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   })
 
   const wholeState = Effect.gen(function* () {
-    // For the first page all rows are new. Timestamps and heartbeats must not wait until 20,000 of them are made.
+    // The first page needs a new row for every region. Build the rows in batches and yield in between, so that
+    // timestamp requests and heartbeats do not wait for 20,000 rows.
     const known = yield* scheduler.regions
     for (let at = 0; at < known.length; at += rowsAtOnce) {
       for (const region of known.slice(at, at + rowsAtOnce)) snapshot.rowOf(region)
@@ -150,7 +154,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
         const first =
           missed === undefined ? yield* wholeState : { id: log.latest, text: missed.map(changeMessage).join("") }
         return eventStream((stream) => {
-          // With the changes since then.
+          // Also send the changes that were made since `first` was built.
           stream.write([first.text, ...(log.after(first.id) ?? []).map(changeMessage)].join(""))
           pages.add(stream)
           return () => pages.delete(stream)

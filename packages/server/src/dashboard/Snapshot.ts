@@ -1,7 +1,9 @@
 /**
- * What the pages know: the last sent row of everything, as JSON. From it follow the whole state, for a new page, and the next
- * change, for all others. A heartbeat marks its region; only marked regions are looked at for a change, and one whose row is
- * the same as before is left out. All pages get the same text, which is made once.
+ * The state that the dashboard pages have: every row as it was last sent, as JSON. It is used to build the whole state
+ * for a new page, and the next change for the connected pages.
+ *
+ * A heartbeat marks its region. A change examines only the marked regions, and leaves out those whose row is unchanged.
+ * The text of a change is built once for all pages.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
 import type { ClusterChange, ClusterState, EventRow } from "../contract/dashboard.ts"
@@ -18,7 +20,7 @@ export class Snapshot {
   private readonly removed = new Set<number>()
   private readonly lists = new Map<ListName, string>()
 
-  /** Must not throw or wait: the scheduler calls it with each heartbeat. */
+  /** Marks a region as possibly changed. Must not throw or wait, because the scheduler calls it for each heartbeat. */
   onRegion(region: RegionStatus, replaced: ReadonlyArray<number>): void {
     for (const id of replaced) {
       this.marked.delete(id)
@@ -29,7 +31,10 @@ export class Snapshot {
     this.marked.set(id, region)
   }
 
-  /** The rows that differ from what was sent last; undefined if none does. */
+  /**
+   * Returns the JSON of a change with the rows that differ from what was last sent, or undefined if nothing has
+   * changed.
+   */
   change(nowMs: number, lists: Partial<Lists>, events: ReadonlyArray<EventRow>): string | undefined {
     const parts: Array<string> = []
     for (const [name, rows] of Object.entries(lists)) {
@@ -55,7 +60,10 @@ export class Snapshot {
     return parts.length === 0 ? undefined : `{"nowMs":${nowMs},${parts.join()}}`
   }
 
-  /** `inOrder`: all regions in key order. To be called after `change`, so that nothing is marked. */
+  /**
+   * Returns the JSON of the whole state. `inOrder` holds all regions in key order. Call this after `change`, so that no
+   * region is marked.
+   */
   state(
     head: Pick<ClusterState, "clusterId" | "version" | "nowMs" | "replicas">,
     inOrder: ReadonlyArray<RegionStatus>,
@@ -71,18 +79,21 @@ export class Snapshot {
     return `{${parts.join()}}`
   }
 
-  /** Makes the row of a region that is not known yet. With many regions, `state` is faster if this was called before. */
+  /**
+   * Returns a region's row, and builds and caches it if it is new. With many regions, calling this in advance makes
+   * `state` faster.
+   */
   rowOf(status: RegionStatus): string {
     const id = status.region?.id ?? 0
     const known = this.rows.get(id)
     if (known !== undefined) return known
     const json = JSON.stringify(regionRow(status))
-    // The other pages have not been sent a marked row yet: it must stay different from what they know.
+    // Do not cache a marked row: the connected pages do not have it yet, and `change` would skip it as unchanged.
     if (!this.marked.has(id)) this.rows.set(id, json)
     return json
   }
 
-  /** When no page is connected. */
+  /** Forgets all rows. Called when no page is connected any more. */
   clear(): void {
     this.rows.clear()
     this.marked.clear()

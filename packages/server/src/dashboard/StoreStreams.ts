@@ -1,6 +1,7 @@
 /**
- * The event streams of the stores, open only while a page is connected. A stream that ends is opened again, behind the last
- * event that was received, so that nothing is received twice and nothing is lost that the store still has.
+ * The event streams of the stores, which are open only while a dashboard page is connected. A stream that ends is
+ * reopened after the last event that was received. No event therefore arrives twice, and no event that the store still
+ * has is lost.
  */
 import { Effect, FiberMap, Schedule, Schema } from "effect"
 import type { EventRow } from "../contract/dashboard.ts"
@@ -40,7 +41,7 @@ export interface StoreAddress {
 
 export const makeStoreStreams = Effect.fnUntraced(function* (onRow: (row: EventRow) => void) {
   const streams = yield* FiberMap.make<string>()
-  /** The last event of each store. Kept while no page is connected. */
+  /** The id of the last event received from each store. The ids are kept even while no page is connected. */
   const last = new Map<number, number>()
   const follow = ({ statusAddress, storeId }: StoreAddress) =>
     Effect.suspend(() =>

@@ -1,4 +1,7 @@
-/** `POST /dashboard/api/actions`: what a person can start from the dashboard, through the same requests as control tools. */
+/**
+ * Serves `POST /dashboard/api/actions`: the operations that a user can start from the dashboard. They use the same
+ * scheduler requests as the command-line tools.
+ */
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, Schema } from "effect"
 import type { Action } from "../contract/dashboard.ts"
@@ -13,7 +16,7 @@ export const ActionBody = Schema.Union([
   Schema.Struct({ action: Schema.Literals(["drainStore", "keepStore"]), storeId: Id })
 ])
 
-/** Answers with a sentence that says what was started. */
+/** Starts the action, and returns a sentence that describes what was started. */
 export const carryOut = (scheduler: SchedulerServiceShape, action: Action): Effect.Effect<string, SchedulerError> => {
   const as = <A>(effect: Effect.Effect<A, SchedulerError>, text: string) => Effect.as(effect, text)
   switch (action.action) {

@@ -1,4 +1,7 @@
-/** The dashboard's routes for collections. The process reads them: this package knows neither clients nor their formats. */
+/**
+ * The dashboard's routes for collections. The caller supplies the functions that read collections, because this package
+ * imports neither the clients nor their data formats.
+ */
 import { Effect } from "effect"
 import type {
   Backlog,
@@ -50,7 +53,10 @@ const required = (query: URLSearchParams, name: string): Effect.Effect<string, H
   return value === null ? refuse(400, `the parameter ${name} is missing`) : Effect.succeed(value)
 }
 
-/** A parameter that repeats a stored key of an earlier response. */
+/**
+ * Reads a parameter that holds a stored key from an earlier response, in hex. `source` describes the parameter in the
+ * error message.
+ */
 const position = (query: URLSearchParams, name: string, source: string) => {
   const value = query.get(name) || undefined
   return /^([0-9a-f]{2})*$/i.test(value ?? "") ? Effect.succeed(value) : refuse(400, `${name} must be ${source}`)

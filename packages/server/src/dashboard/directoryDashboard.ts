@@ -1,4 +1,7 @@
-/** The dashboard of an embedded database: a port of its own on loopback, with the collections and nothing of a cluster. */
+/**
+ * The dashboard of an embedded database. It listens on its own loopback port, and shows the collections but no cluster
+ * views.
+ */
 import { createHash, timingSafeEqual } from "node:crypto"
 import { Effect, type Scope } from "effect"
 import { type HttpHandler, type HttpRequest, makeHttpServer, text } from "../port/HttpServer.ts"
@@ -10,7 +13,7 @@ import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
 import { makeQueueChanges } from "./queueChanges.ts"
 
-/** The page shows only collections under this path. */
+/** When the page is opened under this path, it shows only collections. */
 const pagePath = "/dashboard/directory"
 
 const hashOf = (secret: string): Uint8Array => createHash("sha256").update(secret).digest()
@@ -25,7 +28,10 @@ const needsKey =
 export const serveDirectoryDashboard = Effect.fnUntraced(function* (options: {
   readonly port: number
   readonly collections: Collections
-  /** Every user of the machine can reach the port, so a request that writes must have this secret. Without it, none may. */
+  /**
+   * The secret that a writing request must present, because every user of the machine can reach the port. If it is
+   * absent, all writes are refused.
+   */
   readonly writeKey?: string
   readonly files: (() => Promise<DashboardFiles>) | undefined
 }): Effect.fn.Return<string, Effect.Error<ReturnType<typeof listen>>, Scope.Scope> {

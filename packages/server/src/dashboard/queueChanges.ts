@@ -1,11 +1,17 @@
-/** The dashboard's route that changes a queue. A change outlasts its request, because one of all dead letters can take minutes. */
+/**
+ * The dashboard's route that changes a queue. A change keeps running after its request has ended, because resending or
+ * discarding all dead letters can take minutes.
+ */
 import { Effect, Fiber, Option, Result, Schema, type Scope } from "effect"
 import type { QueueChange } from "../contract/collections.ts"
 import { jsonBody, type Route, refuse } from "../port/Routes.ts"
 import { type BrowseFailure, type Collections, refusalOf } from "./collectionRoutes.ts"
 import { compact } from "./compact.ts"
 
-/** After this time the request gets status 202. It is below the time limits of the page and of the port. */
+/**
+ * If a change is still running after this time, its request gets status 202. The time is shorter than the timeouts of
+ * the page and of the port.
+ */
 const answerMsMax = 20_000
 const changesAtOnceMax = 16
 
@@ -17,7 +23,8 @@ const purgeFields = {
 const PurgedState = Schema.Literals(["waiting", "delayed"])
 
 const ChangeBody = Schema.Union([
-  // With one action for each member, an error names only the fields of the action that was asked for.
+  // Each action is a separate member of the union, so that a validation error names only the fields of the requested
+  // action.
   ...(["pause", "resume", "resendAll", "discardAll"] as const).map((action) =>
     Schema.Struct({ action: Schema.Literal(action), queue: Schema.String })
   ),
@@ -41,7 +48,7 @@ const ChangeBody = Schema.Union([
   })
 ])
 
-/** `discardAll` with an `id` must not delete all. */
+/** Rejects unknown fields. Otherwise a `discardAll` with an `id` would delete all dead letters. */
 const decodeChange = Schema.decodeUnknownResult(ChangeBody, { onExcessProperty: "error" })
 
 export const makeQueueChanges = Effect.fnUntraced(function* (

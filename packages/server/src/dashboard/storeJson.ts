@@ -7,7 +7,7 @@ import { parseAddress } from "../port/OnePort.ts"
 const ANSWER_MS = 3_000
 const BODY_CHARS_MAX = 1024 * 1024
 
-/** Undefined if the store does not answer in time, or with something else. */
+/** Returns undefined if the store does not answer in time, or if its answer is an error or does not match `schema`. */
 export const storeJson = <S extends Schema.ConstraintDecoder<unknown, never>>(
   statusAddress: string,
   path: string,

@@ -1,25 +1,29 @@
 /**
- * The latest events of a process, each with an id and a time, for pages and tools that listen.
+ * The latest events of a process, each with an id and a time, for dashboard pages and tools that listen.
  *
- * Rare events (elections, splits, members, operators) are always kept, so that a page also shows what happened before it was
- * opened. Frequent ones (steps of transactions, log compactions, split checks) are kept only while something listens. Each
- * kind has its own bound, so a busy store does not push out its last split.
+ * Rare events (elections, splits, membership changes, operators) are always kept, so that a page also shows what
+ * happened before it was opened. Frequent events (steps of transactions, log compactions, split checks) are kept only
+ * while there is a listener. Each kind has its own bound, so that frequent events cannot evict a busy store's last
+ * split.
  *
- * Ids grow over restarts too, because the first one comes from the clock. So a listener that goes on behind the last id that it
- * has seen gets everything that a restarted process still has.
+ * Ids keep growing across restarts, because the first id is derived from the clock. A listener that resumes after the
+ * last id it has seen therefore gets every event that a restarted process has.
  *
  * A store sends at most 50 transaction steps per second. It samples by start timestamp, so all stores choose the same
  * transactions.
  *
- * Events are not on disk, because the process log has them. Stores do not push them, because heartbeats would queue
- * behind them. They travel as server-sent events, which browsers resume by themselves.
+ * Events are not written to disk, because the process log has them. Stores do not push events to the scheduler, because
+ * heartbeats would queue behind them. Events are served as server-sent events, which browsers resume by themselves.
  */
 
-/** How many events are kept. They are small: at most the descriptions of the regions that a split has made. */
+/** How many events are kept. Events are small: the largest describe the regions that result from a split. */
 const rareEventsMax = 2_048
 const frequentEventsMax = 1_024
 
-/** Ids that one millisecond can have at most, over the life of a process. */
+/**
+ * The first id is the start time in milliseconds times this factor. Ids stay unique across restarts as long as a
+ * process averages fewer events per millisecond.
+ */
 const idsPerMs = 1_000
 
 export interface Recorded<Event> {
@@ -29,7 +33,7 @@ export interface Recorded<Event> {
   readonly event: Event
 }
 
-/** The last `max` values. */
+/** A ring buffer of the last `max` values. */
 class Latest<Value> {
   private readonly values: Array<Value> = []
   private next = 0
@@ -63,7 +67,7 @@ export class EventRing<Event> {
     this.lastId = nowMs() * idsPerMs
   }
 
-  /** True while frequent events are wanted too. */
+  /** True while there is a listener for all events, so that frequent events are recorded too. */
   get listening(): boolean {
     return this.listeners.size > 0
   }
@@ -82,18 +86,20 @@ export class EventRing<Event> {
     return id
   }
 
-  /** The events behind this id that are still known, oldest first. */
+  /** Returns the events after this id that are still kept, oldest first. */
   after(id: number): ReadonlyArray<Recorded<Event>> {
     return [...this.rare.all(), ...this.frequent.all()].filter((one) => one.id > id).sort((a, b) => a.id - b.id)
   }
 
-  /** As `listen`, for rare events alone; frequent ones are not made for it. */
+  /** Like `listen`, but for rare events only. Such a listener does not cause frequent events to be recorded. */
   listenToRare(listener: (recorded: Recorded<Event>) => void): () => void {
     this.rareListeners.add(listener)
     return () => this.rareListeners.delete(listener)
   }
 
-  /** Until the returned function is called. The listener must not throw or wait. */
+  /**
+   * Calls the listener for each new event, until the returned function is called. The listener must not throw or wait.
+   */
   listen(listener: (recorded: Recorded<Event>) => void): () => void {
     this.listeners.add(listener)
     return () => this.listeners.delete(listener)

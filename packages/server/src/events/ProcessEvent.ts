@@ -1,4 +1,4 @@
-/** Everything that a process can report, and which of it is frequent. */
+/** All events that a process can report, and their classification as rare or frequent. */
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { TransactionStep } from "@reefkv/storage"
@@ -17,10 +17,10 @@ const isRare = (event: ProcessEvent): boolean => {
     case "OperatorStepSent":
     case "RegionHeartbeatRefused":
       return false
-    // A check that asks for a split is a step of it.
+    // A check that finds split keys starts a split, so it counts as rare.
     case "SplitChecked":
       return event.splitKeys > 0
-    // One for each region when a store starts.
+    // A store that restarts emits this event for every region, so those events count as frequent.
     case "RegionCreated":
       return event.cause !== "restart"
     default:

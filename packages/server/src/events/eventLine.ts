@@ -1,6 +1,6 @@
 /**
- * Each event as one line for people, with its level: for the log, the playground and the dashboard. `info` is for changes of
- * the cluster, `debug` for frequent events and for single steps of a change.
+ * Formats each event as one readable line with a level, for the log, the playground and the dashboard. `info` is for
+ * changes of the cluster, `debug` for frequent events and for single steps of a change.
  */
 
 import type { StoreEvent } from "@reefkv/core"
@@ -17,7 +17,10 @@ export interface EventLine {
 }
 
 const keyCharsMax = 28
-/** The regions of the largest split by size. A client can ask for thousands. */
+/**
+ * The most region ids that a line lists. This fits the largest size-based split, but a client can request a split into
+ * thousands of regions.
+ */
 const idsMax = 11
 
 const short = (text: string): string => (text.length <= keyCharsMax ? text : `${text.slice(0, keyCharsMax - 1)}…`)
@@ -46,7 +49,10 @@ const causeText = (cause: Extract<StoreEvent, { type: "SplitAsked" }>["cause"]):
   }
 }
 
-/** A store only sees that the scheduler asks for a split, so the line of the operator says why. */
+/**
+ * The causes of splits, which are appended to the operator's line. The store's own line cannot give the cause, because
+ * the store only sees that the scheduler requests a split.
+ */
 const operatorCauses: Readonly<Record<string, string>> = {
   "split-hot-region": ", because of the region's load",
   "split-region": ", because a client asked for it"

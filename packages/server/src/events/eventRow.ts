@@ -1,4 +1,4 @@
-/** An event as listeners get it, in JSON: what it concerns, and one line for people. */
+/** Converts an event to the JSON that listeners receive: the ids that the event concerns, and one readable line. */
 import type { TransactionStep } from "@reefkv/storage"
 import { requestKeyText } from "@reefkv/wire"
 import type { EventRow } from "../contract/dashboard.ts"
@@ -7,7 +7,10 @@ import { type EventLine, schedulerEventLine, storeEventLine, transactionStepLine
 import { changeOf } from "./firstReport.ts"
 import type { ProcessEvent } from "./ProcessEvent.ts"
 
-/** `SplitRefused` has two meanings: a store's has a store id. */
+/**
+ * Formats an event of any source. Both stores and the scheduler emit `SplitRefused`; only a store's event has a
+ * `storeId`.
+ */
 const lineOf = (event: ProcessEvent): EventLine => {
   switch (event.type) {
     case "TransactionStep":
@@ -34,7 +37,7 @@ const lineOf = (event: ProcessEvent): EventLine => {
   }
 }
 
-/** The regions that come out of a split, the new ones first known by their ids; or the source and the target of a merge. */
+/** Returns the ids of the regions that result from a split, or of the source and the target of a merge. */
 const regionsOf = (event: ProcessEvent): ReadonlyArray<number> | undefined => {
   switch (event.type) {
     case "SplitApplied":

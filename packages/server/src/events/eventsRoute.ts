@@ -6,7 +6,7 @@ import type { Recorded } from "./EventRing.ts"
 import { eventRow } from "./eventRow.ts"
 import type { ProcessEvent, ProcessEvents } from "./ProcessEvent.ts"
 
-/** What happens within this time is sent together, because each write costs more than an event. */
+/** Events are batched for this long, because a write to the socket costs more than formatting an event. */
 const SEND_MS = 100
 
 const message = (recorded: Recorded<ProcessEvent>): string =>

@@ -1,10 +1,16 @@
-/** Each replica of a region reports a split, a merge or a change of its members. People want to read it once. */
+/**
+ * Deduplicates events. Every replica of a region reports a split, a merge or a membership change, but users want to
+ * read about it only once.
+ */
 import type { ProcessEvent } from "./ProcessEvent.ts"
 
-/** The last changes that were reported. A replica that is further behind is reported again. */
+/** How many recent changes are remembered. If a replica lags further behind, its report is shown as a duplicate. */
 const changesMax = 4_096
 
-/** The same for all reports of one change; undefined for events that only one process has. */
+/**
+ * Returns a key that is equal for all replicas' reports of one change. Returns undefined for events that only one
+ * process reports.
+ */
 export const changeOf = (event: ProcessEvent): string | undefined => {
   switch (event.type) {
     case "SplitApplied":

@@ -1,4 +1,7 @@
-/** Decides where a request to a member is served: in its own term, by the leader, or nowhere. */
+/**
+ * Decides where a request to a member of the scheduler group is served: locally if the member is the leader, by
+ * forwarding to the leader, or nowhere if there is no leader.
+ */
 
 import type { Binding } from "@reefkv/grpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
@@ -11,7 +14,7 @@ export const LEADER_WAIT_MS = 3_000
 export const LEADER_POLL_MS = 25
 const ELECTION_POLL_MS = 10
 
-/** The handlers of one term. */
+/** The request handlers that a member creates for one term as leader. */
 export interface Served {
   readonly tso: Pick<SchedulerServiceShape, "tsoUnsafe">
   readonly bindings: ReadonlyMap<string, Binding>
@@ -24,7 +27,10 @@ export interface MemberPort {
   readonly run: <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
 }
 
-/** This member's term, the address of the leader, or undefined. */
+/**
+ * Where a request is served: this member's term if it leads, the leader's address if the request is forwarded, or
+ * undefined if neither is possible.
+ */
 export type Destination = Term<Served> | string | undefined
 
 export const destinationOf = (member: GroupMember<Served>, mayForward: boolean): Effect.Effect<Destination> => {
@@ -48,7 +54,10 @@ export const leaderOf = (member: GroupMember<Served>): Effect.Effect<Member> =>
       : Effect.succeed(leader)
   })
 
-/** Waits until the member at `address` is not known as the leader any more. A silent leader does not end its calls. */
+/**
+ * Waits until the member at `address` is no longer known as the leader. This is used to abort forwarded calls, which
+ * would hang on an unresponsive leader.
+ */
 export const untilReplaced = (member: GroupMember<Served>, address: string): Effect.Effect<void> =>
   Effect.flatMap(Effect.sleep(10 * LEADER_POLL_MS), () =>
     member.view.leader()?.address === address ? untilReplaced(member, address) : Effect.void

@@ -4,9 +4,9 @@ import type { GroupLinks } from "@reefkv/scheduler-group"
 import { services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 
-/** Far more than a group has members. Then the oldest is closed. */
+/** The most open channels, far more than a group has members. Beyond this number, the oldest channel is closed. */
 const CHANNELS_MAX = 32
-/** A member that starts again must be greeted soon. */
+/** The longest reconnect backoff. It is short, so that a member that has restarted gets a `Hello` soon. */
 const RECONNECT_MS_MAX = 500
 const KEEPALIVE_MS = 10_000
 const KEEPALIVE_TIMEOUT_MS = 3_000

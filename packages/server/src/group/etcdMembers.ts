@@ -1,6 +1,7 @@
 /**
- * etcd's calls that change a group. They reach the leader's term like all of etcd's, but run in the scope of the port, because
- * they may end the term. Source: etcd `api/v3rpc/rpctypes/error.go`, for the texts by which clients recognise errors.
+ * The calls of etcd's API that change a group's members or its leader. Like all etcd calls, they are dispatched to the
+ * leader. They run in the scope of the port instead of the term, because they may end the term. The error texts, by
+ * which clients recognise errors, are from etcd's `api/v3rpc/rpctypes/error.go`.
  */
 import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
 import { addressOf, isAddress } from "@reefkv/pd-client"
@@ -23,7 +24,7 @@ const statusOf = ({ message, reason }: SchedulerError): Status => ({
   message
 })
 
-/** `revision`: etcd's, in this term. */
+/** `revision` returns the current etcd revision, for the response headers. */
 export const etcdMemberBindings = (
   { member, run }: MemberPort,
   peers: Peers,
@@ -53,7 +54,7 @@ export const etcdMemberBindings = (
       run(Effect.map(Effect.result(handler(request)), answer))
     })
 
-  /** A member's id is that of its directory, so the scheduler must run before it is added. */
+  /** Adds a member. The new scheduler must already be running, because its member id comes from its data directory. */
   const add = Effect.fnUntraced(function* ({ peerURLs }: etcdserverpb.MemberAddRequest) {
     const address = addressOf(peerURLs[0] ?? "")
     if (peerURLs.length !== 1 || !isAddress(address)) {

@@ -1,6 +1,6 @@
 /**
- * Forwards a call of etcd's API to the leader: etcd's clients choose any member. The member has checked the client's rights,
- * and calls with its own certificate.
+ * Forwards a call of etcd's API to the leader, because etcd's clients send calls to any member. The forwarding member
+ * has already checked the client's rights, and calls the leader with its own certificate.
  */
 
 import {
@@ -19,7 +19,7 @@ import { Effect, Exit } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { type MemberPort, untilReplaced } from "./Dispatch.ts"
 
-/** etcd's text. The request may have had its effect. */
+/** etcd's error text for a leader change during a request. The request may or may not have taken effect. */
 export const LEADER_CHANGED = "etcdserver: leader changed"
 
 const headers = { [FORWARDED_HEADER]: "1" }
@@ -38,14 +38,18 @@ const isRead = ({ path }: Method<unknown, unknown>, request: unknown): boolean =
   return [...success, ...failure].every((operation) => operation.request?.case === "requestRange")
 }
 
-/** etcd's API has unary and bidirectional methods only. */
+/**
+ * Returns a binding that forwards `method` over `channel`. It handles only unary and bidirectional methods, because
+ * etcd's API has no others.
+ */
 export const forwardBinding = (
   { member, run }: MemberPort,
   method: Method<unknown, unknown>,
   channel: GrpcChannel
 ): Binding => {
   const replaced = untilReplaced(member, channel.address)
-  // Tools tell the leader from the followers by the id in this answer.
+  // Put this member's own id into a Status response. Tools compare that id with the leader's to find out which member
+  // leads.
   const asOwn = (response: unknown): unknown => {
     if (method.path !== services.Maintenance.methods.Status.path) return response
     const { header, ...rest } = response as etcdserverpb.StatusResponse
@@ -98,6 +102,9 @@ export const forwardBinding = (
   })
 }
 
-/** A broken connection to the leader must be UNAVAILABLE for the client: any other status ends its watches for good. */
+/**
+ * Maps a broken connection to the leader to UNAVAILABLE. With any other status, an etcd client would end its watches
+ * permanently.
+ */
 const codeFor = (code: number): number =>
   code === GrpcCode.cancelled || code === GrpcCode.internal ? GrpcCode.unavailable : code
