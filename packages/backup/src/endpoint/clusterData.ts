@@ -1,9 +1,9 @@
 /**
- * The data of a cluster as sorted pages, for backups. Transactional data is read at one timestamp. Raw keys have no versions, so each
- * is read as it is at that moment.
+ * The data of a cluster as sorted pages, for backups. Transactional data is read at one timestamp. Raw keys have no
+ * versions, so each raw key is read with the value that it has at that moment.
  *
- * With API version V1 both kinds are in the same regions, and a store cannot tell them apart. `findKind` looks at the form of the
- * keys that the regions begin and end with, and refuses a mixture.
+ * With API version V1, both kinds of keys are in the same regions, and a store cannot tell them apart. `findKind`
+ * samples the first and last keys of each region, recognizes the kind by their encoding, and refuses a mixture.
  */
 
 import type {
@@ -39,26 +39,36 @@ import { inSmallParts, smallAtOnce } from "./smallTransactions.ts"
 const pageItems = 512
 /** A page ends early at this size, so that large values do not fill the memory. */
 export const pageBytesMax = 8 * 1024 * 1024
-/** Calls for single keys at the same time. */
+/** The maximum number of concurrent single-key calls. */
 const callsMax = 64
 const timestampBytes = 8
-/** `findKind` looks at so many keys from the starts of all regions together, and as many from their ends. */
+/**
+ * The total number of keys that `findKind` samples from the starts of the regions. It samples as many from their ends.
+ */
 const sampleKeys = 256
 
 export interface KeyForm {
   readonly apiVersion: ApiVersion
-  /** With V2; otherwise undefined. */
+  /** The keyspace with API version V2, and undefined with any other version. */
   readonly keyspace: { readonly id: number; readonly name: string } | undefined
 }
 
 export interface KindData<K extends DataKind = Kind> {
   readonly kind: K
   readonly pages: (range: KeyRange, timestamp: bigint) => Pages<KvError>
-  /** Faster than `pages`, but TiKV's stores do not have it. */
+  /**
+   * Reads a range in the encoding of a backup file. This is faster than `pages`, but TiKV's stores do not support it.
+   */
   readonly block?: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
-  /** Stores the values of the items, and returns how many. It deletes the keys without a value, and leaves out expired ones. */
+  /**
+   * Writes the items, and returns the number of values stored. An item without a value deletes its key, and expired
+   * items are skipped.
+   */
   readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
-  /** Like `write`, but not atomic. It stores an item only if `check` succeeds, and no other transaction has written its key since then. */
+  /**
+   * Like `write`, but not atomic. An item is stored only if `check` succeeds and no other transaction has written its
+   * key since that check.
+   */
   readonly writeIf?: (
     items: ReadonlyArray<Item>,
     check: Effect.Effect<unknown, KvError>
@@ -67,28 +77,39 @@ export interface KindData<K extends DataKind = Kind> {
 
 export interface ClusterData {
   readonly form: KeyForm
-  /** The stores are TiKV's, whose settings have other names. */
+  /** True if the stores are TiKV's. Error messages then use the names of TiKV's settings. */
   readonly isTikv?: boolean
-  /** With API version V1 only the kind that the cluster has. */
+  /** The kinds of keys to back up. With API version V1, this is only the kind that the cluster contains. */
   readonly kinds: ReadonlyArray<KindData>
-  /** For an empty cluster, which can take either kind. */
+  /**
+   * Gives access to the wanted kinds, whatever the cluster contains now. A restore needs this, because an empty cluster
+   * can take either kind.
+   */
   readonly kindsFor: (kinds: ReadonlyArray<Kind>) => ReadonlyArray<KindData>
-  /** The further column families of raw keys, if the API version has them. With V1 they belong to either kind. */
+  /**
+   * The column families `lock` and `write` of raw keys, if the API version has them. With V1 they can hold either raw
+   * keys or the records of transactions.
+   */
   readonly families: ReadonlyArray<KindData<DataKind>>
   readonly timestamp: Effect.Effect<bigint, KvError>
   /** How far the newest timestamp is ahead of the clock. Absent means 0. */
   readonly leadMs?: Effect.Effect<number, KvError>
-  /** A new timestamp, whose versions in the range are kept until the scope closes. */
+  /** Gets a new timestamp, and keeps GC from deleting its versions in the range until the scope closes. */
   readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
-  /** For a continuous backup. Undefined if the client is not one of ours. */
+  /**
+   * Opens the feed of commits that a continuous backup follows. Undefined if the client or the cluster cannot provide
+   * it.
+   */
   readonly openCommitFeed: OpenCommitFeed | undefined
-  /** The commit timestamp of the value that a key has at a timestamp, if it has one. */
+  /** Returns the commit timestamp of the value that a key has at a timestamp, if the key has a value then. */
   readonly commitTsAt?: TxnClientService["commitTsAt"]
   /** The time of the cluster, by which keys expire. The clock of this machine may differ. */
   readonly nowSeconds: () => number
 }
 
-/** Reads a range with one request after another. `start` is given as a bound also if it is empty. */
+/**
+ * Reads a range page by page, with one scan request per page. `start` is always passed to `scan`, even if it is empty.
+ */
 export const pagesOf = (
   range: KeyRange,
   scan: (page: {
@@ -141,7 +162,7 @@ const txnData = (txn: TxnClientService): KindData => ({
   writeIf: (items, check) => {
     const writePart = (part: ReadonlyArray<Item>) =>
       withRetries(
-        // The start timestamp comes first, so that every write after the check is a conflict.
+        // Get the start timestamp before running the check, so that any write after the check causes a conflict.
         txn.transaction((own) => Effect.map(Effect.andThen(own.timestamp, check), () => writeInto(own, part)))
       )
     return Effect.map(Effect.forEach(inSmallParts(items), writePart, { concurrency: smallAtOnce }), (counts) =>
@@ -150,7 +171,7 @@ const txnData = (txn: TxnClientService): KindData => ({
   }
 })
 
-/** `family`: the options that name a column family. */
+/** Reads and writes raw keys. `family` holds the call options that select a column family. */
 const rawData = (
   raw: RawClientService,
   hasTtl: boolean,
@@ -168,7 +189,7 @@ const rawData = (
           (ttls) =>
             entries.flatMap(([key, value], i) => {
               const ttl = ttls[i]
-              // It has expired or was deleted since the scan.
+              // Skip a key that has expired or was deleted since the scan.
               if (ttl === undefined) return []
               return [{ key, value, expiresAt: Number.isFinite(ttl) ? nowSeconds() + ttl : 0 }]
             })
@@ -199,7 +220,7 @@ const rawData = (
   }
 })
 
-/** A value of a transaction is stored under its key in memcomparable form, with a timestamp. */
+/** True if the key is encoded like the key of a transaction's value: in memcomparable form, followed by a timestamp. */
 export const isOfTransaction = (key: Uint8Array): boolean =>
   key.length > timestampBytes && isMemcomparable(key.subarray(0, -timestampBytes))
 
@@ -212,7 +233,8 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
   const keys = [...(yield* sample({ reverse: false })), ...(yield* sample({ reverse: true }))]
     .flat()
     .map(([key]) => key)
-  // In this order: a transaction writes its value together with a lock, which then becomes a write record.
+  // Read `lock` before `write`. A transaction writes its value together with a lock, which later becomes a write
+  // record, so this order cannot miss both.
   const first = (columnFamily: string) => Stream.runCollect(raw.scan({ columnFamily, limit: 1, keysOnly: true }))
   const [[lock], [write]] = [yield* first("lock"), yield* first("write")]
   // Raw keys can be in these column families too.
@@ -238,7 +260,7 @@ export const dataOf = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   let origin = 0
-  // Each timestamp sets the time again, because a restore can move it.
+  // Synchronize `nowSeconds` with every new timestamp, because a restore can move the cluster's time forward.
   const timestamp = Effect.tap(withRetries(Effect.suspend(() => txn.snapshot().timestamp)), (now) =>
     Effect.sync(() => {
       origin = physicalMsOf(now) - monotonicMs()
@@ -275,7 +297,10 @@ export const dataOf = Effect.fnUntraced(function* (
   return cluster
 })
 
-/** Writes pages of any size. `onItems` does not count expired keys. */
+/**
+ * Writes all pages, split into batches of bounded size. `onItems` receives the number of values stored by each batch,
+ * which excludes expired keys.
+ */
 export const writeAll = Effect.fnUntraced(function* <E>(
   data: Pick<KindData, "write">,
   pages: Pages<E>,

@@ -13,7 +13,10 @@ import { answerDeadline } from "./schedulerCalls.ts"
 
 const regionsPerCall = 1_024
 
-/** The scheduler's gRPC calls have no estimate of the keys in a region. */
+/**
+ * Lists the bounds of all regions. `keys` is always 0, because the scheduler's gRPC calls do not estimate the keys in a
+ * region.
+ */
 export const regionsOf = Effect.fnUntraced(function* (pd: PdClient) {
   const found: Array<{ readonly bounds: KeyRange; readonly keys: number }> = []
   for (let start = EMPTY; ; ) {

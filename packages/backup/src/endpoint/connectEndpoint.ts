@@ -20,7 +20,10 @@ import { answerDeadline, answerMs } from "./schedulerCalls.ts"
 
 const refusedMs = 500
 
-/** Stores of TiKV without a status port do not tell their version. Without TTLs the client refuses this call, and sends nothing. */
+/**
+ * Probes whether the cluster supports TTLs, because TiKV stores without a status port do not report their API version.
+ * If the cluster has no TTLs, the client refuses this call without sending it.
+ */
 const answersTtl = (raw: RawClientService) =>
   withRetries(raw.getKeyTtl("x")).pipe(
     Effect.as(true),
@@ -33,7 +36,10 @@ const answersTtl = (raw: RawClientService) =>
 export interface ClusterAddress {
   /** The addresses of schedulers. */
   readonly endpoints: ReadonlyArray<string>
-  /** By default the stores are asked, and with API version V2 the keyspace is `DEFAULT`. */
+  /**
+   * The API version and the keyspace. By default the API version is read from the stores, and with V2 the keyspace is
+   * `DEFAULT`.
+   */
   readonly form?: KeyForm
 }
 
@@ -47,7 +53,7 @@ const askForm = Effect.fnUntraced(function* (endpoints: ReadonlyArray<string>) {
 const connectCluster = Effect.fnUntraced(function* ({ endpoints, form }: ClusterAddress) {
   const told = form ?? (yield* askForm(endpoints))
   const { keyspace } = told
-  // One client refuses to use both kinds with V1.
+  // Connect twice, because with API version V1 a single client refuses to use both raw keys and transactions.
   const connect = makeNetworkClient(
     keyspace === undefined ? { endpoints, apiVersion: "V1" } : { endpoints, apiVersion: "V2", keyspace: keyspace.name }
   )
@@ -58,7 +64,8 @@ const connectCluster = Effect.fnUntraced(function* ({ endpoints, form }: Cluster
   const servers = serversOf(schedulers.get(txn.watch)!)
   const stores = yield* servers.learn(yield* answerDeadline)
   const isTikv = stores.name === "TiKV"
-  // With API version V1, TiKV's feed takes a raw write for a transaction's, and panics.
+  // Do not open a change feed on raw keys of TiKV with API version V1. TiKV's feed mistakes a raw write for a
+  // transactional write, and panics.
   const isFeedFatal = isTikv && stores.isV2 === false && data.kinds.every(({ kind }) => kind === "raw")
   return { servers, data: { ...data, isTikv, openCommitFeed: isFeedFatal ? undefined : data.openCommitFeed } }
 })
@@ -74,8 +81,8 @@ const formOfKeyspace = Effect.fnUntraced(function* (pd: PdClient, name: string) 
 })
 
 /**
- * The connections close with the scope. Calls follow the leader of the schedulers, which can change during a backup.
- * `keyspace` replaces `form` for a caller that knows only the name.
+ * Connects to a cluster until the scope closes. Calls follow the leader of the scheduler group, which can change during
+ * a backup. A caller that knows only the keyspace's name passes `keyspace` instead of `form`.
  */
 export const connectEndpoint = Effect.fnUntraced(function* ({
   keyspace,

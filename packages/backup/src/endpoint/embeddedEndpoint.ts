@@ -1,4 +1,7 @@
-/** An embedded store, for backups. Its raw keys and its transactions are apart, as with API version V2. */
+/**
+ * An embedded store as the endpoint of a backup. It keeps raw and transactional keys apart, as a cluster with API
+ * version V2 does.
+ */
 import type { Clients } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
@@ -15,10 +18,12 @@ import { answerDeadline } from "./schedulerCalls.ts"
 export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, embedded: EmbeddedStore) {
   const { holdHistory, parts } = embedded
   const { isOnlyWriter, txn } = trackOwnWrites(clients.txn, embedded)
-  // With two parts the ranges of raw keys follow no regions, which only makes their files larger.
+  // If the directory has two stores, use the regions of the last store for both kinds of keys. The ranges of raw keys
+  // then match no regions, which only makes their files larger.
   const { pd } = parts.at(-1)!
   const keyspace = { id: KEYSPACE_ID_DEFAULT, name: "DEFAULT" }
-  // A directory of the first release keeps its raw keys in a store of API version V1TTL.
+  // A directory of the first release has a second store, of API version V1TTL, for its raw keys. Only that store has
+  // further column families.
   const data = yield* dataOf(
     { apiVersion: "V2", keyspace },
     { raw: clients.raw, txn },
@@ -36,7 +41,7 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, e
     regions: regionsOf(pd),
     hold: Effect.fnUntraced(function* (timestamp, since) {
       yield* holdHistory
-      // It never falls, so this only reads it.
+      // Advancing the safe point to 0 only reads it, because it never decreases.
       const safePoint = yield* pd.advanceTxnSafePoint(0n, yield* answerDeadline)
       if (safePoint > timestamp) return yield* new BackupError({ message: cannotGoOn })
       return { hasAllSince: since !== undefined && safePoint <= since, release: () => Effect.void }

@@ -1,9 +1,9 @@
 /**
- * The keys that programs keep in the scheduler through etcd's API. Resource groups are such keys too.
+ * Backs up and restores the keys that programs keep in the scheduler through etcd's API, including resource groups.
  *
  * - The scheduler's own keys describe its cluster, so a backup leaves them out.
- * - A key with a lease is saved with the time at which the lease would end, and is restored with a new lease until then. So a
- *   key with a TTL survives, and the lock of a program that is gone does not last forever.
+ * - A key with a lease is saved with the lease's expiry time, and is restored with a new lease that expires at that
+ *   time. A key with a TTL thus survives, but the lock of a program that is gone does not last forever.
  * - Revisions belong to one cluster, and are not restored.
  */
 import { KvError } from "@reefkv/client"
@@ -19,15 +19,21 @@ import { answerDeadline, callEtcd } from "./schedulerCalls.ts"
 const { KV, Lease } = services
 const { LeaseGrantRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest } = etcdserverpb
 
-/** As the start of a range this is the first key, and as its end it means that there is none. */
+/** A single zero byte. In etcd's API it means the first key as the start of a range, and no upper bound as its end. */
 const zero = Uint8Array.of(0)
-/** etcd limits a page only by its count. So the count begins small, and follows the size of the values. */
+/**
+ * The number of keys in the first page. etcd can limit a page only by its number of keys, so that number starts small
+ * and then adapts to the size of the values.
+ */
 const pageKeysFirst = 16
 const pageKeysMax = 4_096
 const pageBytesWanted = 2 * 1024 * 1024
 const callsMax = 64
 
-/** Source: pd `pkg/utils/keypath`; client-go `tikv/safepoint.go`. */
+/**
+ * True for a key that describes the cluster itself and is not backed up. Source: pd `pkg/utils/keypath`; client-go
+ * `tikv/safepoint.go`.
+ */
 const isOwnKey = (key: Uint8Array, clusterId: bigint): boolean => {
   const name = Buffer.from(key).toString("latin1")
   return (
@@ -39,11 +45,14 @@ const isOwnKey = (key: Uint8Array, clusterId: bigint): boolean => {
 
 const readKeys = (pd: PdClient, request: Partial<etcdserverpb.RangeRequest>) =>
   withRetries(callEtcd(pd, KV.methods.Range, RangeRequest.create(request))).pipe(
-    // A scheduler without etcd's API has no such keys.
+    // Treat a scheduler that does not implement etcd's API as having no keys.
     Effect.catchIf(isUnimplemented, () => Effect.succeed(etcdserverpb.RangeResponse.create()))
   )
 
-/** Fails if the scheduler's disk has lost a write, so that the keys which it has returned may be outdated or incomplete. */
+/**
+ * Asks the scheduler to verify its records. Fails if its disk has lost a write, because the keys that it has returned
+ * may then be outdated or incomplete.
+ */
 const verifyRecords = Effect.fnUntraced(
   function* (pd: PdClient) {
     const request = pdpb.UpdateBackupStateRequest.create({ verifiesRecords: true })
@@ -51,12 +60,12 @@ const verifyRecords = Effect.fnUntraced(
     const message = header?.error?.message ?? ""
     if (message !== "") return yield* new KvError({ reason: "refused", code: codeOfText(message), message })
   },
-  // TiKV's PD and early releases have no such method, and no digests either.
+  // Skip the check on TiKV's PD and on early releases, which lack this method and keep no digests to verify.
   Effect.catchIf(isUnimplemented, () => Effect.void),
   (call) => withRetries(call)
 )
 
-/** `prefix` must be ASCII. */
+/** True if any etcd key begins with `prefix`, which must be ASCII. */
 export const hasEtcdKeys = (pd: PdClient, prefix: string): Effect.Effect<boolean, KvError> =>
   Effect.map(
     readKeys(pd, { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}\x7f`), limit: 1, keysOnly: true }),
@@ -83,7 +92,7 @@ export const etcdData = (pd: PdClient, nowSeconds: () => number): KindData<"etcd
     })
   })
 
-  /** All pages are of the revision of the first one. */
+  /** Reads a range of etcd keys. All pages are read at the revision of the first page. */
   const pages: KindData["pages"] = ({ end, start }): Pages<KvError> => {
     let key: Uint8Array | undefined = start.length === 0 ? zero : start
     let limit = pageKeysFirst
@@ -92,7 +101,8 @@ export const etcdData = (pd: PdClient, nowSeconds: () => number): KindData<"etcd
       if (key === undefined) return undefined
       const request = { key, rangeEnd: end.length === 0 ? zero : end, revision }
       const { header, kvs, more } = yield* readKeys(pd, { ...request, limit }).pipe(
-        // Large values after small ones can exceed the size of a message.
+        // Retry a refused page with a single key, because large values after small values can exceed the maximum
+        // message size.
         Effect.catchIf(
           ({ reason }) => reason === "refused" && limit > 1,
           () => readKeys(pd, { ...request, limit: 1 })
@@ -108,7 +118,10 @@ export const etcdData = (pd: PdClient, nowSeconds: () => number): KindData<"etcd
     })
   }
 
-  /** A key that exists keeps its value: other programs may use the scheduler already. */
+  /**
+   * Restores etcd keys. A key that exists already keeps its value, because other programs may already use the
+   * scheduler.
+   */
   const write: KindData["write"] = Effect.fnUntraced(function* (items) {
     const live = items.filter(({ expiresAt }) => expiresAt === 0 || expiresAt > nowSeconds())
     const leases = new Map([[0, 0n]])

@@ -2,7 +2,10 @@ import { historyStartName } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 
-/** Call it after the last write of a restore. Restored keys have no history, so clients then refuse all earlier timestamps. */
+/**
+ * Records that the database's history begins now, so that clients refuse to read at earlier timestamps. Call it after
+ * the last write of a restore, because restored keys have no history.
+ */
 export const markHistoryStart = ({ data, records }: BackupEndpoint) =>
   Effect.flatMap(data.timestamp, (now) => records.set(historyStartName(data.form.keyspace?.id), String(now)))
 

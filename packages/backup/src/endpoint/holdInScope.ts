@@ -1,4 +1,4 @@
-/** For commands that print for as long as their reader takes, as into a pager. */
+/** Holds back GC for commands that can read a snapshot for a long time, such as a command that prints into a pager. */
 import type { Snapshot } from "@reefkv/client"
 import { Effect } from "effect"
 

@@ -1,6 +1,6 @@
 /**
- * Keeps the stores from deleting the versions that a backup reads: a safe point of its own, which expires an hour after the last
- * sign of life. So an interrupted backup can go on within an hour.
+ * Keeps GC from deleting the versions that a backup reads. The backup sets a service safe point of its own, which
+ * expires an hour after its last renewal. An interrupted backup can therefore resume within an hour.
  */
 import type { PdClient } from "@reefkv/client/internal"
 import { pdpb, services, terminalLine } from "@reefkv/wire"
@@ -12,7 +12,10 @@ import { answerDeadline } from "./schedulerCalls.ts"
 const ttlSeconds = 3_600n
 const renewEvery = "5 minutes"
 
-/** `since`: the timestamp of the backup before, if there is one. */
+/**
+ * Sets the safe point for a backup at `timestamp`, and renews it until the scope closes. For an incremental backup,
+ * `since` is the timestamp of the previous backup.
+ */
 export const holdVersions = Effect.fnUntraced(function* (pd: PdClient, timestamp: bigint, since: bigint | undefined) {
   const update = Effect.fnUntraced(function* (ttl: bigint, safePoint = timestamp, of = timestamp) {
     const serviceId = new TextEncoder().encode(`reefkv-backup-${of}`)
@@ -21,7 +24,7 @@ export const holdVersions = Effect.fnUntraced(function* (pd: PdClient, timestamp
     const refusal = answer.header?.error?.message ?? ""
     return refusal === "" ? answer.minSafePoint : yield* new BackupError({ message: `the scheduler: ${refusal}` })
   })
-  /** A backup is of use also if this fails. */
+  /** Updates the safe point, but only warns if that fails, because the backup is still useful. */
   const tryUpdate = (...change: Parameters<typeof update>) =>
     Effect.catch(Effect.asVoid(update(...change)), ({ message }) =>
       Console.error(`warning: the backup's hold on old versions was not updated: ${terminalLine(message)}`)

@@ -1,4 +1,4 @@
-/** What a cluster has and its backup does not. */
+/** Describes the data of a cluster that its backup does not contain. */
 import type { KvError } from "@reefkv/client"
 import { isUnimplemented, type PdClient } from "@reefkv/client/internal"
 import { KEYSPACE_ID_DEFAULT, keyspacepb, services } from "@reefkv/wire"
@@ -12,7 +12,7 @@ import { answerDeadline } from "./schedulerCalls.ts"
 const keyspacesPerCall = 1_000
 const namesShownMax = 20
 
-/** The names of the keyspaces that may have data, besides that of `form`. */
+/** Returns the names of the keyspaces that may have data, except the keyspace that is being backed up or restored. */
 export const otherKeyspaces = Effect.fnUntraced(function* (
   pd: PdClient,
   { keyspace: own }: KeyForm
@@ -38,7 +38,10 @@ export const otherKeyspaces = Effect.fnUntraced(function* (
   }
 })
 
-/** The keys of etcd belong to the whole cluster, so only the backup of the default keyspace has them. */
+/**
+ * True for the default keyspace, and for a cluster without keyspaces. Only such a backup includes etcd's keys, because
+ * they belong to the whole cluster.
+ */
 export const isWholeCluster = ({ keyspace }: KeyForm): boolean =>
   (keyspace?.id ?? KEYSPACE_ID_DEFAULT) === KEYSPACE_ID_DEFAULT
 
@@ -52,7 +55,7 @@ export const leftOutOfCluster = Effect.fnUntraced(function* (pd: PdClient, { for
   if (!isWholeCluster(form)) {
     leftOut.push("the keys of etcd's API and the resource groups. A backup without --keyspace has them.")
   }
-  // TiDB keeps the version of its schema there.
+  // Detect TiDB by the etcd keys in which it keeps the version of its schema.
   if (form.apiVersion === "V2" && (yield* hasEtcdKeys(pd, "/tidb/ddl/"))) {
     leftOut.push("the tables of TiDB, which are in no keyspace.")
   }

@@ -1,4 +1,7 @@
-/** The engine of a new directory as the target of a restore. No program can see it, and the restore never reads it. */
+/**
+ * The target of a restore that bulk-loads the engine of a new directory. No program can use the database yet, and the
+ * restore never reads from it.
+ */
 import type { Loader } from "@reefkv/client/internal/embedded"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"

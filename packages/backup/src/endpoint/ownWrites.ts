@@ -1,6 +1,7 @@
 /**
- * A restore into an open embedded store registers its transactions with the store's gate,
- * which then notices any other transaction. Raw writes need no such check, because a flush compares all raw keys.
+ * Wraps the transaction client of a restore into an open embedded store. The wrapper registers each transaction with
+ * the store's write gate, so that the gate can recognize any other transaction as a foreign write. Raw writes need no
+ * such tracking, because a flush of the backup compares all raw keys.
  */
 import type { TxnClientService } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
@@ -12,7 +13,8 @@ export const trackOwnWrites = (
   txn: TxnClientService,
   embedded: EmbeddedStore
 ): { readonly txn: TxnClientService } & Pick<BackupEndpoint, "isOnlyWriter"> => {
-  // The field is absent if an earlier release in this thread has opened the store.
+  // `mayHaveOtherWrites` is absent if an earlier release in this thread has opened the store. That counts as possible
+  // other writes.
   const isOnlyWriter = (): boolean => gateOf(embedded).gate.mayHaveOtherWrites === false
   const transaction: TxnClientService["transaction"] = (body, options) =>
     Effect.suspend(() => {
@@ -20,7 +22,7 @@ export const trackOwnWrites = (
       const { gate } = gateOf(embedded)
       let registeredTs = 0n
       const register = (startTs: bigint): void => {
-        // A conflict repeats the body with a new timestamp.
+        // Replace the previous registration, because a retry after a conflict runs the body with a new timestamp.
         gate.restoring.delete(registeredTs)
         gate.restoring.add(startTs)
         registeredTs = startTs

@@ -1,7 +1,7 @@
 /**
- * `db.flushBackup()` under TiKV's PD, which runs no backup. The caller stores a record with a unique name, and waits
- * until `ctl backup --follow` has removed it. That writer removes only the records that it listed before a successful
- * flush began, so its archive then has every commit that preceded the call.
+ * Implements `db.flushBackup()` for TiKV's PD, which does not run backups itself. The caller stores a record with a
+ * unique name, and waits until `ctl backup --follow` has removed it. That command removes only the records that it
+ * listed before it began a successful flush. Its archive therefore has every commit that preceded the call.
  */
 import { KvError } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
@@ -11,12 +11,15 @@ import type { PdReports } from "./pdReports.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
 const answerCheckMs = 100
-/** The time that `db.flushBackup` documents. */
+/** The timeout of a flush, as the documentation of `db.flushBackup` states it. */
 const waitMsMax = 8_000
-/** etcd refuses a transaction with more operations. */
+/** The maximum number of records that are removed at once, which is etcd's limit of operations per transaction. */
 const removalsMax = 128
 
-/** An archive has only one keyspace, so the writers of others must not answer. */
+/**
+ * Returns the prefix of a keyspace's flush requests. Each backup covers only one keyspace, so it must not answer the
+ * requests of other keyspaces.
+ */
 const prefixOf = (keyspace = "DEFAULT"): string => `flush/${keyspace}/`
 
 const refused = (cause: string) => new KvError({ reason: "refused", message: `flushBackup: ${cause}` })
@@ -38,7 +41,10 @@ export const requestFlush = Effect.fnUntraced(function* (pd: PdClient, { all, re
   return yield* Effect.timeoutOrElse(answered, { duration: waitMsMax, orElse: giveUp })
 })
 
-/** Answers the waiting requests. `flush` returns the reason if it fails, which the writer's report shows too. */
+/**
+ * Runs `flush` if any requests are waiting, and removes them if it succeeds. A failed `flush` returns its reason, which
+ * the backup's status report also shows.
+ */
 export const answerFlushes = Effect.fnUntraced(function* (
   records: BackupRecords,
   flush: Effect.Effect<string | undefined>,

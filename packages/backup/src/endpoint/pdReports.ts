@@ -1,4 +1,7 @@
-/** TiKV's PD has no route `/backups`, so the reports of `ctl backup --follow` are records there. Their time is PD's. */
+/**
+ * Stores the status reports of `ctl backup --follow` as records in TiKV's PD, which has no route `/backups`. The
+ * reports are dated by PD's clock.
+ */
 import { learnAbility, type PdClient, updatePdRecords } from "@reefkv/client/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import {
@@ -43,7 +46,7 @@ export const pdReports = (pd: PdClient) => {
 }
 export type PdReports = ReturnType<typeof pdReports>
 
-/** Undefined for a cluster of ReefKV. */
+/** Returns access to the reports in PD, or undefined if the scheduler is ReefKV's. */
 export const reportsIfPd = (pd: PdClient) =>
   Effect.map(
     Effect.flatMap(answerDeadline, (deadlineMs) => learnAbility({ pd }, "schedulerExtensions", deadlineMs)),

@@ -1,8 +1,10 @@
 /**
- * Makes the timestamps of a restore's target greater than those of the backup. Restored data contains timestamps: the tokens of
- * locks, the order of queues, and users' own keys. If the source's clock was ahead, new ones would be smaller.
+ * Makes the new timestamps of a restore's target greater than the backup's timestamps. Restored data contains
+ * timestamps: in the tokens of locks, the order of queues, and users' own keys. If the source's clock was ahead, new
+ * timestamps would otherwise be smaller than these.
  *
- * A small gap is waited out. For a larger one the scheduler moves its time ahead of its clock.
+ * If the target is only slightly behind, the restore waits. Otherwise the scheduler moves its time ahead of its wall
+ * clock.
  */
 import type { KvError } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
@@ -13,7 +15,7 @@ import { withRetries } from "../common/withRetries.ts"
 import type { ClusterData } from "./clusterData.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
-/** A smaller gap is not worth a step of the time. */
+/** If the target is behind by less than this, the restore waits instead of moving the scheduler's time. */
 const stepMsMin = 1_000
 /** The longest wait for a target whose time cannot be moved. */
 export const waitMsMax = 60_000
@@ -21,11 +23,16 @@ export const waitMsMax = 60_000
 export interface TimeOfTarget {
   readonly timestamp: ClusterData["timestamp"]
   readonly schedulers: ReadonlyArray<PdClient>
-  /** Other data shares the time, and would expire early after a step. */
+  /**
+   * True if other keyspaces use the same scheduler. Their TTLs and locks would expire early if its time jumped forward.
+   */
   readonly isShared: Effect.Effect<boolean, BackupError | KvError>
 }
 
-/** Returns the reason if the time was not moved. */
+/**
+ * Moves the time of the target's schedulers past `above`. Returns the reason if that is not possible, and otherwise
+ * undefined.
+ */
 const step = Effect.fnUntraced(function* ({ isShared, schedulers }: TimeOfTarget, above: bigint) {
   if (yield* isShared) return "moving it would end the TTLs and locks of its other keyspaces early"
   for (const pd of schedulers) {

@@ -1,6 +1,7 @@
 /**
- * The record by which a half-restored database differs from a whole one. A restore sets it before its first write, and removes it
- * after its last check. It is JSON with at least the field `from`, the location of the backup. replay/RestoreJournal.ts writes it.
+ * The record that marks a database as half restored. A restore sets it before its first write, and removes it after its
+ * last check. It is JSON with at least the field `from`, the location of the backup. replay/RestoreJournal.ts writes
+ * it.
  */
 import type { KvError } from "@reefkv/client"
 import { isUnimplemented } from "@reefkv/client/internal"
@@ -11,12 +12,12 @@ import { isWholeCluster } from "./leftOut.ts"
 
 const RestoreMark = Schema.Struct({
   from: Schema.String,
-  /** The restore was started by `restoreIfEmpty`. */
+  /** True if the restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.optionalKey(Schema.Boolean)
 })
 export type RestoreMark = typeof RestoreMark.Type
 
-/** Each keyspace is restored on its own. */
+/** Returns the name of the record. Each keyspace has its own record, because keyspaces are restored separately. */
 export const restoreMarkName = ({ data: { form } }: BackupEndpoint): string =>
   isWholeCluster(form) ? "restore" : `keyspace/${form.keyspace?.id}/restore`
 

@@ -1,10 +1,10 @@
-/** What all calls of a backup to the scheduler share. */
+/** The timeout and the helpers for a backup's calls to the scheduler. */
 import type { KvError } from "@reefkv/client"
 import { callEtcdUntil, type PdClient } from "@reefkv/client/internal"
 import type { Method } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** Long enough for an election among the schedulers. */
+/** The timeout of a call. It is long enough for a leader election in the scheduler group. */
 export const answerMs = 15_000
 
 /** The deadline of a call that begins now. */

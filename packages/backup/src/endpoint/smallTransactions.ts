@@ -1,4 +1,7 @@
-/** A restore writes small transactions, because those commit in one phase: one Raft entry, and no locks to write and to remove. */
+/**
+ * Splits a restore's writes into small transactions. A small transaction commits in one phase, with a single Raft entry
+ * and no locks to write and remove.
+ */
 import { requestBytesMax, smallBytesMax, smallKeysMax } from "@reefkv/client/internal"
 import type { Item } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
@@ -25,7 +28,7 @@ export const inSmallParts = (items: ReadonlyArray<Item>): ReadonlyArray<Readonly
   return parts
 }
 
-/** Concurrent callers share runs of `check`. Each gets the success of a run that began after its call. */
+/** Lets concurrent callers share one run of `check`. A caller succeeds only through a run that began after its call. */
 export const sharedCheck = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<void, E> => {
   const mutex = Semaphore.makeUnsafe(1)
   let begun = 0

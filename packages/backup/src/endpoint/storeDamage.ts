@@ -1,26 +1,36 @@
-/** Damage of the database that a backup reads. It is not the damage of an archive, which a BackupError reports. */
+/**
+ * Reports damage in the database that a backup reads. Damage in an archive is different, and is reported as a
+ * BackupError.
+ */
 import { KvError } from "@reefkv/client"
 import { mayBeFailedRead } from "@reefkv/disk/internal"
 import { codeOfText, DATA_DAMAGED } from "@reefkv/wire/internal"
 
 /**
- * The text of a problem that damage causes. Its first words give it the code `damaged` in every error that carries it: through the
- * gate of a durable database, to the guests of a directory, and from the leader of a cluster.
+ * Builds the text of a problem that damage causes. Its prefix gives the code `damaged` to every error that carries the
+ * text. The code thus survives where only the text is passed on: through the write gate of a durable database, to other
+ * processes that share a directory, and from the leader of a cluster.
  */
 export const damageProblem = (consequence: string, cause: string): string => `${DATA_DAMAGED}${consequence}: ${cause}`
 
 export const isDamageProblem = (problem: string | undefined): boolean => codeOfText(problem ?? "") === "damaged"
 
-/** Damage stays unless a range deletion removes it, and each attempt reads much data. */
+/**
+ * The pause before a retry after lasting damage. It is long because each attempt reads much data, and damage stays
+ * unless a range deletion removes it.
+ */
 const lastingPauseMs = 3_600_000
 const firstPauseMs = 5_000
 const failedReadPauseMsMax = 300_000
 
-/** The pause after `failures` attempts in a row have met damage. It is short at first if that may be a failed read. */
+/**
+ * Returns the backoff after `failures` consecutive attempts have met damage. It starts short if the damage may be only
+ * a transient read error.
+ */
 export const damagePauseMs = (problem: string, failures: number): number =>
   mayBeFailedRead(problem) ? Math.min(firstPauseMs * 2 ** (failures - 1), failedReadPauseMsMax) : lastingPauseMs
 
-/** What the store has said about its damage. Undefined for any other error. */
+/** Returns the store's description of its damage, or undefined if the error is not about damage. */
 export const storeDamageIn = (error: unknown): string | undefined => {
   if (!(error instanceof KvError) || error.code !== "damaged") return undefined
   const at = error.message.indexOf(DATA_DAMAGED)

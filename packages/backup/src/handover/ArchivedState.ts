@@ -11,7 +11,10 @@ import type { Timeline } from "../log/Timeline.ts"
 import { openLogReader, type ReadError } from "../replay/LogReader.ts"
 import { readAnnouncedBase } from "../replay/Source.ts"
 
-/** If the last changes of all keys need more memory, the log is read once for each range of keys that fits. */
+/**
+ * The memory limit for the latest changes of all keys. If they need more, the keys are split into ranges that fit, and
+ * the log is read once per range.
+ */
 const changedBytesMax = 64 * 1_048_576
 const bytesOf = ({ key, value }: Item): number => 200 + 3 * key.length + (value?.length ?? 0)
 
@@ -19,7 +22,10 @@ export type ArchivedState = (kind: DataKind) => Effect.Effect<Pages<ReadError>, 
 
 export const emptyState: ArchivedState = () => Effect.succeed(Effect.undefined)
 
-/** The last change of each key between the base and `ts`. Keys in hex sort like their bytes. */
+/**
+ * Returns the last change of each key between the base backup and `ts`. Keys are handled in hex, which sorts like their
+ * bytes.
+ */
 const changedKeys = (archive: Archive, { last }: Timeline, base: BaseEntry, ts: bigint): Pages<ReadError> => {
   let next: string | undefined = ""
   return Effect.gen(function* () {
@@ -36,7 +42,7 @@ const changedKeys = (archive: Archive, { last }: Timeline, base: BaseEntry, ts: 
       for (const { commitTs, key, value } of object.changes) {
         const id = hex(key)
         if (commitTs <= base.timestamp || commitTs > ts || id < start || (end !== undefined && id >= end)) continue
-        // A view would keep its whole object in memory.
+        // Copy the key and the value, because a view would keep the whole log object in memory.
         const item = { key: new Uint8Array(key), value: value && new Uint8Array(value), expiresAt: 0 }
         const before = items.get(id)
         bytes += bytesOf(item) - (before === undefined ? 0 : bytesOf(before))

@@ -22,7 +22,10 @@ import type { HandoverParts } from "./HandoverParts.ts"
 import { type Position, saveHandoverRecord } from "./HandoverRecord.ts"
 import { hideOldHistory } from "./hideOldHistory.ts"
 
-/** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
+/**
+ * How long writes must wait after changes were applied. The changes may have added an index, and a process caches the
+ * definitions of indexes for 200 ms.
+ */
 const shapeLeaseMs = 250
 
 export const isLostObject = (error: WriterError): boolean =>
@@ -39,26 +42,32 @@ const rawTsAt = (timeline: Timeline | undefined, ts: bigint): bigint | undefined
 }
 
 export class Follower {
-  /** Whether the database has writes that the archive lacks. It is undefined until that was checked. */
+  /** True if the database has writes that the archive lacks. Undefined until that has been checked. */
   hasUnsent: boolean | undefined
   private readonly parts: HandoverParts
   private position: Position
-  /** The timeline of `position.number`, if the archive still has it. */
+  /** The archive's timeline as of the log object `position.number`, if the archive still has that object. */
   private reached: Timeline | undefined
-  /** The first object that can have changes after the position, if it is known. */
+  /** The number of the first log object that can contain changes after `position`, if it is known. */
   private next: number | undefined
   /** The timeline that the last `catchUp` has completed. */
   private completed: Timeline | undefined
   private appliedAtMs = Number.NEGATIVE_INFINITY
 
-  /** `isClean`: the gate has been closed since the database had the state of the position. */
+  /**
+   * `isClean` means that the write gate has been closed ever since the database had the state of `position`, so that
+   * the database has no unsent writes.
+   */
   constructor(parts: HandoverParts, position: Position, isClean: boolean) {
     this.parts = parts
     this.position = position
     this.hasUnsent = isClean || parts.gate.barrier?.isClean === true ? false : undefined
   }
 
-  /** Unsent writes stay until the archive gets other changes, because the database may yet take the archive and send them. */
+  /**
+   * Brings the database to the newest state of `timeline`. If the database has unsent writes, it keeps them until the
+   * archive gets other changes, because it may still take over the archive and send them.
+   */
   readonly catchUp = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     if (timeline === this.completed) return
     if (this.completed === undefined) yield* this.begin(timeline)
@@ -78,16 +87,19 @@ export class Follower {
     this.parts.gate.barrier?.onFollowing()
   })
 
-  /** Saves a copy of the database with its unsent writes, and then gives the database the state of the archive. */
+  /**
+   * If the database has unsent writes, saves a copy of it in the archive. Then replaces the database's contents by the
+   * state of the archive.
+   */
   readonly setAside = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { archive, endpoint, openFolder, options } = this.parts
-    // A key that equals the newest state was applied just before a crash.
+    // A key that matches the archive's newest state is not an unsent write: it was applied just before a crash.
     const count = yield* this.countOwn([this.stateOf(timeline)])
     if (count > 0) {
       const timestamp = yield* endpoint.data.timestamp
       const folder = yield* openFolder(`unsent/${timestamp}`)
       const copy = writeBase(endpoint, folder, { timestamp, jobs: 1, progress: { show: () => {}, end: () => {} } })
-      // Repeated attempts would otherwise fill the archive.
+      // Delete an incomplete copy, because repeated attempts would otherwise fill the archive.
       yield* Effect.tapError(copy, () => Stream.runForEach(folder.list(""), ({ name }) => folder.delete(name)))
       const message = `another database has taken over ${archive.name} before this one had sent its changes of ${plural(count, "key")}. This database continues without them. To get them back, restore ${folder.name} into an empty database`
       this.parts.onSetAside(message)
@@ -97,12 +109,14 @@ export class Follower {
     this.hasUnsent = false
   })
 
-  /** No write may pass before this time. */
+  /** The earliest time at which the database may accept writes, on the monotonic clock. */
   get writableAtMs(): number {
     return this.appliedAtMs + shapeLeaseMs
   }
 
-  /** How the writer continues the log. Call it after `catchUp`. */
+  /**
+   * Decides how this database's writer takes over the log: by continuing it, or after a gap. Call it after `catchUp`.
+   */
   readonly takeover = Effect.fnUntraced({ self: this }, function* (timeline: Timeline): Effect.fn.Return<
     Takeover,
     WriterError
@@ -110,18 +124,23 @@ export class Follower {
     const { endpoint } = this.parts
     const { last } = timeline
     yield* endpoint.raiseTimestamps(last.to)
-    // The applied changes have later timestamps here, so a timestamp of the other database would give a wrong snapshot.
+    // Refuse reads at earlier timestamps. The applied changes have later commit timestamps here than in the other
+    // database, so a timestamp from that database would give a wrong snapshot.
     if (Number.isFinite(this.appliedAtMs)) yield* markHistoryStart(endpoint)
     if (this.hasUnsent === true) return { type: "gap", reason: "the database has changes that it had not sent" }
     if (currentBaseOf(timeline) === undefined) return { type: "gap", reason: "a base was interrupted" }
     if (this.next === undefined) yield* this.applyLog(timeline, last.to)
-    // Only a gap keeps the first part of a transaction out of later restores.
+    // If the log ends inside a transaction, continue after a gap. Nothing else keeps the transaction's first part out
+    // of later restores.
     if (this.next !== last.number + 1) return { type: "gap", reason: "the log ends inside a large transaction" }
-    // The writes that wait at the gate commit above this timestamp: rule 7 in CommitTimestamps.ts.
+    // The writes that wait at the write gate will commit above this timestamp: see rule 7 in CommitTimestamps.ts.
     return { type: "continue", untilTs: yield* endpoint.data.timestamp }
   })
 
-  /** True if the database has exactly the state of its position, also in its raw keys. It changes nothing. */
+  /**
+   * True if the database, including its raw keys, still has exactly the archive's state at `position`. The check writes
+   * nothing.
+   */
   readonly isUnchanged = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { endpoint } = this.parts
     yield* this.findReached(timeline)
@@ -145,7 +164,10 @@ export class Follower {
     this.hasUnsent ??= (yield* this.mayHaveUnsent()) && (yield* this.countOwn([])) > 0
   })
 
-  /** The search for commits reads all keys, and the first write waits for it. Directly after a restore, the gate knows. */
+  /**
+   * True if the database may have commits that the archive lacks. Finding out normally scans all keys, which delays the
+   * first write. Directly after a restore the scan is skipped, because the write gate knows that nothing was written.
+   */
   private mayHaveUnsent(): ReturnType<typeof mayHaveCommits> {
     const { endpoint, gate } = this.parts
     const { cleanTs } = this.position
@@ -153,16 +175,23 @@ export class Follower {
     return isAsRestored ? Effect.succeed(false) : mayHaveCommits(endpoint, cleanTs)
   }
 
-  /** A durable database cannot show the keys of its unsent commits, so it does not keep them for a later takeover. */
+  /**
+   * Discards the unsent commits of a database with the option `durable`. Such a database must not show commits that the
+   * archive lacks, so it cannot keep them for a later takeover.
+   */
   private readonly dropUnsent = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { gate } = this.parts
-    // Commits from before this start may have been acknowledged without the option, so they get a copy.
+    // Save a copy first unless the commits are known to be unacknowledged. Commits from before this start may have been
+    // acknowledged without the option `durable`.
     if (gate.barrier?.isConfirmed === true) yield* this.adopt(timeline)
     else if (yield* this.mayHaveUnsent()) yield* this.setAside(timeline)
     this.hasUnsent = false
   })
 
-  /** If retention has deleted the state of the position, every key counts as changed since. */
+  /**
+   * Counts the keys that match neither the archive's state at `position` nor any state in `others`. If retention has
+   * deleted the state at `position`, that state is treated as empty.
+   */
   private countOwn(others: ReadonlyArray<ArchivedState>, kinds?: ReadonlyArray<KindData>) {
     const { endpoint } = this.parts
     const former = this.reached === undefined ? emptyState : this.stateOf(this.reached, this.position.ts)
@@ -187,7 +216,10 @@ export class Follower {
     yield* this.moveTo(timeline)
   })
 
-  /** Returns false if the log does not lead from the position to `ts`. */
+  /**
+   * Applies the log's transactions after `position`. Returns false if the log does not lead from `position` to `ts`
+   * without a gap.
+   */
   private readonly applyLog = Effect.fnUntraced(
     { self: this },
     function* (timeline: Timeline, ts: bigint) {
@@ -198,7 +230,8 @@ export class Follower {
       if (ts <= since && currentBaseOf(timeline) === undefined) return true
       let next = this.next ?? (yield* this.findNext())
       const isKnown = (number: number) => known.find((object) => object.number === number)
-      // The reader lists the archive, which the objects of a poll do not need.
+      // If polling has already fetched all needed objects, use them directly. That avoids the log reader, which lists
+      // the archive.
       const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - next) }, (_, i) =>
         isKnown(next + i)
       )
@@ -233,14 +266,18 @@ export class Follower {
       }
       yield* write
       this.next = next
-      // If the next step fails, its repetition must not take the applied objects for a gap.
+      // Advance the position now. If the caller's next step fails and is retried, the objects that were already applied
+      // must not look like a gap.
       this.position = { ...this.position, ts: ts > since ? ts : since }
       return true
     },
     Effect.scoped
   )
 
-  /** The objects before the position's own can have the first parts of a transaction that commits after it. */
+  /**
+   * Finds the first log object to read. It can precede the object at `position`, because earlier objects can hold the
+   * first parts of a transaction that commits after `position`.
+   */
   private readonly findNext = Effect.fnUntraced({ self: this }, function* () {
     let { number } = this.position
     while (number > 1 && (yield* readLogObject(this.parts.archive, number)).from >= this.position.ts) number--
@@ -251,7 +288,8 @@ export class Follower {
     { self: this },
     function* ({ last }: Timeline, write: Effect.Effect<unknown, WriterError>) {
       const { endpoint, gate, nowMs } = this.parts
-      // Values contain timestamps of the other database, such as the tokens of locks.
+      // Raise this database's timestamps first, because the values contain timestamps of the other database, such as
+      // the tokens of locks.
       yield* endpoint.raiseTimestamps(last.to)
       gate.hasWritten = true
       yield* write

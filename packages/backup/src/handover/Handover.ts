@@ -1,7 +1,10 @@
 /**
- * The backup of an embedded database with `restoreIfEmpty`. README.md has the protocol.
+ * The backup of an embedded database with `restoreIfEmpty`. Several such databases can share an archive, but only one,
+ * the *holder*, accepts writes. README.md has the protocol.
  *
- *   standby ──a write, and the holder has released or is silent──▶ tenure ──released, or fenced──▶ standby
+ * A database alternates between two roles. As a `Standby` it follows the archive. It begins a `Tenure` as the holder
+ * when it wants to write and the previous holder has released the archive or stopped answering. It becomes a standby
+ * again when it releases the archive or is fenced.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { CommitBarrier, type WritePolicy } from "@reefkv/client/internal/embedded"
@@ -27,11 +30,14 @@ import { Tenure } from "./Tenure.ts"
 import { awayMs, checkEveryMs } from "./timing.ts"
 
 export interface HandoverOptions extends Pick<HandoverParts, "gate" | "isDurable" | "openFolder"> {
-  /** The process takes the directory over from its last owner, so it is no newer container, and inherits the rank. */
+  /**
+   * True if this process takes over the directory from the process that owned it before. It is then not a newer
+   * deployment, so it inherits the previous owner's rank, which decides who gets the archive.
+   */
   readonly wasGuest: boolean
 }
 
-/** A database that has neither keys nor a past may follow any log. */
+/** True if the database has no keys and has never written to this archive. Such a database may follow any log. */
 const isBlank = Effect.fnUntraced(function* ({ archive, endpoint }: HandoverParts) {
   const hasWritten = (yield* readMarks(endpoint)).positionsIn(archive).length > 0
   return !hasWritten && (yield* firstKeyOf(endpoint)) === undefined
@@ -45,9 +51,9 @@ const takeoverOf =
       : { type: "refuse", message: `another writer has continued the backup in ${name}` }
 
 export class Handover implements WritePolicy {
-  /** Set if the archive will never have some acknowledged writes. */
+  /** The reason, if the database has discarded acknowledged writes that the archive's log will never contain. */
   droppedBecause: string | undefined
-  /** While it is set, a flush does not wait for a chance to send the writes of a standby. */
+  /** True while the database closes. A flush then does not wait for a chance to send a standby's unsent writes. */
   isClosing = false
   private readonly options: HandoverOptions
   private role: Standby | Tenure | undefined
@@ -56,11 +62,20 @@ export class Handover implements WritePolicy {
   private logEnd: LogEnd | undefined
   /** `Standby.appliedNumber` at the beginning of the tenure. */
   private claimedNumber: number | undefined
-  /** See `Follower.writableAtMs`. The writer joins the archive meanwhile. */
+  /**
+   * The earliest time at which writes are allowed: see `Follower.writableAtMs`. The writer already joins the archive
+   * during that wait.
+   */
   private writableAtMs = Number.NEGATIVE_INFINITY
-  /** The archive cannot be this database's, and has no holder, so it has no say in its writes. The status reports that. */
+  /**
+   * True if the archive does not belong to this database and has no holder. Writes are then allowed without holding the
+   * archive, and the status reports the problem.
+   */
   private isUnrelated = false
-  /** The archive belongs to other databases that hand it over. It stays set until this database holds the archive. */
+  /**
+   * Why writes are refused, for example because the archive belongs to other databases that hand it over among
+   * themselves. It stays set until this database holds the archive.
+   */
   private refusal: string | undefined
   private unusable: string | undefined
   private problem: string | undefined
@@ -76,7 +91,8 @@ export class Handover implements WritePolicy {
 
   admit() {
     if (this.isUnguarded) return undefined
-    // A standby learns of the write also if it is refused, and asks for the archive if it can.
+    // Call the role first even if the write will be refused, so that a standby notices the write and requests the
+    // archive if it can.
     const obstacle = this.role?.admit()
     if (this.refusal !== undefined && !this.isHolding) return { isFinal: true, message: this.refusal }
     if (this.role !== undefined) return obstacle
@@ -88,20 +104,21 @@ export class Handover implements WritePolicy {
   }
 
   mayAcknowledge(): boolean {
-    // The barrier holds the reply until the archive has the commit, which no pause of this process can make wrong.
+    // A durable database may always acknowledge. Its commit barrier delays the reply until the archive has the commit,
+    // so even a pause of this process cannot lose the write.
     if (this.options.isDurable === true) return true
     return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
   }
 
-  /** True if the archive can have acknowledged writes that this database lacks, and the database follows the log. */
+  /** True for a durable standby that follows the log, and so may lack writes that the holder has acknowledged. */
   get mayBeBehind(): boolean {
     const isDiverged = this.refusal !== undefined || (this.role instanceof Standby && this.role.isDiverged)
     return this.options.isDurable === true && this.isStandby && !isDiverged && this.unusable === undefined
   }
 
   /**
-   * Waits until a durable database has all writes that were acknowledged before the call, or returns the reason why it cannot.
-   * It does not ask for the archive, so it does not depend on the holder.
+   * Waits until a durable database has all writes that were acknowledged before the call, or returns the reason why it
+   * cannot get them. It only reads the log and does not request the archive, so it does not depend on the holder.
    */
   readonly catchUp: Effect.Effect<string | undefined> = Effect.gen({ self: this }, function* () {
     let end: number | undefined
@@ -126,7 +143,7 @@ export class Handover implements WritePolicy {
     return undefined
   })
 
-  /** Returns when a call of a durable database waits for the archive. */
+  /** Completes as soon as a call of a durable database is waiting for the archive. */
   get awaitDemand(): Effect.Effect<void> {
     return this.options.gate.barrier?.awaitDemand ?? Effect.never
   }
@@ -136,7 +153,10 @@ export class Handover implements WritePolicy {
     while (this.role === undefined && this.problem === undefined) yield* Effect.sleep(checkEveryMs)
   })
 
-  /** Lets the next database write without a wait. A later write of this one takes the archive again. */
+  /**
+   * Releases the archive, so that the next database can write without waiting. A later write of this database takes the
+   * archive again.
+   */
   readonly release: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const { role } = this
     if (!(role instanceof Tenure)) return
@@ -144,7 +164,9 @@ export class Handover implements WritePolicy {
     while (this.role === role) yield* Effect.sleep(checkEveryMs)
   })
 
-  /** It takes the place of `runWriter`. */
+  /**
+   * Starts the backup, and is used instead of `runWriter`. It runs a writer only while this database holds the archive.
+   */
   readonly start = Effect.fnUntraced(
     { self: this },
     function* (
@@ -207,7 +229,10 @@ export class Handover implements WritePolicy {
     return this.role instanceof Tenure && this.role.timeline !== undefined
   }
 
-  /** Fails if the database is damaged, because another attempt would meet the same damage. */
+  /**
+   * Tries to flush once, and returns false if the caller should retry. Fails if the database is damaged, because a
+   * retry would meet the same damage.
+   */
   private tryFlush(): Effect.Effect<boolean, BackupError> {
     const { role } = this
     if (role instanceof Standby) {
@@ -221,7 +246,10 @@ export class Handover implements WritePolicy {
     )
   }
 
-  /** Returns the reason if the writer has stopped although no other database has continued its log. */
+  /**
+   * Alternates between the roles of standby and holder. Ends with the reason if the writer has stopped although no
+   * other database has continued its log.
+   */
   private readonly alternate = Effect.fnUntraced({ self: this }, function* (parts: HandoverParts) {
     const { archive, endpoint, gate } = parts
     if (this.unusable !== undefined) return this.unusable
@@ -263,7 +291,8 @@ export class Handover implements WritePolicy {
       })
       this.role = tenure
       const problem = yield* tenure.run
-      // The store lacks commits of the archive. As a standby, the database would take the difference for writes of its own.
+      // Do not become a standby after damage. The store lacks commits that the archive has, and a standby would mistake
+      // that difference for its own unsent writes.
       if (problem !== undefined && isDamageProblem(problem)) {
         this.refusal = problem
         return problem
@@ -279,7 +308,9 @@ export class Handover implements WritePolicy {
       }
       if (release !== undefined && release.last.holder?.rank !== "") tellLoss()
       if (problem === undefined) continue
-      // An archive that cannot be read may have a successor with another key.
+      // Check whether another database has continued the log. An archive that cannot be read may have a successor with
+      // another encryption key, so that error is ignored only if this database last held the archive before this
+      // process started.
       const last = (yield* Effect.catchIf(
         readTimeline(archive),
         ({ reason }) => wasHolder && !this.hasHeld && reason !== "unreachable",

@@ -6,19 +6,25 @@ import type { WriterOptions } from "../writer/WriterState.ts"
 
 export interface HandoverParts {
   readonly archive: Archive
-  /** Opens a folder of the archive as a user would. `within` does not do, because encryption binds an object to its whole name. */
+  /**
+   * Opens a subfolder of the archive as an archive of its own, so that a user can restore from it. `within` would not
+   * work, because encryption binds each object to its full name.
+   */
   readonly openFolder: (folder: string) => Effect.Effect<Archive, ArchiveError>
-  /** Its writes do not pass the gate. */
+  /** Access to the database. Writes through it bypass the write gate. */
   readonly endpoint: BackupEndpoint
   readonly gate: WriteGate
   /** The option `durable`: a commit is acknowledged only when the archive has it. */
   readonly isDurable?: boolean
   readonly options: WriterOptions
-  /** The rank of this database. The first call fixes it, with the number of the last log object. */
+  /**
+   * Returns this database's rank, which decides whether the holder gives it the archive. The first call fixes the rank,
+   * from the number of the last log object.
+   */
   readonly rankAt: (lastNumber: number) => string
-  /** The database has dropped writes that the archive lacks. */
+  /** Called when the database has discarded writes that the archive lacks. */
   readonly onSetAside: (message: string) => void
-  /** Monotonic. */
+  /** Returns the time on a monotonic clock. */
   readonly nowMs: () => number
   readonly wallMs: () => number
 }

@@ -8,9 +8,12 @@ const recordName = "log/handover"
 const Position = Schema.Struct({
   /** The database has the archive's state at this timestamp. */
   ts: Schema.BigIntFromString,
-  /** An object whose timeline can restore that state. It is 0 for the empty state. */
+  /** The number of a log object whose timeline can restore that state, or 0 for the empty state. */
   number: Schema.Int,
-  /** A timestamp of the database at which it had exactly that state. Without it, only a comparison can tell. */
+  /**
+   * A timestamp of this database at which it had exactly the archive's state. If it is absent, unsent writes can be
+   * found only by comparing all keys.
+   */
   cleanTs: Schema.optionalKey(Schema.BigIntFromString)
 })
 export type Position = typeof Position.Type
@@ -19,7 +22,9 @@ const HandoverRecord = Schema.fromJsonString(
   Schema.Struct({
     log: Schema.String,
     rank: Schema.optionalKey(Schema.String),
-    /** Absent if the database was the last holder, as far as it knows. */
+    /**
+     * How far the database has followed the archive. Absent if the database was the last holder, as far as it knows.
+     */
     position: Schema.optionalKey(Position)
   })
 )
@@ -31,7 +36,7 @@ export type HandoverRecord = typeof HandoverRecord.Type & {
 export const saveHandoverRecord = ({ records }: BackupEndpoint, record: HandoverRecord) =>
   records.set(recordName, Schema.encodeSync(HandoverRecord)(record))
 
-/** The first record of a restored database comes from the mark of its restore. */
+/** Reads the record. A restored database that has no record yet gets it from the mark that its restore has left. */
 export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
   const all = yield* records.list("log/")
   const saved = Schema.decodeUnknownOption(HandoverRecord)(all.find(({ name }) => name === recordName)?.text)
@@ -43,7 +48,7 @@ export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: Back
     const cleanTs = cleanTsOf(mark)
     const record = { log, position: { ts: target, number, ...(cleanTs !== undefined && { cleanTs }) } }
     if (mark.isAutomatic) return [record]
-    // A copy that has written to an archive of its own is the holder of that one.
+    // Ignore the mark if the restored database has since written another log. It is the holder of that other archive.
     if (all.some(({ name }) => name.includes("/run/") && !name.startsWith(`log/${log}/`))) return []
     return [{ ...record, restored: { content, isNewest: hasNewest || content === "" } }]
   })

@@ -1,14 +1,16 @@
 /**
- * Finds the end of the log for the transactions of a standby. A durable holder acknowledges a write only when the log has it, so an
- * answer covers all writes that were acknowledged before its request was sent.
+ * Finds the end of the log, so that a standby can catch up before a transaction. A durable holder acknowledges a write
+ * only when the log has it. The result therefore covers all writes that were acknowledged before the request to the
+ * archive was sent.
  *
- * The request is a list. A read of the next name would not be enough, because a merge may have deleted that object.
+ * The request lists the log's objects. Reading only the next object's name would not be enough, because a merge may
+ * have deleted that object.
  */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Semaphore } from "effect"
 import { findLastSingle } from "../log/readLog.ts"
 
-/** Further calls wait, and share the next request. */
+/** The maximum number of concurrent requests to the archive. Further calls wait, and share the next request. */
 const requestsMax = 8
 
 export class LogEnd {
@@ -22,7 +24,10 @@ export class LogEnd {
     this.archive = archive
   }
 
-  /** The number of the last object, from a request that is sent after this call has begun. `known` is the number of any object. */
+  /**
+   * Returns the number of the last log object, from a request that is sent after this call has begun. `known` is the
+   * number of any log object, from which the search starts.
+   */
   find(known: number): Effect.Effect<number, ArchiveError> {
     return Effect.suspend(() => {
       const call = ++this.calls
