@@ -282,7 +282,7 @@ const isDone = (step: Step, region: metapb.Region, leaderStoreId: StoreId): bool
     case "split":
       return true
     case "merge":
-      // // After a merge the source region is no longer known. This region is still known, so the merge is not done.
+      // After a merge the source region is no longer known. This region is still known, so the merge is not done.
       return false
   }
 }

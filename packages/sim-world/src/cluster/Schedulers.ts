@@ -54,7 +54,7 @@ export interface SchedulerEnvironment {
   readonly onRunning: () => void
 }
 
-/** Disables the detection of clock jumps and its warning, because the simulation makes clocks jump on purpose. */
+/** A MachineTime that logs no warning about clock jumps, because the simulation makes clocks jump on purpose. */
 export const machineTime = { elapsedOf: () => 0, warn: () => Effect.void }
 
 /** Wraps the service so that its heartbeats are reported to the checkers while `isWatched` returns true. */

@@ -1,9 +1,9 @@
 /**
- * The scheduler as a Raft group: its members, and spare ones that an operator can add. A supervisor starts each member that
- * is down.
+ * The scheduler as a Raft group: its members, and spare members that an administrator can add. A supervisor restarts
+ * each member that is down.
  *
- * A deposed leader runs on until it learns of its successor. The checkers observe only the scheduler of the newest term: for
- * them a failover is a restart.
+ * A deposed leader keeps running until it learns of its successor. The checkers observe only the scheduler of the
+ * newest term, so they see a failover as a restart of the scheduler.
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { ClusterId } from "@reefkv/wire"
@@ -15,7 +15,7 @@ import type { LocalTso, Question, SchedulerEnvironment, Schedulers } from "./Sch
 import { type MemberEnvironment, SimMember, type Tenure } from "./SimMember.ts"
 import type { SimStore } from "./SimStore.ts"
 
-/** Enough to grow from one voter to three, or from three to five. */
+/** The default number of spare members. Two are enough to grow from one voter to three, or from three to five. */
 const defaultSpares = 2
 const superviseEveryMs = 100
 
@@ -26,7 +26,7 @@ export class SimGroup implements Schedulers {
   readonly hasProductionTimes: boolean
   readonly operator: GroupOperator
   clusterId: ClusterId | undefined
-  /** How often another member has taken over. */
+  /** The number of times that a different member has become the leader. */
   failovers = 0
   private newest: { readonly member: SimMember; readonly tenure: Tenure; readonly term: number } | undefined
   private isSupervised = false
@@ -72,7 +72,7 @@ export class SimGroup implements Schedulers {
   get leader(): SimMember {
     return this.newest?.member ?? this.processes[0]!
   }
-  /** Those that should be in the group. */
+  /** The processes that should currently be members of the group. */
   get members(): ReadonlyArray<SimMember> {
     return this.processes.filter(({ wanted }) => wanted)
   }
@@ -106,12 +106,15 @@ export class SimGroup implements Schedulers {
   stop(onStopped: () => void): void {
     this.leader.stop(onStopped)
   }
-  /** Store N has member N. The check of the lease is that of `localTso` in server/src/memberServer.ts. */
+  /**
+   * Returns the timestamp allocator of member N, which runs in the same process as store N. The leader's lease is
+   * checked as in `localTso` in server/src/memberServer.ts.
+   */
   localTso(slot: number): LocalTso | undefined {
     const member = this.processes[slot - 1]
     return member?.host.paused === false ? member.running?.now()?.served.tso : undefined
   }
-  /** Deposed leaders are asked too: they must refuse. */
+  /** Sends the request to every member. This includes deposed leaders, which must refuse the request. */
   ask(question: Question): void {
     for (const member of this.processes) member.ask(question)
   }
@@ -139,7 +142,7 @@ export class SimGroup implements Schedulers {
       world.fail(`a second cluster was founded: ${member.host.name} serves ${clusterId}, not ${this.clusterId}`)
     }
     const { role, term = 0 } = member.running?.router()?.regions()[0] ?? {}
-    // It was deposed while it loaded the records.
+    // Ignore a member that was deposed while it loaded the scheduler's records.
     if (role !== "leader" || term < (newest?.term ?? 0)) return
     if (newest !== undefined && newest.member !== member) {
       this.failovers++

@@ -1,6 +1,7 @@
 /**
- * A member of the group of schedulers on its simulated host, with the same parts as its process: disk, replica, the scheduler
- * of each term, and the port that refuses or forwards calls while it does not lead.
+ * A member of the scheduler group on its simulated host. It has the same parts as a real member's process: a disk, a
+ * Raft replica, a scheduler for each term that the member leads, and an RPC port. The port refuses or forwards calls
+ * while the member is not the leader.
  */
 import { Engine, EngineError, RaftLog } from "@reefkv/engine"
 import { MachineTime, SchedulerEvents, type SchedulerServiceShape } from "@reefkv/scheduler"
@@ -23,13 +24,15 @@ import {
   watched
 } from "./Schedulers.ts"
 
-/** A member that a fault has killed is started after this time, if the end of the fault does not start it. */
+/**
+ * The delay after which the supervisor restarts a killed member, unless the end of the fault has restarted it earlier.
+ */
 const killedMs = 2_000
 
-/** The scheduler of one term. */
+/** The scheduler instance that serves during one term of leadership. */
 export interface Tenure extends Served {
   readonly service: SchedulerServiceShape
-  /** The end of the term interrupts the effect. */
+  /** Runs an effect in the background. The effect is interrupted when the term ends. */
   readonly run: (effect: Effect.Effect<unknown>) => void
 }
 
@@ -41,7 +44,7 @@ export interface MemberEnvironment extends SchedulerEnvironment {
   readonly newest: () => Tenure | undefined
   readonly isNewest: (member: SimMember) => boolean
   readonly onTenure: (member: SimMember, tenure: Tenure) => void
-  /** The process has ended because its directory has no place in the group. */
+  /** Called when the member's process has exited because the group rejected its data directory. */
   readonly onRefused: (member: SimMember, error: GroupError) => void
 }
 
@@ -49,14 +52,17 @@ export class SimMember implements SchedulerProcess {
   readonly host: Host
   readonly disk: SimDisk
   readonly seat: Seat
-  /** Its list of initial members. */
+  /** The list of initial members with which this member is started. */
   listed: ReadonlyArray<Seat> = []
-  /** False before it is added and after it has left. It is not started then. */
+  /** Whether the member should run. False before the member is added to the group and after it has left. */
   wanted = false
-  /** When its supervisor starts it, if it is down. */
+  /** The time at which the supervisor restarts the member if it is down. */
   restartAtMs = 0
   running: GroupMember<Tenure> | undefined
-  /** From the load of a term until its scope closes. The member may have been deposed without knowing it. */
+  /**
+   * The member's scheduler, from the moment it has loaded its records until its scope closes. The member may have been
+   * deposed meanwhile without knowing it.
+   */
   tenure: Tenure | undefined
   private readonly env: MemberEnvironment
 
@@ -88,7 +94,10 @@ export class SimMember implements SchedulerProcess {
     })
   }
 
-  /** As the port does it: the request reaches the scheduler only if the term is confirmed after it has arrived. */
+  /**
+   * Runs a request on the member's scheduler. As with the real RPC port, the request runs only if the member confirms
+   * its leadership after the request has arrived.
+   */
   ask(question: Question): void {
     const { running, tenure } = this
     if (running === undefined || tenure === undefined) return
@@ -99,7 +108,7 @@ export class SimMember implements SchedulerProcess {
       })
     )
   }
-  /** Runs a request of an operator on the member's host. The answer is ignored. */
+  /** Runs an administrator's request on the member's host and ignores the answer. */
   run(request: (member: GroupMember<Tenure>) => Effect.Effect<unknown, unknown>): void {
     const { host, running } = this
     const { world } = this.env
@@ -115,7 +124,7 @@ export class SimMember implements SchedulerProcess {
     this.restartAtMs = this.env.world.nowMs + restartMs
   }
 
-  /** The process ended by itself. After a simulated fault this is right; otherwise it is a bug. */
+  /** Handles a process that exited by itself. This is expected after a simulated fault, and is a bug otherwise. */
   private onEnd(cause: Cause.Cause<unknown>): void {
     if (Cause.hasInterruptsOnly(cause)) return
     const { world } = this.env
@@ -156,7 +165,7 @@ export class SimMember implements SchedulerProcess {
     }
   )
 
-  /** Raft's way to the other members. */
+  /** Returns the network over which the Raft replica reaches the other members. */
   private replicaNetwork(): StoreNetwork {
     const { all, net, rpc } = this.env
     return {

@@ -35,19 +35,28 @@ import { featuresOfKind, type StoreKind } from "./StoreKind.ts"
 
 /** Timeout of a graceful stop. */
 const gracefulStopMs = 1_500
-/** The same for the store of an extra node, which first hands its replicas over. */
+/** The timeout within which the store of an extra node must hand over its replicas when it stops. */
 const extraStopMs = 5_000
-/** Much shorter than in production, so that versions are deleted within a run. */
+/**
+ * The interval at which a store asks for the GC safe point. It is much shorter than in production, so that old versions
+ * are deleted within a run.
+ */
 const gcAskMs = 300
 const resolveEveryMs = 100
 const otherStoreAnswerMs = 200
-/** Small enough for the few keys of a run to make blocks, and to exceed their memory. */
+/**
+ * Limits for the blocks of rows that speed up scans. They are so small that even the few keys of a run form blocks and
+ * exceed the memory limit.
+ */
 const blockLimits = { rowsMax: 12, rowsMin: 2, changedMax: 4, bytesMax: 12_000 }
 const aloneAfterMs = 1_000
 export const ttlCheckPollIntervalMs = 300
 
 export interface StoreEnvironment {
-  /** The stores report resolved timestamps. In other runs they only ask for the safe point, as they do with a PD. */
+  /**
+   * If true, the stores report resolved timestamps to the scheduler. If false, they only ask for the GC safe point, as
+   * they do with TiKV's PD.
+   */
   readonly isCollecting: boolean
   readonly world: World
   readonly net: StoreNetwork
@@ -65,7 +74,7 @@ export interface StoreEnvironment {
   readonly onRunning: (store: SimStore) => void
   /** A storage command was received and is about to run. */
   readonly onRequest: (store: SimStore, request: object) => void
-  /** False if nothing observes the steps of transactions. */
+  /** Returns false if no checker observes the steps of transactions. */
   readonly watchesTransactions: () => boolean
   readonly onTransactionStep: (store: SimStore, step: TransactionStep) => void
 }
@@ -87,33 +96,48 @@ export class SimStore {
   readonly host: Host
   readonly disk: SimDisk
   running: RunningStore | undefined
-  /** 0 until the scheduler has allocated it. */
+  /** The store's id, or 0 until the scheduler has allocated an id. */
   storeId: StoreId = 0
   /** How often the process has ended because of its disk. */
   diskFailures = 0
-  /** The CPU readings of its heartbeats. Without them, the scheduler judges the store by its keys alone. */
+  /**
+   * Supplies the CPU readings for the store's heartbeats. If unset, the scheduler estimates the store's load from its
+   * keys alone.
+   */
   cpu: ReadCpu | undefined
-  /** False before the store joins the cluster and after its removal. It is not started then, and the checkers ignore it. */
+  /**
+   * Whether the store should run. False before the store joins the cluster and after its removal. While this is false,
+   * the store is not started and the checkers ignore it.
+   */
   wanted = true
   /** True after a request to the scheduler to remove the store. */
   leaving = false
   /** How often the scheduler has rejected a start of the removed store. */
   comebacksRefused = 0
-  /** True if corrupt data that belongs to no region has ended the process: its files are unusable. */
+  /** True if the store's files are unusable, because the process exited on corrupt data that belongs to no region. */
   isLost = false
   /** True while a workload changes the store's files: it must not be started. */
   held = false
-  /** The member of the group on the same machine. It is killed, stopped and started with the store. */
+  /**
+   * The scheduler group member that runs on the same machine. It is killed, stopped and started together with the
+   * store.
+   */
   beside: SchedulerProcess | undefined
-  /** Undefined: every connection has all features, and timestamps come from whichever scheduler leads. */
+  /**
+   * Determines which protocol extensions the store announces. If undefined, every connection has all features, and
+   * timestamps come from whichever scheduler leads.
+   */
   kind: StoreKind | undefined
-  /** Replaces the next check of the scheduler's lease. A plot sets it to put a pause between that check and the timestamp. */
+  /**
+   * An allocator whose leader lease was already checked. If set, the next timestamp comes from it without a new check.
+   * A scenario uses this to pause the process between the lease check and the allocation.
+   */
   checkedTso: LocalTso | undefined
   private hasStartedAlone = false
   private readonly env: StoreEnvironment
-  /** The scans that were answered from blocks. Each was compared with a plain scan. */
+  /** The number of scans that were answered from blocks. Each such scan was compared with a plain scan. */
   scansCompared = 0
-  /** That of the last start. */
+  /** The reply port of the store's most recent start. */
   replies: ReplyPort | undefined
 
   constructor(env: StoreEnvironment, slot: number) {
@@ -133,7 +157,8 @@ export class SimStore {
     // A store warns each time its scheduler does not answer, which is normal in a run.
     this.host.start(Effect.provideService(this.program(), References.MinimumLogLevel, "Error"), {
       onStarted: (storeId) => {
-        // A store that has started without its scheduler is refused later.
+        // A removed store must not start. The exception is a store that started without reaching its scheduler, which
+        // is refused later.
         if (isTombstone && !this.hasStartedAlone)
           this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
         this.storeId = storeId
@@ -178,13 +203,14 @@ export class SimStore {
     return this.localTso() === undefined ? features & StoreFeature.read : features
   }
   private onRequest(request: object): void {
-    // An older store would ignore the field, and commit in the past.
+    // Clients must not set `takesTimestamp` unless the store has announced the feature. An older store would ignore the
+    // field and commit with an outdated timestamp.
     if ("takesTimestamp" in request && request.takesTimestamp === true && !this.has(StoreFeature.commitTimestamp))
       this.env.world.fail(`${this.host.name} is asked for the timestamp of a commit, which it has never announced`)
     this.env.onRequest(this, request)
   }
 
-  /** The process ended by itself. After a simulated fault this is right; otherwise it is a bug. */
+  /** Handles a process that exited by itself. This is expected after a simulated fault, and is a bug otherwise. */
   private onEnd(cause: Cause.Cause<unknown>): void {
     const { world } = this.env
     const error = Cause.squash(cause)
@@ -206,7 +232,10 @@ export class SimStore {
     this.kill(false)
   }
 
-  /** Shows the store to the checkers before it loads its regions. Returns the router that counts answers. */
+  /**
+   * Makes the store visible to the checkers before it loads its regions. Returns a wrapper of the router that counts
+   * answers.
+   */
   private observe(plain: RouterService, handle: StoreHandle["Service"], { engine, raftLog }: OpenDisk): RouterService {
     const { env, host } = this
     const answers = new AnswerCount(env.world, host.name, {
@@ -252,7 +281,8 @@ export class SimStore {
           scanSliceEntries: env.config.scanSliceEntries,
           ...(env.hasProductionTimes ? {} : { gcAskMs, resolveEveryMs, ttlCheckPollIntervalMs }),
           expiryMarginSeconds: env.expiryMarginSeconds,
-          // Most runs end before a server would use its cheap check for conflicts.
+          // Use the cheap conflict check from the start. A real server enables it only later, when most runs would have
+          // ended.
           trustsTimestamps: true,
           blockLimits,
           onSummarized: (scan) => {
@@ -298,7 +328,7 @@ export class SimStore {
           reply(encode(CheckLeader.response, storage.checkLeader(decode(CheckLeader.request, bytes))))
       })
       env.net.rpc.serve(host, feedHandlers(env.world, host, storage))
-      // These run before all other finalizers, as in a store's process.
+      // These finalizers are added last so that they run first, as in a real store's process.
       yield* Effect.addFinalizer(() => Effect.timeoutOption(store.prepareStop, gracefulStopMs))
       if ((env.record.tenure ?? metapb.Tenure.Permanent) !== metapb.Tenure.Permanent) {
         yield* Effect.addFinalizer(() => {

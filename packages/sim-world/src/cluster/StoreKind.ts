@@ -1,15 +1,15 @@
 /** Which extensions a simulated store has, and whether a scheduler runs in its process. */
 import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 
-/** The features of each kind of store, while its scheduler leads. */
+/** The features that each kind of store announces while the scheduler in its process is the leader. */
 export const featuresOfKind = {
-  /** It has one scheduler in its process: the only one, or one member of the group. */
+  /** A store with a scheduler in its process: either the single scheduler or a member of the group. */
   node: STORE_FEATURES,
-  /** A node that takes timestamps only for reads. */
+  /** A node of release 0.8, which allocates timestamps for reads but not for commits. */
   "node-0.8": StoreFeature.read | StoreFeature.timestamp,
-  /** It has no scheduler in its process. */
+  /** A store without a scheduler in its process. */
   separate: StoreFeature.read,
-  /** It announces nothing, like TiKV. */
+  /** A store that announces no features, like TiKV. */
   plain: 0
 } as const
 

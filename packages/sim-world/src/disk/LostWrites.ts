@@ -1,8 +1,10 @@
 /**
- * The digests of a simulated disk. They keep no sums: the disk remembers which writes it has lost, and a check finds those in its
- * range. As with the SQLite engine, a restart forgets what was found, and only a range delete clears a mismatch.
+ * Simulates the digests (checksums of key ranges) with which an engine detects lost writes. No checksums are computed:
+ * the disk remembers which writes it has lost, and a verification reports the lost writes in its range. As with the
+ * SQLite engine, a restart forgets which mismatches were found, and only a range delete clears a mismatch.
  *
- * A digest whose rows cannot be read is listed as unreadable until a check has compared it. That is not stored either.
+ * A digest whose rows cannot be read is listed as unreadable until a later verification succeeds in reading them. A
+ * restart forgets this list too.
  */
 import {
   type ColumnFamily,
@@ -46,31 +48,37 @@ const without = (all: ReadonlyArray<Mismatch>, cf: ColumnFamily, { end, start }:
   })
 
 export class LostWrites {
-  /** A step of a check returns this long after it has read the rows. */
+  /** How long one step of a verification takes to return after it has read the rows. */
   stepMs = 1
-  /** The ranges of all steps so far. */
+  /** The ranges that verification steps have covered so far. */
   readonly verified: Array<KeyRange & { readonly cf: ColumnFamily }> = []
   private mismatches: ReadonlyArray<Mismatch> = []
   private unreadable: ReadonlyArray<Mismatch> = []
   private readonly groups = new Set<number>()
   private boundaries: () => ReadonlyArray<Uint8Array> = () => []
 
-  /** Notes that the row differs from what was written. In a data family, its digest reaches from one boundary to the next. */
+  /**
+   * Records that the row differs from what was written. In a column family with user data, the mismatch covers the
+   * row's whole digest, which is the range between two boundaries.
+   */
   addRow(cf: ColumnFamily, key: Uint8Array): void {
     const keys = cf === "raft" ? [key, nextKey(key)] : this.boundaries()
     const start = keys.findLast((one) => compareBytes(one, key) <= 0) ?? EMPTY
     const end = keys.find((one) => compareBytes(one, key) > 0) ?? EMPTY
     this.mismatches = [...this.mismatches, { cf, start, end, isFound: false }]
   }
-  /** Notes that the group's log differs from what was written. The log reports that when it is opened next. */
+  /**
+   * Records that the Raft group's log differs from what was written. The log reports the mismatch the next time it is
+   * opened.
+   */
   addGroup(groupId: number): void {
     this.groups.add(groupId)
   }
-  /** True if rows of a data family in the range differ from what was written. */
+  /** Returns true if any user data in the range differs from what was written. */
   affects(start: Uint8Array, end: Uint8Array): boolean {
     return this.mismatches.some((one) => one.cf !== "raft" && rangesOverlap(one.start, one.end, start, end))
   }
-  /** The engine finds all mismatches by itself, as it may while it writes. */
+  /** Marks all mismatches as found without a verification. A real engine can also find mismatches while it writes. */
   reveal(): void {
     for (const one of this.mismatches) one.isFound = true
   }
@@ -129,7 +137,10 @@ export class LostWrites {
     }
   }
 
-  /** The digests that overlap a range. The store's own records are few, and have one digest. */
+  /**
+   * Returns the digests that overlap a range. The column family "raft" holds the store's few own records, and has a
+   * single digest.
+   */
   private digestsIn(cf: ColumnFamily, range: KeyRange): ReadonlyArray<Mismatch> {
     const starts = [EMPTY, ...(cf === "raft" ? [] : this.boundaries().filter((key) => key.length > 0))]
     return starts

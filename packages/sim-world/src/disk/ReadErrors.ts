@@ -1,6 +1,7 @@
 /**
- * Page reads that fail although the files are intact. They look as they do with SQLite, which reports `EIO` as a corrupt
- * page: the error names no key, range or group. A fault belongs to the device, so it outlasts a restart of the process.
+ * Simulates page reads that fail although the files are intact. The errors resemble those of SQLite, which reports
+ * `EIO` as a corrupt page and names no key, range or Raft group. A fault belongs to the device, so it outlasts a
+ * restart of the process.
  */
 import {
   type ColumnFamily,
@@ -13,13 +14,19 @@ import {
 import { nextKey, rangesOverlap } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** A read is a `get`, the start of a scan, each row of a scan, the check of one digest, or a call for log entries. */
+/**
+ * Describes which reads fail. Each of these counts as one read: a `get`, the start of a scan, each row of a scan, the
+ * verification of one digest, and a call for log entries.
+ */
 export interface ReadFault {
-  /** "data" is every read of the engine, "check" only the comparisons with digests, and "log" the Raft log's entries. */
+  /**
+   * The kind of reads that fail: "data" for all reads of the engine, "check" for digest verifications only, and "log"
+   * for reads of Raft log entries.
+   */
   readonly of: "data" | "check" | "log"
   /** The number of reads that succeed first. */
   readonly after?: number
-  /** The number of reads that fail. Without it, all fail until the fault is ended. */
+  /** The number of reads that fail. By default all reads fail until the fault is ended. */
   readonly count?: number
   /** Limits the fault to these rows of the engine, as one bad page would. */
   readonly rows?: KeyRange & { readonly cf: ColumnFamily }
@@ -47,7 +54,7 @@ export class ReadErrors {
     this.onFailure = onFailure
   }
 
-  /** Starts a fault. The result ends it. */
+  /** Starts a fault, and returns a function that ends it. */
   add(fault: ReadFault): () => void {
     const active = { fault, reads: 0 }
     this.active.add(active)
@@ -111,7 +118,7 @@ export class ReadErrors {
           return view.firstVersions!(keys)
         }
       }),
-      // These rows are in memory.
+      // `firstVersion` never fails, because it reads rows that are in memory.
       ...(view.firstVersion && { firstVersion: view.firstVersion.bind(view) })
     }
   }

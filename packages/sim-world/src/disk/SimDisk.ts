@@ -1,9 +1,12 @@
 /**
  * A store's disk: the memory engine and the memory Raft log, with latencies and faults.
  *
- * A call takes time before and after it changes the disk, so a crash can happen on both sides. Before: nothing is written.
- * After: it is written, but the store does not know. A power loss removes the latest unsynced writes; the seed draws how
- * many. `crashAt` crashes the store during its next write, which finds more bugs than crashes at random times.
+ * A call takes time both before and after it changes the disk, so a crash can happen in either phase. After a crash in
+ * the first phase, nothing is written. After a crash in the second phase, the data is written but the store has not
+ * been notified.
+ *
+ * A power loss removes a random number of the latest unsynced writes. `crashAt` crashes the store during its next
+ * write, which finds more bugs than crashes at random times.
  */
 import { type ColumnFamily, EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
 import { reserveOf } from "@reefkv/engine/internal"
@@ -22,7 +25,10 @@ export interface DiskTimes {
   readonly syncMaxMs: number
   /** Longest time of an unsynced write. */
   readonly writeMaxMs: number
-  /** If true, engine and log have digests, and the disk can lose writes and have `readErrors`. */
+  /**
+   * If true, the engine and the log have digests (checksums of key ranges), and the disk can simulate lost writes and
+   * `readErrors`.
+   */
   readonly hasDigests?: boolean
 }
 
@@ -35,12 +41,15 @@ export interface OpenDisk {
 }
 
 export interface OpenDevice extends OpenDisk {
-  /** The same files without `readErrors` in reads, for checkers. */
+  /** A view of the same data in which `readErrors` never occur. The checkers read through this view. */
   readonly reliable: OpenDisk
 }
 
 const hungPollMs = 100
-/** Each store has one of these node sizes in its trees. With the normal size a run's data would fit into one leaf. */
+/**
+ * The node sizes from which each store picks one for its memory engine's trees. Most are small, because with the
+ * default size a run's data would fit into one leaf.
+ */
 const nodeSizes = [4, 4, 8, undefined]
 
 export class SimDisk {
@@ -50,33 +59,33 @@ export class SimDisk {
   otherBytes = 0
   /** If true, the disk reports no free space. */
   full = false
-  /** Additional latency of appends to the log, and of all other calls. */
+  /** Additional latency: `stallLogMs` for appends to the log, and `stallDataMs` for all other calls. */
   stallLogMs = 0
   stallDataMs = 0
   /** While this is true, no write returns. */
   isHung = false
   /** If set, all calls are recorded here, one list per device. See replay.ts. */
   calls: Array<Array<DiskCall>> | undefined
-  /** True if calls of this device are not recorded any more, because its bytes have changed. */
+  /** True if calls are no longer recorded for this device, because its content was changed from outside the store. */
   private isLeft = false
   /** Number of writes until the disk fails; undefined if it does not fail. */
   private failIn: number | undefined
   private readsFailNow = false
   /** True if the store may have received an I/O error since it was started. */
   mayHaveFailed = false
-  /** True if bytes on the disk have changed. */
+  /** True if stored data was deliberately corrupted. */
   hasRotted = false
   /** If true, a power loss removes all unsynced writes. */
   losesAll = false
-  /** The writes that this device has lost. It matters only with `hasDigests`. */
+  /** The writes that this device has lost. Used only with `hasDigests`. */
   lostWrites = new LostWrites()
-  /** Reads that fail although nothing is damaged. They matter only with `hasDigests`. */
+  /** Reads that fail although nothing is damaged. Used only with `hasDigests`. */
   readonly readErrors = new ReadErrors(() => {
     this.hasFailedRead = true
   })
   /** True if one of `readErrors` has hit the store since it was started. */
   hasFailedRead = false
-  /** The open engine, below its digests. */
+  /** The open memory engine, without the wrapper that simulates digests. */
   private files: EngineService | undefined
   private readonly world: World
   private readonly rng: Rng
@@ -94,7 +103,10 @@ export class SimDisk {
     this.disk = new MemoryDisk({ nodeSize: this.nodeSize })
   }
 
-  /** The share that is used, or that a store with the default settings reserves. The engine must be open. */
+  /**
+   * The fraction of the capacity that is used, including the space that a store reserves by default. The engine must be
+   * open.
+   */
   get usedRatio(): number {
     if (this.files === undefined) throw new Error("the disk has no open engine")
     return 1 - (this.availableBytes(this.files) - reserveOf(this, 0)) / this.capacityBytes
@@ -113,7 +125,7 @@ export class SimDisk {
     this.note({ type: "crash", keepWrites, keepCompactions })
     this.forget()
   }
-  /** kill -9 without a power loss: the operating system still writes everything. */
+  /** Simulates kill -9 without a power loss. The operating system still flushes all unsynced writes. */
   processDied(): void {
     const everything = { keepWrites: Number.MAX_SAFE_INTEGER, keepCompactions: true }
     this.disk.crash(everything)
@@ -121,7 +133,8 @@ export class SimDisk {
     this.forget()
   }
   /**
-   * Calls `crash` during the next call of this kind: before or after it changes the disk. The result cancels that.
+   * Schedules `crash` for the next disk call of the kind `point`, either before or after that call changes the disk.
+   * Returns a function that cancels the crash.
    */
   crashAt(point: WritePoint | undefined, moment: Moment, crash: () => void): () => void {
     const armed = { point, moment, crash }
@@ -140,7 +153,7 @@ export class SimDisk {
     this.stallLogMs = 0
     this.stallDataMs = 0
   }
-  /** After so many writes all fail, until the function that this returns is called. */
+  /** Lets `writes` more writes succeed and makes all later writes fail. Returns a function that ends the fault. */
   failAfter(writes: number): () => void {
     this.mayHaveFailed = true
     this.failIn = writes
@@ -148,7 +161,7 @@ export class SimDisk {
       this.failIn = undefined
     }
   }
-  /** After this many reads all reads fail, until `repairReads`. */
+  /** Lets `reads` more reads succeed and makes all later reads fail, until `repairReads` is called. */
   failReadsAfter(reads: number): void {
     this.mayHaveFailed = true
     this.readsFailNow = true
@@ -171,13 +184,13 @@ export class SimDisk {
     this.disarm()
   }
 
-  /** Replaces the device by an earlier copy of it. The host must be down. Its calls are not recorded. */
+  /** Replaces the device by an earlier copy of it, and stops recording calls. The host must be down. */
   putBack(copy: MemoryDisk): void {
     this.isLeft = true
     this.disk = copy
   }
 
-  // ---- rot: a stored byte changes. False if there is nothing to change.
+  // ---- Bit rot: each method corrupts stored bytes, and returns false if there is nothing to corrupt.
 
   rotValue(cf: ColumnFamily, key: Uint8Array): boolean {
     return this.rots({ kind: "value", cf, key, ...this.drawBits(4096) })
@@ -201,7 +214,10 @@ export class SimDisk {
     return true
   }
 
-  /** The last write of the row is lost: it has its `older` value again, or is missing. No read fails. The engine must be open. */
+  /**
+   * Simulates the loss of the row's last write: the row gets its `older` value back, or disappears if none is given.
+   * Reads do not fail afterwards. The engine must be open.
+   */
   loseWrite(cf: ColumnFamily, key: Uint8Array, older?: Uint8Array): Effect.Effect<void, EngineError> {
     return Effect.suspend(() => {
       if (this.files === undefined || this.times.hasDigests !== true)
@@ -273,7 +289,7 @@ export class SimDisk {
   private note(call: DiskCall): void {
     const device = this.calls?.[this.calls.length - 1]
     if (device === undefined || this.isLeft) return
-    // Several bytes can change one after the other. After them nothing is recorded.
+    // Recording stops at the first ordinary call after a corruption. Consecutive corruptions are all recorded.
     this.isLeft = device[device.length - 1]?.type === "rot" && call.type !== "rot"
     if (!this.isLeft) device.push(call)
   }
@@ -312,7 +328,8 @@ export class SimDisk {
       const maxMs = point === "append" || point === "sync" ? this.times.syncMaxMs : this.times.writeMaxMs
       const stallMs = point === "append" ? this.stallLogMs : this.stallDataMs
       const totalMs = this.rng.double() * maxMs + stallMs
-      // No wait before a compaction: its caller has just checked the log, and nothing may change in between. See logGc.ts.
+      // A compaction gets no delay before it takes effect. Its caller has just checked the log, and the log must not
+      // change in between. See logGc.ts.
       const beforeMs = point === "compact" ? 0 : totalMs * this.rng.double()
       if (this.failIn !== undefined && this.failIn-- <= 0) {
         return Effect.andThen(

@@ -1,4 +1,7 @@
-/** Changes of stored bytes on a disk, which its checksums must find: see rotFiles.ts for the same changes in files. */
+/**
+ * Bit flips in the data of a simulated disk, which the disk's checksums must detect. rotFiles.ts applies the same flips
+ * to real files.
+ */
 import { type ColumnFamily, columnFamilies, type EngineService, type RaftLogService } from "@reefkv/engine"
 import type { MemoryDisk } from "@reefkv/engine-memory"
 import { hex } from "@reefkv/wire"
@@ -56,7 +59,7 @@ export const contentOf = ({ engine, raftLog }: Open): Content => ({
   })
 })
 
-/** A random change of existing data; undefined if the drawn kind of data does not exist. */
+/** Returns a random bit flip in existing data, or undefined if the disk has no data of the randomly chosen kind. */
 export const drawFlip = (content: Content, rng: Rng): DiskFlip | undefined => {
   const byte = rng.below(4096)
   const bits = rng.between(1, 255)
@@ -76,14 +79,17 @@ export const drawFlip = (content: Content, rng: Rng): DiskFlip | undefined => {
     : { kind, groupId, index: rng.between(first, last), byte, bits }
 }
 
-/** Two flips of one place would undo each other. */
+/**
+ * Names the location of a flip. Callers use the name to avoid flipping a location twice, which could undo the first
+ * flip.
+ */
 export const placeOf = (flip: DiskFlip): string =>
   "cf" in flip
     ? `${flip.cf} ${hex(flip.key)}`
     : `${flip.kind === "entry" ? `entry ${flip.index}` : "state"} of group ${flip.groupId}`
 export const describeFlip = (flip: DiskFlip): string => ("cf" in flip ? `${flip.kind} of ` : "") + placeOf(flip)
 
-/** False if there is nothing to change, or it was changed before. */
+/** Applies the flip to a memory disk. Returns false if the target does not exist or was already corrupted. */
 export const flipMemory = (disk: MemoryDisk, flip: DiskFlip): boolean => {
   switch (flip.kind) {
     case "value":

@@ -1,4 +1,6 @@
-/** The simulated world, its network and disks, and a cluster in it, for `@reefkv/sim` and for `simulate` of `reefkv`. */
+/**
+ * Exports the simulated world with its network, disks and cluster. Used by `@reefkv/sim` and by `simulate` in `reefkv`.
+ */
 
 export { defaultStoreConfig } from "@reefkv/core"
 export type { Checker } from "../checkers/Checker.ts"

@@ -1,2 +1,2 @@
-/** The seeded random numbers alone, for programs that need no simulated cluster. */
+/** Exports only the seeded random number generator, for programs that need no simulated cluster. */
 export { Rng } from "../world/Rng.ts"

@@ -1,6 +1,6 @@
 /**
- * Loses, holds and records single Raft messages between stores, and breaks or holds snapshots. Several tests can be active at
- * the same time. The first one that matches a message decides about it.
+ * Drops, holds back and records individual Raft messages between stores, and breaks or holds back snapshots. Several
+ * filters can be active at the same time. The first filter that matches a message decides what happens to it.
  */
 import { decode, encode, eraftpb, raft_serverpb } from "@reefkv/wire"
 import type { SimStore } from "../cluster/SimStore.ts"
@@ -19,22 +19,25 @@ export interface Losing {
 export interface Holding {
   /** Messages held now. */
   readonly count: number
-  /** Delivers the held messages in their order, and ends. */
+  /** Delivers the held messages in their order, and stops holding messages. */
   release(): void
-  /** Like `release`, but each receiver gets its messages in one pass of its loop. */
+  /** Like `release`, but each receiving store gets all its messages in one iteration of its event loop. */
   releaseTogether(): void
-  /** Loses the held messages, and ends. */
+  /** Drops the held messages, and stops holding messages. */
   drop(): void
 }
 export interface Recording {
   /** Messages recorded so far. */
   readonly count: number
-  /** Delivers all of them once more, in their order. */
+  /** Delivers all recorded messages again, in their original order. */
   deliver(): void
   end(): void
 }
 export interface Gating {
-  /** Number of decisions about snapshots. A held snapshot is asked about again and again. */
+  /**
+   * The number of decisions that the test has made. A held snapshot counts several times, because the test is polled
+   * until the snapshot is released.
+   */
   asked: number
   end(): void
 }
@@ -47,7 +50,7 @@ export const isVote: MessageTest = (message) => {
 }
 export const isAppend: MessageTest = (message) => typeOf(message) === MessageType.MsgAppend
 
-/** Most messages that a plot may hold. */
+/** The maximum number of messages that a scenario may hold or record. */
 const heldMax = 10_000
 
 /** The parts of the cluster that are used here. */
@@ -146,13 +149,13 @@ export class Interference implements Wires {
       end: () => void this.takers.delete(takes)
     }
   }
-  /** Delivers encoded messages to a store in one pass, as if another store had sent them now. */
+  /** Delivers encoded messages to a store in one batch, as if another store had sent them now. */
   deliver(to: SimStore, ...messages: ReadonlyArray<Uint8Array>): void {
     this.around.world.after(0, to.host, () =>
       to.running?.router.onRaftMessages(messages.map((bytes) => decode(raft_serverpb.RaftMessage, bytes)))
     )
   }
-  /** Asks `test` about each snapshot before it is sent. The first test that returns a decision counts. */
+  /** Calls `test` for each snapshot before it is sent. If several tests are active, the first decision is used. */
   gate(test: SnapshotTest): Gating {
     const asks: SnapshotTest = (head, from, to) => {
       const verdict = test(head, from, to)

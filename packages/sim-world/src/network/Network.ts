@@ -1,17 +1,21 @@
 /**
  * The network between the hosts. Frames contain encoded bytes, and arrive as events of the receiving host.
  *
- * Faults: loss, duplication, latency with rare long delays, reordering, one-way cuts, slow links, limited bandwidth,
- * resets. The nemesis can change them at any time. A cut is checked when a frame is sent and when it arrives, so frames that are under way are lost
- * too. A frame for a host that is down is lost, and the sender may be notified (a refused connection). A reset loses all
- * frames under way between two hosts, and notifies the callers that wait for an answer.
+ * The faults are loss, duplication, latency with rare long delays, reordering, one-way cuts, slow links, limited
+ * bandwidth and connection resets. The nemesis (the fault injector) can change them at any time.
+ *
+ * - A cut is checked both when a frame is sent and when it arrives, so frames in flight are lost too.
+ * - A frame for a host that is down is lost. The sender may be notified, as with a refused connection.
+ * - A reset loses all frames in flight between two hosts, and notifies the callers that wait for an answer.
  */
 import type { Host } from "../world/Host.ts"
 import type { Rng } from "../world/Rng.ts"
 import { markAlso } from "../world/Trace.ts"
 import type { World } from "../world/World.ts"
 
-/** Faults of the whole network. Drawn from the seed, changed by the nemesis. */
+/**
+ * Faults of the whole network. The initial values are drawn from the seed, and the nemesis changes them during a run.
+ */
 export interface NetworkFaults {
   latencyMinMs: number
   latencyMaxMs: number
@@ -29,39 +33,44 @@ export interface NetworkFaults {
 export interface Frame {
   readonly from: Host
   readonly to: Host
-  /** The trace line, and its hash: see Trace.addMarked. */
+  /** `label` is the frame's text in the trace, and `mark` is a hash of the frame. See Trace.addMarked. */
   readonly label: string
   readonly mark: number
   /** `stream` frames keep their order. `datagram` frames can be duplicated and, with `reorder`, change their order. */
   readonly kind: "stream" | "datagram" | "call"
   /** The bytes of a request, for workloads that look into it. */
   readonly request?: Uint8Array
-  /** The bytes that it takes on a link with limited bandwidth. Default: those of `request`. */
+  /** The frame's size in bytes on a link with limited bandwidth. Default: the length of `request`. */
   readonly size?: number
   /** Runs on the receiving host. */
   readonly deliver: () => void
   /** Runs on the sending host if the receiving host is down. */
   readonly onRefused?: (() => void) | undefined
-  /** Runs on the host that waits for the answer, after a reset. The call may have been executed or not. */
+  /**
+   * Runs on the host that waits for the answer if the connection is reset. The call may or may not have been executed.
+   */
   readonly onReset?: { readonly host: Host; readonly run: () => void } | undefined
 }
 
 /** A workload's decision about a frame. A frame on `hold` is sent by `release`. */
 export type Hand = "pass" | "lose" | "hold"
 
-/** Most frames on hold at the same time. */
+/** The maximum number of frames that may be held at the same time. */
 const heldMax = 1_000
-/** Most frames under way at the same time. More are a leak, in the store or in the simulator. */
+/** The maximum number of frames in flight. A higher number indicates a leak in the store or in the simulator. */
 const inFlightMax = 20_000
 /** A link with limited bandwidth drops a frame that would wait for longer than this, as a router with a full queue does. */
 const queueMsMax = 2_000
-/** What every frame takes on such a link besides its content. */
+/** The overhead of each frame on a link with limited bandwidth. */
 const headerBytes = 10
 
 export class Network {
   readonly faults: NetworkFaults
   readonly counts = { sent: 0, delivered: 0, lost: 0, cut: 0, doubled: 0, refused: 0, reset: 0 }
-  /** Set by workloads that decide about single frames, when they are sent. A call on hold can time out for its caller. */
+  /**
+   * A hook with which a workload passes, drops or holds each frame when it is sent. A held call can time out for its
+   * caller.
+   */
   hand: ((frame: Frame) => Hand) | undefined
   /** Set by workloads that add to the latency of single frames. */
   delayMsOf: ((frame: Frame) => number) | undefined
@@ -70,7 +79,7 @@ export class Network {
   private readonly rng: Rng
   private readonly cuts = new Set<Link>()
   private readonly slow = new Map<Link, number>()
-  /** All frames of such a link wait in one queue, which is empty at `freeAtMs`. */
+  /** The links with limited bandwidth. Each has one queue for all its frames, which becomes empty at `freeAtMs`. */
   private readonly narrow = new Map<Link, { readonly bytesPerSecond: number; freeAtMs: number }>()
   /** Number of resets per link. */
   private readonly resets = new Map<Link, number>()
@@ -99,7 +108,7 @@ export class Network {
     this.slow.clear()
     this.narrow.clear()
   }
-  /** Breaks the connections between two hosts. Later frames use new ones. */
+  /** Breaks the connections between two hosts. Later frames use new connections. */
   reset(a: Host, b: Host): void {
     for (const link of [linkOf(a, b), linkOf(b, a)]) this.resets.set(link, this.resetsOf(link) + 1)
   }
@@ -113,7 +122,7 @@ export class Network {
     if (bytesPerSecond === undefined) this.narrow.delete(link)
     else this.narrow.set(link, { bytesPerSecond, freeAtMs: this.narrow.get(link)?.freeAtMs ?? 0 })
   }
-  /** In bytes per second. Undefined if it is not limited. */
+  /** Returns the bandwidth of one direction in bytes per second, or undefined if it is not limited. */
   bandwidthOf(from: Host, to: Host): number | undefined {
     return this.narrow.get(linkOf(from, to))?.bytesPerSecond
   }

@@ -1,7 +1,7 @@
 /**
- * The replies of one store on their way out, with the store's real ReplyMemory. Each calling host is one client. A host takes its
- * replies at once, unless a workload has given it a read rate. The run fails if the budget is exceeded, or if a client that reads
- * is cut off.
+ * Simulates how a store sends its replies, using the real ReplyMemory to account for their memory. Each calling host is
+ * one client. A host reads its replies immediately, unless a workload has given it a read rate. The run fails if the
+ * memory budget is exceeded, or if the store cuts off a client that is still reading.
  */
 import { replyBytesOf, usualPlan } from "@reefkv/wire/internal/memory"
 import {
@@ -14,14 +14,14 @@ import {
 import type { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
 
-/** A slow client takes bytes at this interval. */
+/** The interval at which a slow client reads. */
 const readEveryMs = 100
 
 export class ReplyPort {
   readonly memory: ReplyMemory
-  /** Bytes per second. 0 for a host that has stopped reading. */
+  /** The read rate of each slow host, in bytes per second. 0 means that the host has stopped reading. */
   readonly readRates = new Map<Host, number>()
-  /** The hosts that have lost calls. */
+  /** The hosts for which the store has cut off at least one call. */
   readonly cutOff = new Set<Host>()
   private readonly world: World
   private readonly host: Host
@@ -33,7 +33,10 @@ export class ReplyPort {
     this.memory = new ReplyMemory(replyBytesOf(usualPlan), (ms, task) => void world.after(ms, host, task))
   }
 
-  /** `run` builds the reply, and `deliver` gets it once the client has read it. A call that is cut off gets no answer. */
+  /**
+   * Serves one call: `run` builds the reply, and `deliver` receives it once the client has read it. A call that is cut
+   * off gets no answer.
+   */
   serve(
     from: Host,
     run: (reservation: Reservation, done: (reply: Uint8Array) => void) => void,
@@ -77,7 +80,10 @@ export class ReplyPort {
     return client
   }
 
-  /** Small replies do not wait for the budget, so each slow client may exceed it by two of them. */
+  /**
+   * Fails the run if replies use more memory than the budget. Small replies do not wait for the budget, so each slow
+   * client may exceed it by two small replies.
+   */
   private checkBudget(): void {
     const { limitBytes, overflowBytes, usedBytes } = this.memory.stats()
     if (usedBytes - overflowBytes > limitBytes + 2 * SMALL_REPLY_BYTES * this.readRates.size) {

@@ -39,12 +39,15 @@ interface Label {
 const labelOf = (text: string): Label => ({ label: text, mark: markOfText(text) })
 
 export class Rpc {
-  /** The bits of `StoreFeature` that each store announces now. Undefined: clients assume all of them. */
+  /**
+   * For each store, a function that returns the `StoreFeature` bits that it currently announces. If the result is
+   * undefined, clients assume all features.
+   */
   readonly features = new Map<Host, () => number | undefined>()
   private readonly labels = new Map<string, Labels>()
   private readonly network: Network
   private readonly world: World
-  /** By the host's index. */
+  /** The handlers of each host, keyed by the host's index. */
   private readonly handlers = new Map<
     number,
     { readonly generation: number; readonly byMethod: Map<string, Handler> }
@@ -65,7 +68,7 @@ export class Rpc {
     this.handlers.set(host.index, { generation: host.generation, byMethod })
   }
 
-  /** For streams, which consist of calls. */
+  /** Returns a new id for a stream. A stream is simulated as a series of calls. */
   nextStreamId(): number {
     return ++this.streams
   }
@@ -82,7 +85,10 @@ export class Rpc {
     this.network.send({ from, to, label, mark, kind, size: bytes.length, onRefused, onReset, deliver })
   }
 
-  /** Call it from an event of `from`. `done` runs in a later event of `from`, or never if its incarnation ends before. */
+  /**
+   * Sends a request, and returns a function that cancels the call. Must be called from an event of `from`. `done` runs
+   * in a later event of `from`, or never if the process on `from` ends first.
+   */
   call(
     from: Host,
     to: Host,
@@ -170,7 +176,7 @@ export class Rpc {
     return labels
   }
 
-  /** `call` for fibers of the calling host. */
+  /** Like `call`, but returns an Effect for use in fibers of the calling host. */
   ask(
     from: Host,
     to: Host,
