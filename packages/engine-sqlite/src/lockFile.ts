@@ -1,13 +1,14 @@
 /**
- * The lock on a store's file: an empty file `*.lock` beside it. The system releases the lock when the process ends,
- * also after a crash. The file stays.
+ * Locks a store's file through an empty `*.lock` file beside it. The OS releases the lock when the process ends, also
+ * after a crash. The lock file itself is not deleted.
  *
- * The lock belongs to a descriptor (`lockDescriptor`), so the program may read and copy its open directory. It
- * conflicts with an exclusive transaction of SQLite on that file, which is how earlier releases lock it.
+ * The lock belongs to a file descriptor (`lockDescriptor`), so the program can read and copy its open directory without
+ * losing the lock. The lock conflicts with an exclusive SQLite transaction on the lock file, which is how earlier
+ * releases lock it.
  *
- * Where descriptor locks are unavailable, that transaction serves as the lock. On Windows this is equivalent. Elsewhere
- * the process loses the lock if it copies the file, so on Linux (Node on musl, or without its optional package)
- * `lockOwner.ts` keeps other processes out.
+ * Where descriptor locks are unavailable, such a transaction serves as the lock. On Windows this is just as safe. On
+ * other systems the process loses the transaction's lock if it copies the lock file. On Linux (Node on musl, or without
+ * its optional package), `lockOwner.ts` therefore adds a second lock.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
 import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk/internal"
@@ -67,7 +68,10 @@ export const takeLock = (path: string): LockFile => {
   }
 }
 
-/** Keeps engines out until the returned function is called, also on a read-only disk. Throws as `takeLock`. */
+/**
+ * Takes a shared lock, which keeps engines from opening the store until the returned function is called. Also works on
+ * a read-only disk. Throws the same errors as `takeLock`.
+ */
 export const lockForReading = (path: string): (() => void) => {
   if (!existsSync(path)) return () => {}
   const lock = isLockClaimed(path) ? "held" : lockDescriptor(path, "shared")
@@ -75,19 +79,23 @@ export const lockForReading = (path: string): (() => void) => {
   return (lock === "unavailable" ? takeLock(path) : lock).release
 }
 
-/** False if another process has abandoned the file since it was opened here. A third one could then lock a new file. */
+/**
+ * True if `path` still names the locked file. Another process may have deleted the file (`abandon`) since this process
+ * opened it, and a third process could then lock a new file at the same path.
+ */
 const isStillAt = ({ fd }: DescriptorLock, path: string): boolean =>
   fstatSync(fd).ino === statSync(path, { throwIfNoEntry: false })?.ino
 
 /**
- * Bun does not close the descriptors of a worker thread that ends, but it closes its SQLite connections. So a
- * connection gets the only copy of the descriptor. That connection never reads, but cannot be opened without a second
- * file as its journal. Returns the function that releases the lock.
+ * Makes the lock end with the current worker thread, and returns the function that releases the lock. When a worker
+ * thread ends, Bun closes its SQLite connections but not its file descriptors. The only copy of the lock's descriptor
+ * is therefore handed to a connection. That connection never reads, but cannot be opened without a second file as its
+ * journal.
  */
 const endingWithThread = ({ fd }: DescriptorLock): (() => void) => {
   const options = { readonly: true, journalFd: openSync(process.execPath, "r") }
   try {
-    // The library's types do not have descriptors yet.
+    // The cast is needed because the library's type declarations do not accept a descriptor yet.
     const holder = new Database(fd as unknown as string, options)
     closeSync(fd)
     return () => holder.close()
@@ -96,7 +104,7 @@ const endingWithThread = ({ fd }: DescriptorLock): (() => void) => {
   }
 }
 
-/** Undefined if the file is locked. */
+/** Opens the file and begins an exclusive transaction. Returns undefined if the file is already locked. */
 const beginExclusive = (path: string): Database.Database | undefined => {
   const db = new Database(path, { timeout: 0 })
   try {

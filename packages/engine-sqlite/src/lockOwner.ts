@@ -1,7 +1,8 @@
 /**
- * The second lock of a process on Linux that has only a POSIX lock: a file `*.owner` with its process id and the number of a
- * descriptor of that same file. The claim counts while `/proc` shows that descriptor. So it ends with the process, and a copy of
- * the file claims nothing. Processes of another user or container do not see it.
+ * A fallback lock for a Linux process that holds only a POSIX lock, which is easily lost. The process writes a
+ * `*.owner` file that contains its process id and the number of a descriptor that it holds on this same file. The claim
+ * is valid as long as `/proc` shows that descriptor. It therefore ends with the process, and a copy of the file claims
+ * nothing. Processes of another user or container do not see the claim.
  */
 
 import { closeSync, constants, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
@@ -22,7 +23,7 @@ export const isLockClaimed = (lockPath: string): boolean => {
   }
 }
 
-/** Returns the function that ends the claim. The caller has the POSIX lock. */
+/** Writes the `*.owner` file, and returns the function that ends the claim. The caller must hold the POSIX lock. */
 export const claimLock = (lockPath: string): (() => void) => {
   if (process.platform !== "linux") return () => undefined
   const path = ownerPath(lockPath)

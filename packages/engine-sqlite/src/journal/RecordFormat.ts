@@ -1,20 +1,20 @@
 /**
- * The bytes of a journal file, and the rule by which it is read after a crash. Numbers are little-endian, and the parts
- * in brackets are only in files that are overwritten:
+ * The format of a journal file, and the rules for reading it after a crash. Numbers are little-endian. The fields in
+ * brackets exist only in formats that are overwritten (see below):
  *
- *   head     4 characters magic · u32 format version · 32 characters pair id of the store ·
- *            [f64 number of the first record] · u32 CRC-32 of these
- *   record   [u32 CRC-32 of the head] · u32 length of the content · u32 CRC-32 of all that follows ·
- *            f64 number · [f64 number of the last durable record] · content
+ *     head     4 characters magic · u32 format version · 32 characters pair id of the store ·
+ *              [f64 number of the first record] · u32 CRC-32 of the preceding fields
+ *     record   [u32 CRC-32 of the head] · u32 length of the content · u32 CRC-32 of all that follows ·
+ *              f64 number · [f64 number of the last durable record] · content
  *
- * A file is reused many times. Either it is truncated, and the records follow the head without a gap. Or it is
- * overwritten, which keeps its space allocated. Then the head is at byte 0 and again at byte 512, and records begin at
- * multiples of eight from byte 1024 on. The head's CRC-32 is different each time, so an old record is not mistaken for
- * a new one, nor are bytes that a client has put into one.
+ * A file is reused many times, in one of two ways. A truncated file has its records directly after the head. An
+ * overwritten file keeps its space allocated; its head is at byte 0 and again at byte 512, and its records begin at
+ * multiples of eight from byte 1024 on. The head's CRC-32 differs on each reuse and serves as a salt. Neither an old
+ * record, nor client data inside an old record, can therefore be mistaken for a new record.
  *
- * The records of a file end before the first one that is incomplete or does not have the next number: a crash leaves
- * such a record. A corrupt record looks the same, unless a record after it says that it was durable. Then the store
- * must not open.
+ * Reading stops at the first record that is incomplete or out of sequence, because a crash leaves such a record. A
+ * corrupt record looks the same. It is recognized only if a later record says that it was durable, and the store must
+ * then refuse to open.
  */
 import { crc32 } from "@reefkv/checksum"
 import { damagedFile, EngineError } from "@reefkv/engine"
@@ -22,21 +22,21 @@ import type { ByteWriter } from "./ByteWriter.ts"
 
 export interface RecordFormatOptions {
   readonly magic: string
-  /** The newest version that this program reads, and the one that it writes. */
+  /** The format version that this program writes, which is also the newest version that it can read. */
   readonly version: number
-  /** For messages: what the journal is called, and the SQLite file that it belongs to. */
+  /** The names of the journal and of its SQLite file, as used in error messages. */
   readonly title: string
   readonly database: string
   readonly isOverwritten: boolean
-  /** Bytes at the start of each content that its length does not count. */
+  /** The number of bytes at the start of each record's content that the length field does not include. */
   readonly fixedBytes: number
 }
 
 /** Identifies one use of a journal file. Each reuse of the file writes a new head. */
 export interface JournalHead {
-  /** The salt that all its records share. */
+  /** The head's CRC-32, which every record of an overwritten file repeats. */
   readonly salt: number
-  /** The number of its first record, if the head has it. */
+  /** The number of the file's first record, if the format stores it in the head. */
   readonly first: number | undefined
 }
 
@@ -59,7 +59,7 @@ export class RecordFormat {
   readonly alignment: number
   private readonly headBytes: number
   private readonly headsAt: ReadonlyArray<number>
-  /** Positions in a record. */
+  /** The byte offsets of the fields within a record. */
   private readonly lengthAt: number
   private readonly sumAt: number
   private readonly numberAt: number
@@ -85,7 +85,7 @@ export class RecordFormat {
     return Math.ceil(end / this.alignment) * this.alignment
   }
 
-  /** The first bytes of a file whose first record will be `first`. */
+  /** Builds the head of a file whose first record will have the number `first`. */
   headOf(pairId: string, first: number): { readonly bytes: Uint8Array; readonly head: JournalHead } {
     const { headBytes, options } = this
     const bytes = Buffer.alloc(this.recordsAt)
@@ -99,7 +99,10 @@ export class RecordFormat {
     return { bytes, head: { salt, first: options.isOverwritten ? first : undefined } }
   }
 
-  /** Undefined without a complete head: then the file was never synced. Throws EngineError for another store or version. */
+  /**
+   * Parses the head. Returns undefined if there is no complete head, which means that the file was never synced. Throws
+   * EngineError if the file belongs to another store or has a newer format version.
+   */
   readHead(bytes: Buffer, pairId: string, path: string): JournalHead | undefined {
     const { headBytes, options } = this
     let found: JournalHead | undefined
@@ -136,13 +139,15 @@ export class RecordFormat {
     }
   }
 
-  /** Empties `out` for the content of a record. */
+  /** Resets `out` and reserves space for a record's header. The caller then writes the content. */
   begin(out: ByteWriter): void {
     out.reset()
     out.skip(this.contentAt)
   }
 
-  /** Completes the record whose content was written since `begin`. `durable` is the number of the last durable one. */
+  /**
+   * Completes the record whose content was written since `begin`. `durable` is the number of the last durable record.
+   */
   finish(out: ByteWriter, { salt }: JournalHead, number: number, durable: number): void {
     if (this.options.isOverwritten) {
       out.setUint32(0, salt)
@@ -165,7 +170,7 @@ export class RecordFormat {
     return { number, content: bytes.subarray(contentAt, end), next: this.aligned(end) }
   }
 
-  /** All records of a file. Throws EngineError if a durable one is corrupt. */
+  /** Returns all records of a file. Throws EngineError if a record that was durable is corrupt. */
   readRecords(bytes: Buffer, head: JournalHead, path: string): ReadonlyArray<StoredRecord> {
     const records: Array<StoredRecord> = []
     for (let at = this.recordsAt, expected = head.first; ; ) {
@@ -180,7 +185,10 @@ export class RecordFormat {
     }
   }
 
-  /** The intact records of a damaged file, whose head may be lost too. `isCut`: a record after these may have existed. */
+  /**
+   * Returns the intact records of a corrupt file, even if its head is lost. `isCut` is true if a further record may
+   * have followed the last returned record.
+   */
   salvageRecords(bytes: Buffer): { readonly records: ReadonlyArray<StoredRecord>; readonly isCut: boolean } {
     const records: Array<StoredRecord> = []
     let salt: number | undefined
@@ -210,7 +218,8 @@ export class RecordFormat {
     if (!this.options.isOverwritten) return false
     const mark = Buffer.alloc(4)
     mark.writeUInt32LE(head.salt)
-    // Most of a file can lie after its last record, and the runtime searches it much faster than a loop.
+    // Search for the salt with `indexOf`, which is much faster than a loop. Most of the file may lie after its last
+    // record.
     for (let later = bytes.indexOf(mark, at); later >= 0; later = bytes.indexOf(mark, later + 1)) {
       if (later % this.alignment !== 0 || this.readRecord(bytes, later, head) === undefined) continue
       if (bytes.readDoubleLE(later + this.durableAt) >= number) return true

@@ -1,11 +1,11 @@
-/** The rule by which a SQLite file says that it is incomplete without its journal. See JournalMark.ts. */
+/** Determines from `store_info` whether a SQLite file is incomplete without its journal. See JournalMark.ts. */
 
 /** The name of the mark in `store_info`. Its value is the number of a record that was durable in the journal. */
 export const markName = "journal_record"
 
 /**
- * The number of the record that the journal must reach, or 0 if the SQLite file does not need its journal. `numberOf` returns a value of
- * `store_info` in `data.db` or `raft.db`, and 0 for a name that it lacks.
+ * Returns the number of the record up to which the journal must exist, or 0 if the SQLite file does not need its
+ * journal. `numberOf` looks up a value in `store_info` of `data.db` or `raft.db`, and returns 0 for a missing name.
  */
 export const neededRecord = (numberOf: (name: string) => number): number => {
   const contained = Math.max(numberOf("last_batch"), numberOf("last_record") - numberOf("unmoved_records"))

@@ -5,13 +5,15 @@
 import type { LogEntry } from "@reefkv/engine"
 import { cacheBytesOf, type GroupIndex } from "./GroupIndex.ts"
 
-/** Appends without cached entries are removed once the list has doubled and has at least this length. */
+/** The list `appends` is pruned of appends without cached entries when it has doubled and has at least this length. */
 const appendsMin = 1_024
 
 export class EntryCache {
   private readonly bytesMax: number
   private bytes = 0
-  /** From `oldest` on: the appends, each with the index of its last entry. */
+  /**
+   * The eviction queue: each append with the index of its last entry. The items before `oldest` are already evicted.
+   */
   private appends: Array<{ readonly group: GroupIndex; readonly index: number }> = []
   private oldest = 0
   private appendsMax = appendsMin
@@ -20,7 +22,7 @@ export class EntryCache {
     this.bytesMax = bytesMax
   }
 
-  /** `entries` are the last ones of the group. */
+  /** Caches `entries`, which must be the last entries of the group, and evicts old entries if the cache is full. */
   add(group: GroupIndex, entries: ReadonlyArray<LogEntry>): void {
     for (const entry of entries) {
       group.cache(holdsOtherMemory(entry.data) ? { ...entry, data: new Uint8Array(entry.data) } : entry)
@@ -46,5 +48,8 @@ export class EntryCache {
   }
 }
 
-/** A small view into a network frame would keep the whole frame in memory, beyond the bound. */
+/**
+ * True if `data` is a small view into a larger buffer, such as a network frame. Caching the view would keep the whole
+ * buffer alive, and exceed the cache's limit.
+ */
 const holdsOtherMemory = (data: Uint8Array): boolean => data.byteOffset > 0 && data.buffer.byteLength > 2 * data.length

@@ -1,15 +1,15 @@
 /**
- * The in-memory index of one group's log: for each stored entry its row number in the file (`seq`), its term and its size.
- * The newest entries are cached as a whole, as long as the store's cache has room.
+ * The in-memory index of one group's log. It holds the row number in the file (`seq`), the term and the size of each
+ * stored entry. The newest entries are also cached with their data, up to the limit of the store's cache.
  *
- * Changed only after the file was written.
+ * The index is changed only after the change has been written to disk.
  */
 import type { EngineError, GroupLog, LogEntry, TruncationMark } from "@reefkv/engine"
 
 /** Rows `[from, to]` of the file that hold replaced, compacted or destroyed entries and can be deleted. */
 export type DeadRun = readonly [from: number, to: number]
 
-/** The numbers of one entry in `GroupIndex.rows`: its `seq` first, then its term and its size. */
+/** Each entry takes three numbers in `GroupIndex.rows`: its `seq`, its term and its size. */
 const termAt = 1
 const sizeAt = 2
 const rowLength = 3
@@ -21,7 +21,10 @@ export class GroupIndex {
   state: Uint8Array | undefined
   /** Set if the state in the file is corrupt, until it is written again. */
   damage: EngineError | undefined
-  /** The entries after `truncated`. One array and not three, because each array takes 64 bytes in every idle region. */
+  /**
+   * The `seq`, term and size of each entry after `truncated`. They share one array, because each additional array would
+   * take 64 bytes in every idle region.
+   */
   private rows: Array<number> = []
   /** The cached entries, which end with `lastIndex`; may be empty. */
   private recent: Array<LogEntry> = []
@@ -90,7 +93,10 @@ export class GroupIndex {
     this.rows.push(seq, term, size)
   }
 
-  /** Adds a pushed entry to the cache, which must get all entries up to the last one. */
+  /**
+   * Adds an entry to the cache after `push`. The caller must cache all following entries too, because the cache must
+   * end with the last entry.
+   */
   cache(entry: LogEntry): void {
     this.recent.push(entry)
   }
@@ -111,7 +117,10 @@ export class GroupIndex {
     return { dead, uncached }
   }
 
-  /** The end of a read from `from` that fits in `maxBytes`: at least one entry, at most up to `to`. */
+  /**
+   * Returns the exclusive end index of a read from `from` that fits in `maxBytes`. The read has at least one entry, and
+   * ends at `to` at the latest.
+   */
   cut(from: number, to: number, maxBytes: number): number {
     let bytes = 0
     let end = from
@@ -131,7 +140,9 @@ export class GroupIndex {
     return index > this.lastIndex - this.recent.length
   }
 
-  /** True if this is the entry's row. An entry that is replaced or compacted has none. */
+  /**
+   * True if `seq` is the row of the current entry at `index`. False if the entry in that row was replaced or compacted.
+   */
   has(index: number, seq: number): boolean {
     return this.rows[this.rowOf(index)] === seq
   }

@@ -1,13 +1,14 @@
 /**
- * Notices that `raft.db` has lost a write. An outdated page has valid checksums, but it can bring back an old vote or hide the last
- * entries of a group.
+ * Detects that `raft.db` has lost a write. An outdated page has valid checksums, but it can bring back an old vote or
+ * hide the last entries of a group.
  *
- * The table `raft_digest` has one digest per group, computed from the index in memory and written in the transaction that writes the
- * group. When the file is opened, the index is rebuilt from the rows and compared. So rows that are no longer needed do not matter, and
- * a rewrite of the file cannot hide a mismatch. While the log is open, each read is checked against that index.
+ * The table `raft_digest` has one digest per group. The digest is computed from the in-memory index, and stored in the
+ * transaction that writes the group. When the file is opened, the index is rebuilt from the rows and compared with the
+ * digests. Obsolete rows therefore do not affect a digest, and rewriting the file cannot hide a mismatch. While the log
+ * is open, each read is checked against the index.
  *
- * The header repeats the progress in `store_info`. Without the header all digests are invalid, and the next flush of
- * the journal (LogFlush.ts) rewrites them.
+ * A header row repeats the progress that `store_info` records. If the header is missing, all digests are invalid, and
+ * the next flush of the journal (LogFlush.ts) rewrites them.
  */
 import { damagedFile, EngineError, groupSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
@@ -60,7 +61,8 @@ const differenceOf = (groupId: number, group: GroupIndex | undefined, stored: Di
   const [lastIndex, entriesSum, stateSum] = digestOf(groupId, group)
   if (lastIndex !== stored[0]) return `expected last index ${stored[0]}, found ${lastIndex}`
   if (entriesSum !== stored[1]) return "its entries differ"
-  // A corrupt state has its own error, which ends when the state is written again.
+  // Ignore a state that fails its checksum. It is reported by a separate error, which is cleared when the state is
+  // written again.
   return stateSum === stored[2] || group.damage !== undefined ? undefined : "its state differs"
 }
 
@@ -76,7 +78,10 @@ export class LogDigests {
     this.path = path
   }
 
-  /** `groups` must be those of the file, before any later record of the journal is applied. */
+  /**
+   * Compares each group with its digest, and records the mismatches. `groups` must be loaded from the file, with no
+   * later journal record applied yet.
+   */
   compare(groups: ReadonlyMap<number, GroupIndex>): void {
     const { db, path } = this
     this.isComplete = readHeader(db) !== undefined
@@ -91,7 +96,10 @@ export class LogDigests {
     }
   }
 
-  /** Call it in the transaction that writes the `changed` groups, after `store_info` is written. Then call `onCommitted`. */
+  /**
+   * Writes the digests of the `changed` groups. Call it in the transaction that writes these groups, after `store_info`
+   * is written. Call `onCommitted` after the commit.
+   */
   write(groups: ReadonlyMap<number, GroupIndex>, changed: Iterable<number>, header: Header): void {
     const { db, isComplete } = this
     if (!isComplete) db.exec(hasTable(db) ? deleteLogDigests() : createLogDigests())

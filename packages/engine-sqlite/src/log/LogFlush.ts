@@ -1,14 +1,15 @@
 /**
- * Moves the raft log from its journal to `raft.db`. Only the older file of the journal is moved, so a whole file of appends has
- * followed each entry. By then most entries are compacted, and are not written at all.
+ * Moves the Raft log from its journal to `raft.db`. Only the older of the two journal files is moved, so each entry has
+ * been followed by a whole file of appends. By then most entries are compacted, and need not be written at all.
  *
- * 1. When the current file is full, each append also moves a part of the older one (`step`).
- * 2. With the last part, the groups are written as they are now. Their newest entries are still in the current file.
- * 3. Another thread makes that durable (LogWorker.ts).
- * 4. Appends continue in the older file.
+ * 1. Once the current file is full, each append also moves a part of the older file (`step`).
+ * 2. The last part also writes the groups' current state. Their newest entries are still only in the current file.
+ * 3. Another thread makes these commits durable (LogWorker.ts).
+ * 4. The older file is reused for new appends.
  *
- * If the current file doubles before 4, appends wait. A step that fails is tried again, unless a sync has failed: then the journal
- * may have the only copy on the disk, so it is never used again, and appends are refused.
+ * If the current file reaches twice its full size before step 4, appends wait. A failed step is retried, unless a sync
+ * has failed. After a failed sync the journal may hold the only copy on disk, so it is never reused, and appends are
+ * refused.
  */
 
 import type { EngineError } from "@reefkv/engine"
@@ -22,8 +23,8 @@ import type { LogWorker } from "./LogWorker.ts"
 import type { RaftFile } from "./RaftFile.ts"
 
 /**
- * An append moves this many bytes, plus an amount that grows with its own size. So the older file is moved before the
- * current one has doubled.
+ * Each append moves `stepBytes`, plus `bytesPerAppended` times its own size. This rate ensures that the older file is
+ * moved before the current file has doubled.
  */
 const stepBytes = 64 * 1024
 const bytesPerAppended = 4
@@ -45,12 +46,12 @@ export interface LogGroups {
 /** A file of the journal that receives no more records. */
 interface Move {
   readonly part: JournalPart
-  /** The number of its last record, and the row after its last entry. */
+  /** The number of the file's last record, and the row number after its last entry. */
   readonly lastMoved: number
   readonly nextSeq: number
   /** The records before this byte are moved; undefined before the first step. */
   at: number | undefined
-  /** `written`: `raft.db` has its entries, but they are not durable there. */
+  /** In the state `written`, the file's entries are committed to `raft.db`, but not yet durable there. */
   state: "moving" | "written" | "syncing"
 }
 
@@ -63,7 +64,7 @@ export class LogFlush {
   private readonly gate = new WriteGate(() => !this.mustWait())
   /** Groups that have changed since they were written. */
   private readonly changed = new Set<number>()
-  /** Undefined if the older file can be used again. */
+  /** The move of the older file that is in progress, or undefined if that file can be reused. */
   private older: Move | undefined
   private isClosed = false
   private failure: EngineError | undefined
@@ -95,7 +96,10 @@ export class LogFlush {
     return this.journal.length >= this.fileBytes * fileGrowthMax
   }
 
-  /** Why the journal cannot take another record. Retries first, because the disk may have space now. */
+  /**
+   * Returns the error that keeps the journal from accepting a record, or undefined. A failed move is retried first,
+   * because disk space may have been freed.
+   */
   refusal(): EngineError | undefined {
     if (this.syncFailure !== undefined) return this.syncFailure
     if (!this.isFull || this.failure === undefined) return undefined
@@ -108,7 +112,10 @@ export class LogFlush {
     this.changed.add(groupId)
   }
 
-  /** Call this after each append. A failure is reported when the journal has no more space. */
+  /**
+   * Does the next part of the move. Call it after each append. A failure is not thrown: `refusal` reports it once the
+   * journal is full.
+   */
   step(appendedBytes: number): void {
     if (this.worker.holdsFile) return
     this.failure = undefined
@@ -128,7 +135,10 @@ export class LogFlush {
     this.failure = this.errorOf(cause, what)
   }
 
-  /** Every failure of `raft.db` must pass through here. */
+  /**
+   * Converts a failure of `raft.db` to an EngineError, and records a failed sync. Every failure of `raft.db` must go
+   * through this method.
+   */
   errorOf(cause: unknown, what: string): EngineError {
     const error = toEngineError(cause, what, this.file.path)
     if (isSyncFailure(cause)) this.syncFailure ??= error
@@ -139,7 +149,10 @@ export class LogFlush {
     return this.changed.size
   }
 
-  /** The share of the older file that a move would write. Undefined if the file can be used again. */
+  /**
+   * Returns the fraction of the older file that a move would have to write, or undefined if the file can already be
+   * reused.
+   */
   neededOfOlder(): number | undefined {
     const { file, log, older } = this
     if (older === undefined) return undefined
@@ -149,14 +162,17 @@ export class LogFlush {
     return bytes / older.part.length
   }
 
-  /** Moves about `bytes` of the older file before the current one is full. Throws. */
+  /** Moves about `bytes` of the older file now, without waiting for the current file to fill. Throws on failure. */
   moveOlder(bytes: number): void {
     const { older } = this
     if (older?.state === "moving") this.moveNext(older, bytes)
     if (older?.state === "written") this.makeDurable(older)
   }
 
-  /** Copies the write-ahead log of `raft.db` into the file, unless both are small. With `truncates` it also empties that log. */
+  /**
+   * Checkpoints `raft.db`, unless both the file and its write-ahead log are small. With `truncates`, also truncates the
+   * write-ahead log.
+   */
   checkpoint(truncates: boolean): Effect.Effect<void, EngineError> {
     return Effect.callback<void, EngineError>((resume) => {
       this.worker.checkpoint((failure) => {
@@ -165,7 +181,10 @@ export class LogFlush {
     })
   }
 
-  /** The older file must be free. If this method throws, the current file stays in use. */
+  /**
+   * Switches appends to the other journal file, which must have been moved completely. If this method throws, the
+   * current file stays in use.
+   */
   startNext(): void {
     const move = this.moveOfCurrent()
     this.journal.startNext()
@@ -182,8 +201,8 @@ export class LogFlush {
   private moveNext(move: Move, bytes: number): void {
     const { changed, file, journal, log } = this
     const { lastMoved, nextSeq, part } = move
-    // A record that is still needed may be followed by many that are not. The search for the next one visits all
-    // groups.
+    // Skip ahead to the next record that is still needed, because many obsolete records may come first. That search
+    // visits every group, so it is done only if it is cheaper than reading.
     const maySkip = log.groups.size * skippedBytesPerGroup < bytes
     const { next, records } = part.read(
       move.at === undefined || maySkip ? Math.max(move.at ?? 0, this.firstNeeded(move)) : move.at,
@@ -194,14 +213,15 @@ export class LogFlush {
       move.at = next
       return
     }
-    // The groups in `raft.db` will depend on the entries in the current file.
+    // Sync the journal first, because the group states written to `raft.db` refer to entries in the current journal
+    // file.
     if (lastMoved < journal.last) journal.syncNow()
     file.write(records, log.groups, { changed, last: journal.last, lastMoved, nextSeq })
     changed.clear()
     move.state = "written"
   }
 
-  /** The place of the first record with an entry that is neither compacted nor replaced. */
+  /** Returns the offset of the first record that has an entry which is neither compacted nor replaced. */
   private firstNeeded({ nextSeq, part }: Move): number {
     let seq = nextSeq
     for (const group of this.log.groups.values()) seq = Math.min(seq, group.seqFrom(this.file.nextSeq) ?? seq)

@@ -1,6 +1,7 @@
 /**
- * The journal of the raft log. Each change is one record at the end of a file, and durable after one sync. `LogFlush` moves
- * what is still needed of the other file to `raft.db`, and then continues there.
+ * The journal of the Raft log, which consists of two files. Each change is appended to the current file as one record,
+ * and is durable after one sync. `LogFlush` moves the entries that are still needed from the other file to `raft.db`,
+ * and then switches appends to that file.
  */
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -21,7 +22,7 @@ import type { LogChange } from "./logChange.ts"
 /** The records of a journal file since it was last reused. Finds entries by their row numbers. */
 export class JournalPart {
   readonly file: RecordFile
-  /** The first row and the place of each record with entries. */
+  /** For each record that has entries: the row number of its first entry, and its offset in the file. */
   private readonly rows: Array<number> = []
   private readonly places: Array<number> = []
 
@@ -52,11 +53,11 @@ export class JournalPart {
   beginsBy(seq: number): boolean {
     return this.rows.length > 0 && this.rows[0]! <= seq
   }
-  /** Where the record with this row begins. */
+  /** Returns the offset of the record that contains row `seq`. */
   placeOf(seq: number): number {
     return this.places[this.positionOf(seq)]!
   }
-  /** The record with this row. */
+  /** Reads the record that contains row `seq`. */
   recordOf(seq: number): JournalRecord {
     const at = this.positionOf(seq)
     return decodeRecord(this.file.readOne(this.places[at]!, this.places[at + 1] ?? this.length))
@@ -78,7 +79,7 @@ export interface LogJournalOptions {
   /** The path of `raft.db`. */
   readonly path: string
   readonly pairId: string
-  /** The number of the last record that `raft.db` has. */
+  /** The number of the last record that `raft.db` contains. */
   readonly last: number
   readonly keepsSpace: boolean
 }
@@ -124,7 +125,7 @@ export class LogJournal {
     return this.files.sizeBytes
   }
 
-  /** Includes the preallocated space after their records. */
+  /** The disk space of each file, including the preallocated space after its records. */
   get diskBytesOfFiles(): { readonly current: number; readonly other: number } {
     return { current: this.current.file.diskBytes, other: this.other?.file.diskBytes ?? 0 }
   }
@@ -133,12 +134,14 @@ export class LogJournal {
     return current + other
   }
 
-  /** The records of the other file must be durable in `raft.db`. */
+  /** Truncates the file that is not in use to about `bytes`. Its records must be durable in `raft.db`. */
   truncateOther(bytes: number): void {
     this.other?.file.truncate(bytes)
   }
 
-  /** `seq`: the row for the first entry. If it throws, nothing is added. */
+  /**
+   * Appends a change as one record. `seq` is the row number of its first entry. If `append` throws, nothing is added.
+   */
   append(change: LogChange, seq: number): void {
     const { current, writer } = this
     const place = current.length
@@ -150,7 +153,7 @@ export class LogJournal {
     this.appendedBytes += current.length - place
   }
 
-  /** Makes all records durable. `how` is a sync of `LogSync`. */
+  /** Makes all records durable. `how` names the member of `LogSync` that does the sync. */
   sync(how: "sync" | "syncHere" | "syncSmall"): Effect.Effect<void, EngineError> {
     const error = how === "sync" ? this.files.failed : this.files.syncNames()
     return error === undefined ? this.current.file.log[how] : Effect.fail(error)
@@ -197,8 +200,8 @@ export class LogJournal {
 }
 
 /**
- * The changes after record `last`, in their order. Those up to `needed` are known to be durable. Throws EngineError if one is
- * missing or the journal is another store's.
+ * Reads the journal's records after record `last`, in order. The records up to `needed` are known to have been durable.
+ * Throws EngineError if a durable record is missing, or if the journal belongs to another store.
  */
 export const readLogJournal = (
   path: string,
@@ -207,7 +210,7 @@ export const readLogJournal = (
   needed: number
 ): ReadonlyArray<JournalRecord> => {
   const files = readJournalFiles(path, logFormat, pairId)
-  // A file is started when all records before its first one are durable.
+  // A file is started only after all earlier records are durable, so its head proves that those records must exist.
   const durable = Math.max(needed, ...files.map(({ head }) => (head.first ?? 0) - 1))
   const found = files.flatMap(({ records }) => records.filter(({ number }) => number > last))
   found.sort((a, b) => a.number - b.number)

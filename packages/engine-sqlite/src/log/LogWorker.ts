@@ -1,13 +1,13 @@
 /**
- * The checkpoints of `raft.db`. Most entries are compacted before they reach the file, so it often stays tiny, and a
- * worker thread would take more memory than all caches of the log. While the file and its write-ahead log are small,
- * the pages stay in that log, and a thread of the runtime's pool syncs it. Once they are larger, a `FileWorker` does
- * the work.
+ * Runs the checkpoints and syncs of `raft.db`. Most entries are compacted before they reach the file, so the file often
+ * stays tiny, and a worker thread would take more memory than all caches of the Raft log. While the file and its
+ * write-ahead log (WAL) are small, the pages therefore stay in the WAL, which the runtime's thread pool syncs. Once
+ * either grows larger, a `FileWorker` takes over.
  *
- * The calling thread commits to `raft.db`, and SQLite syncs in the first commit after a checkpoint (`restartWal`). If
- * that thread must not block, the worker makes this commit itself. The calling thread does not write meanwhile, because
- * it would wait for the lock. After the start, that commit is put off until `raft.db` is about to be written, so that
- * the write-ahead log stays empty until then.
+ * The calling thread commits to `raft.db`, and SQLite syncs during the first commit after a checkpoint (`restartWal`).
+ * If the calling thread must not block, the worker makes this first commit. The calling thread does not write
+ * meanwhile, because it would wait for SQLite's lock. After startup, the first commit is deferred until `raft.db` is
+ * about to be written, so that the WAL stays empty until then.
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"
@@ -26,15 +26,20 @@ export class LogWorker {
   /** True during a sync or a restart of the write-ahead log that does not run on `worker`. */
   private isSyncing = false
   private isRestarting = false
-  /** Set while the write-ahead log is empty since the start. Makes the worker for `beforeFirstWrite`. */
+  /**
+   * Creates the worker for `beforeFirstWrite`. It is set only while the write-ahead log has been empty since startup.
+   */
   restarter: (() => FileWorker) | undefined
   private afterSync: (() => void) | undefined
-  /** The first failed sync is kept, because a second sync would succeed and prove nothing. */
+  /**
+   * The error of the first failed sync. It is permanent, because a second sync would succeed without proving that the
+   * data is on disk.
+   */
   private syncFailure: unknown
 
   onCheckpointed: () => void = () => undefined
 
-  /** Without `usesPool` all requests go to `worker`. */
+  /** If `usesPool` is false, all requests go to `worker`, even while the file is small. */
   constructor(path: string, worker: FileWorker, usesPool: boolean, mayBlock = true) {
     this.mayBlock = mayBlock
     this.path = path
@@ -51,7 +56,10 @@ export class LogWorker {
     return !this.mayBlock && (this.worker.busy || this.isRestarting)
   }
 
-  /** Restarts the write-ahead log if that is still to be done, on a thread that then ends. Calls `onFailure` if a sync fails. */
+  /**
+   * Performs the deferred restart of the write-ahead log, if it is still pending, on a temporary thread. Calls
+   * `onFailure` if a sync fails.
+   */
   beforeFirstWrite(onFailure: Done): void {
     const worker = this.restarter?.()
     if (worker === undefined) return
@@ -68,8 +76,8 @@ export class LogWorker {
   }
 
   /**
-   * Keeps the write-ahead log short. With `truncates`, also shrinks its file. Calls `done` once, possibly within the
-   * call.
+   * Runs a checkpoint, unless the file and its write-ahead log are small. With `truncates`, also truncates the log.
+   * Calls `done` once, possibly synchronously.
    */
   checkpoint(done: Done, truncates = false): void {
     if (this.isSmall()) done(undefined)
@@ -90,7 +98,7 @@ export class LogWorker {
     else this.request({ syncsFirst: true }, done)
   }
 
-  /** Calls `done` after the work that is under way. */
+  /** Closes the worker after any running work, then calls `done`. */
   close(done: () => void): void {
     const close = (): void => {
       if (this.fd !== undefined) closeSync(this.fd)
@@ -106,7 +114,10 @@ export class LogWorker {
     return this.usesPool
   }
 
-  /** `RaftFile` has synced the name of the write-ahead log before its transaction. */
+  /**
+   * Syncs the write-ahead log on the thread pool. The directory needs no sync here, because `RaftFile` syncs it before
+   * each first transaction.
+   */
   private syncOnPool(done: Done): void {
     try {
       this.fd ??= openForSync(`${this.path}-wal`)

@@ -1,14 +1,15 @@
 /**
- * The tables of `raft.db`. One has the entries of all groups in the order of their appends, the other the state of each
- * group. `LogFlush` adds entries in several transactions. The entries become valid with the last transaction, which
- * also writes the groups. If the file is opened before that, they are deleted. The groups can be newer than the
- * entries: then the journal has the remaining entries, and `load` adds them.
+ * Reads and writes the tables of `raft.db`. One table has the entries of all groups in append order, and another has
+ * the state of each group. `LogFlush` adds entries in several transactions. The entries become valid with the last
+ * transaction, which also writes the groups. After a crash before that transaction, they are deleted when the file is
+ * opened. The groups can be newer than the entries; the journal then has the remaining entries, and `load` adds them.
  *
- * Rows of entries that are not needed any more are deleted at two times:
+ * The rows of obsolete entries are deleted at two different times:
  *
- * - Replaced entries in the transaction that writes the groups. Later they could be taken for the entries that have replaced
- *   them, once these are compacted.
- * - Other rows after it, a few at a time: by its group's mark a row is recognised as compacted.
+ * - Replaced entries are deleted in the transaction that writes the groups. If they stayed longer, they could be
+ *   mistaken for current entries once their replacements are compacted.
+ * - All other rows are deleted afterwards, a few at a time. This is safe because the group's truncation mark identifies
+ *   them as compacted.
  */
 
 import {
@@ -46,7 +47,10 @@ const prepareWrites = (db: Database) => ({
 })
 type Writes = ReturnType<typeof prepareWrites>
 
-/** The end of a move. The fields are those of `RaftFile`. */
+/**
+ * What the last transaction of a move writes: the ids of the changed groups, and the new values of the `RaftFile`
+ * fields of the same names.
+ */
 export interface MoveEnd {
   readonly changed: ReadonlySet<number>
   readonly last: number
@@ -66,12 +70,12 @@ export class RaftFile {
   last: number
   /** The number of the last record whose entries the file has; at most `last`. */
   lastMoved: number
-  /** Rows from this one on are not in the file. */
+  /** The first row number that has not been moved to the file yet. */
   nextSeq = 1
   /** Counts the inserted rows. Most steps of a move insert none, and must then write no page. */
   private inserted = 0
   private replaced: Array<DeadRun> = []
-  /** Can be deleted once the marks of their groups are in the file. */
+  /** The rows of compacted entries. They can be deleted once their groups' truncation marks are in the file. */
   private compacted: Array<DeadRun> = []
   private dead: Array<DeadRun> = []
 
@@ -92,13 +96,19 @@ export class RaftFile {
     }
   }
 
-  /** Prepared at their first use: a new store writes only to its journal for a long time. */
+  /**
+   * The write statements. They are prepared at first use, because a new store writes only to its journal for a long
+   * time.
+   */
   private get statements(): Writes {
     this.writes ??= prepareWrites(this.db)
     return this.writes
   }
 
-  /** The groups as of record `last`. `unmoved` are the records after `lastMoved` up to that one. */
+  /**
+   * Loads the groups as of record `last`. `unmoved` must be the journal's records after `lastMoved`, up to and
+   * including `last`.
+   */
   load(unmoved: ReadonlyArray<JournalRecord>): Map<number, GroupIndex> {
     const groups = loadGroups(this.db, this.path)
     const { nextSeq } = readInfo(this.db).progress
@@ -106,7 +116,8 @@ export class RaftFile {
       const deleteRows = this.db.prepare(deleteEntries())
       countedTransaction(this.db, () => deleteRows.run(nextSeq, Number.MAX_SAFE_INTEGER).changes > 0)
     }
-    // `next_seq` stays, so after another crash these rows are deleted and added again.
+    // Insert the entries that are only in the journal. `next_seq` is not updated, so after another crash these rows are
+    // deleted and inserted again.
     if (unmoved.length > 0) {
       this.transaction(() => {
         for (const { entry, groupId, seq } of currentEntries(unmoved, groups)) this.insert(seq, groupId, entry)
@@ -120,8 +131,8 @@ export class RaftFile {
   }
 
   /**
-   * One commit: writes the entries of these journal records that are neither replaced nor compacted. With `end` also the
-   * changed groups. If it throws, the file is unchanged.
+   * Writes, in one transaction, the entries of `records` that are neither replaced nor compacted. If `end` is given,
+   * also writes the changed groups. If `write` throws, the file is unchanged.
    */
   write(records: ReadonlyArray<JournalRecord>, groups: ReadonlyMap<number, GroupIndex>, end?: MoveEnd): void {
     let { nextSeq } = this
@@ -183,12 +194,12 @@ export class RaftFile {
     }
     const { damage, firstSeq, state, truncated } = group
     const sum = groupSum(groupId, truncated, firstSeq, state)
-    // A valid checksum would make a corrupt state look valid.
+    // Store a wrong checksum on purpose if the state is corrupt, so that the state does not look valid afterwards.
     const written = damage === undefined ? sum : sum + 1 - 2 * (sum % 2)
     this.statements.replaceGroup.run(groupId, truncated.index, truncated.term, firstSeq, written, state ?? null)
   }
 
-  /** These rows are not needed any more. */
+  /** Queues obsolete rows for deletion. */
   bury(runs: ReadonlyArray<DeadRun>, why: "replaced" | "compacted"): void {
     const list = why === "replaced" ? this.replaced : this.compacted
     for (const [from, to] of runs) if (from < this.nextSeq) list.push([from, Math.min(to, this.nextSeq - 1)])
@@ -234,7 +245,8 @@ export class RaftFile {
       const entry = { index, term, kind: entryKind, data }
       if (!isBytes(data)) throw damagedGroup(groupId, `entry ${index}`, this.path)
       if (entrySum(seq, groupId, entry) !== sum || term !== group.term(index)) {
-        // The row belongs to another entry, so the position of this one is unknown.
+        // Check whether the row's header is intact. If it is not, the row may belong to any entry, so the error is for
+        // the whole file.
         if (!isSumOfEntryHead(sum, seq, groupId, index, term, entryKind, data.length)) {
           throw damagedFile(`the position of entry ${index} of group ${groupId}`, this.path)
         }

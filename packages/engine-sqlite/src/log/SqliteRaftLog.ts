@@ -1,14 +1,15 @@
 /**
- * The RaftLog on a journal and one SQLite file, `raft.db`. An append is one record of the journal and one sync, for any number
- * of groups. Most entries are compacted before their file is used again; `LogFlush` moves the others to `raft.db`.
+ * Implements the RaftLog with a journal and one SQLite file, `raft.db`. An append takes one journal record and one
+ * sync, for any number of groups. Most entries are compacted before their journal file is reused; `LogFlush` moves the
+ * remaining entries to `raft.db`.
  *
  * The sync of a large append does not block the calling thread, so the store receives requests meanwhile. `group`,
  * `entries` and `term` return an entry before it is durable: a caller must not acknowledge an entry before its append
  * has returned.
  *
- * Each entry has a row number, whether it is in the file or still in the journal. `GroupIndex` knows them, so the table needs
- * no index. Compactions are written with the next append; a crash before that undoes them, which the RaftLog interface
- * allows. After a failed sync the log refuses further writes with reason "io".
+ * Each entry has a row number, whether it is in `raft.db` or still in the journal. `GroupIndex` keeps the row numbers
+ * in memory, so the table needs no SQL index. Compactions are written with the next append; a crash before that append
+ * undoes them, which the RaftLog interface allows. After a failed sync the log refuses further writes with reason "io".
  */
 
 import {
@@ -53,13 +54,16 @@ export interface SqliteRaftLogHandle extends RaftLogService, Syncing {
 }
 
 /**
- * The maximum number of entries in a small append. A larger append suggests that further requests are arriving, which
- * this thread can receive during the sync.
+ * An append of at most this many entries may be synced on the calling thread. A larger append suggests that further
+ * requests are arriving, so it is synced on the pool while this thread receives them.
  */
 const smallAppendEntries = 4
 const nothing = { marks: [], destroyed: [], appends: [] } as const
 
-/** Opens `raft.db` in a directory whose lock the caller holds. `records` are those of its journal. Throws EngineError. */
+/**
+ * Opens `raft.db` in a directory whose lock the caller holds. `records` are the records recovered from its journal.
+ * Throws EngineError.
+ */
 export const openSqliteRaftLog = (
   options: SqliteOptions,
   records: ReadonlyArray<JournalRecord>
@@ -75,7 +79,7 @@ export const openSqliteRaftLog = (
 class SqliteRaftLogState {
   private readonly path: string
   readonly groups: Map<number, GroupIndex>
-  /** The row of the next entry. */
+  /** The row number of the next appended entry. */
   nextSeq: number
   private readonly file: RaftFile
   private readonly journal: LogJournal
@@ -92,7 +96,7 @@ class SqliteRaftLogState {
   private readonly syncsOnThread: boolean
   private readonly mayBlock: boolean
   private isMarked = false
-  /** Appended since the last step of `flush`. */
+  /** The bytes appended since the last call of `flush.step`. */
   private unsteppedBytes = 0
 
   constructor(path: string, options: SqliteOptions, records: ReadonlyArray<JournalRecord>) {
@@ -112,7 +116,7 @@ class SqliteRaftLogState {
         path,
         connection: () => file.db,
         contained: () => file.lastMoved,
-        // A store writes the first mark while it starts.
+        // The checkpoint for the first mark may always block, because the store is still starting then.
         mayCheckpointHere: () => this.mayBlock || !this.isMarked,
         checkpointLater: () =>
           this.worker.checkpoint((failure) => failure && this.flush.errorOf(failure, "syncing raft.db"))
@@ -121,7 +125,7 @@ class SqliteRaftLogState {
         path,
         pairId: file.pairId,
         last: file.last,
-        // On simulated time the length of the file shows where each append ends.
+        // Do not preallocate in tests on simulated time, where the file's length must show where each append ends.
         keepsSpace: this.syncsOnThread
       })
     } catch (cause) {
@@ -210,8 +214,8 @@ class SqliteRaftLogState {
   private destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    // Older releases cannot replay the destruction of an unknown group. So a group that has only its digest left is
-    // created first.
+    // If only a group's digest is left, create the group before destroying it, because older releases cannot replay the
+    // destruction of an unknown group.
     const appends = groupIds
       .filter((groupId) => this.file.digests.mismatches.has(groupId) && !this.groups.has(groupId))
       .map((groupId) => ({ groupId, entries: [] }))
@@ -238,7 +242,10 @@ class SqliteRaftLogState {
     return Effect.andThen(synced, mark)
   }
 
-  /** Keeps the next commit from syncing on this thread. Most starts write nothing to `raft.db` before the journal switches files. */
+  /**
+   * Ensures that the next commit to `raft.db` does not sync on this thread. If no write is pending, the restart of the
+   * write-ahead log is deferred, because most stores write nothing to `raft.db` until the journal switches files.
+   */
   private prepareCommits(): void {
     if (this.reclaimer.hasFileWork || this.flush.neededOfOlder() !== undefined) this.file.restartWal()
     else {
@@ -247,7 +254,10 @@ class SqliteRaftLogState {
     }
   }
 
-  /** A step may need a durable journal. If it ran before the sync, it would have to sync on this thread. */
+  /**
+   * Runs a flush step after the journal's sync. A step may need the journal to be durable, so before the sync it would
+   * have to sync on this thread.
+   */
   private readonly stepAfterSync = (): void => {
     if (!this.closed) this.flush.step(this.unsteppedBytes)
     this.unsteppedBytes = 0
@@ -270,7 +280,7 @@ class SqliteRaftLogState {
     return Effect.void
   }
 
-  /** Adds a change to the journal, with the compactions before it. If that fails, nothing changes. */
+  /** Appends a change to the journal, together with the pending compactions. If that fails, nothing changes. */
   private write(change: LogChange): EngineError | undefined {
     const before = this.journal.length
     try {
@@ -418,7 +428,10 @@ class SqliteRaftLogState {
     })
   }
 
-  /** False if `raft.db` cannot be written. That loses nothing, so the close continues, and only a failed sync is recorded. */
+  /**
+   * Runs one step of the close, and returns false if it throws. No data is lost if `raft.db` cannot be written, because
+   * the journal is kept. The close therefore continues, and only a failed sync is recorded.
+   */
   private succeeds(step: () => void): boolean {
     try {
       step()

@@ -7,8 +7,8 @@ import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
 
 /**
- * Checks the pages of an open store's `raft.db`, if it has one. Reading the entries does not reach the free list or
- * the pointer map. It blocks the thread, so it is for tools.
+ * Checks the pages of an open store's `raft.db`, if the store has that file. This covers the free list and the pointer
+ * map, which reading the entries does not reach. The check blocks the thread, so only tools should call it.
  */
 export const checkLogPages = (directory: string): Effect.Effect<void, EngineError> => {
   const path = filePath(directory, raftRole)

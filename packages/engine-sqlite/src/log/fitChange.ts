@@ -1,9 +1,15 @@
-/** Lets the journal be replayed on groups that do not match their digests, so that the other groups can still start. */
+/**
+ * Adjusts journal records so that they can be replayed on groups that do not match their digests. The intact groups can
+ * then still start.
+ */
 import type { GroupAppend, TruncationMark } from "@reefkv/engine"
 import type { GroupIndex } from "./GroupIndex.ts"
 import type { LogChange } from "./logChange.ts"
 
-/** Leaves out what does not apply to an outdated group, and resets such a group if new entries do not continue its log. */
+/**
+ * Adjusts one change for the mismatched groups. Drops compactions that lie outside such a group's log, and resets the
+ * group if new entries do not continue its log.
+ */
 export const fitChange = (
   { appends, destroyed, marks }: LogChange,
   groups: ReadonlyMap<number, GroupIndex>,

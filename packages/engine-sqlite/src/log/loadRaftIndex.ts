@@ -106,7 +106,8 @@ export const loadEntries = (db: Database, path: string, groups: ReadonlyMap<numb
         continue
       }
       if (index <= group.truncatedIndex) {
-        // A compacted entry. When it was appended, it replaced the entries from its index on.
+        // This entry is compacted. When it was appended, it replaced all entries from its index on, so the entries
+        // loaded so far are obsolete.
         dead.push(...group.tailRuns(index))
         group.truncateTail(group.truncatedIndex + 1)
         bury(dead, seq)
