@@ -1,6 +1,7 @@
 /**
- * One member of a group of schedulers as a process: the member on its engine and log, and the PD port, on which members also
- * speak Raft. The port is open before the member is in a group. Closing the scope first hands the leadership over.
+ * Runs one member of a scheduler group: the member on its engine and Raft log, and the PD port, which also carries the
+ * Raft messages between members. The port opens before the member has joined a group. Closing the scope first transfers
+ * the leadership.
  */
 
 import { type Engine, type EngineFactory, emptyPeek, type RaftLog, type StoreFiles } from "@reefkv/engine"
@@ -43,13 +44,21 @@ import { layerServerFiles } from "./serverFiles.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
 export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard" | "startBackup"> {
-  /** The name and the advertised address; one of `initialMembers`, unless it is a node's. */
+  /**
+   * This member's name and advertised address. It must be one of `initialMembers`, unless the member is part of a node.
+   */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
-  /** With it the layer is built as soon as the port is open: a node may never get a seat, and its store need not wait for one. */
+  /**
+   * Set if the member is part of a node. The layer is then ready as soon as the port is open, because a node may never
+   * become a member of the group, and its store need not wait for that.
+   */
   readonly node?: GroupMemberOptions<Served>["node"]
   readonly config?: SchedulerOptions["config"]
-  /** Which clients are servers, where the port's own rules give every certificate all rights. */
+  /**
+   * The access rules for calls between members. They identify which clients are servers, in case the port's own rules
+   * give all rights to every certificate.
+   */
   readonly peers?: Clients | undefined
 }
 
@@ -58,15 +67,20 @@ export interface MemberServerService extends PdServer {
   readonly failed: Effect.Effect<never, MemberError>
   /** Waits until the member knows a leader. */
   readonly isLed: Effect.Effect<void>
-  /** Hands the leadership over, ahead of the scope's end, and waits until clients can have followed. */
+  /** Transfers the leadership before the scope closes, and waits until clients have had time to find the new leader. */
   readonly retire: Effect.Effect<void>
   /** True once the leader has answered that the node with this store is removed. */
   readonly isRemovedWith?: (storeId: number) => boolean
-  /** True while the directory is at a new address, and may still prove to be a copy. */
+  /**
+   * True while the directory runs at a new address, and it is not yet confirmed that it was moved rather than copied.
+   */
   readonly isMoving?: () => boolean
   /** True while the files hold neither records nor an id, so that no other member can depend on them. */
   readonly isBlank?: () => boolean
-  /** The allocator of timestamps, while this member leads under a lease. It is for use within the same call. */
+  /**
+   * Returns the timestamp allocator while this member holds the leader lease. Use the result synchronously, and do not
+   * keep it.
+   */
   readonly localTso?: () => Served["tso"] | undefined
 }
 
@@ -100,7 +114,8 @@ const makeMemberServer = Effect.fnUntraced(function* (
     })
     const handlers = yield* makePdHandlers({ ...scheduler, members }, pdOptions, ofProcess)
     const runInTerm = yield* FiberSet.makeRuntime<never, unknown, never>()
-    // Only the end of the term interrupts a handler. Interrupted during its write, it would leave memory behind the records.
+    // Run the handler in the term's scope, so that a client that disconnects cannot interrupt it. If it were
+    // interrupted during a write, the in-memory state would lag behind the stored records.
     const http: HttpHandler = (request) =>
       Effect.flatMap(
         Effect.suspend(() => Fiber.await(runInTerm(handlers.http(request)))),
@@ -130,7 +145,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
   )
   const start = member.start.pipe(
     Effect.provideService(SchedulerEvents, recordedBy(events, yield* SchedulerEvents)),
-    // It closes after the fiber that starts the member is interrupted.
+    // This scope is forked before the fiber below, so it closes only after that fiber has been interrupted.
     Scope.provide(yield* Scope.fork(yield* Effect.scope))
   )
   const starting = yield* Effect.forkScoped(start)
@@ -158,7 +173,7 @@ export const layer = (
 ): Layer.Layer<MemberServer, ListenError | MemberError, Engine | RaftLog> =>
   Layer.effect(MemberServer, makeMemberServer(options))
 
-/** As `layer`, but it opens the files itself, after the checks. */
+/** Like `layer`, but opens the files itself, after it has checked that the directory may be used for this member. */
 export const layerInDirectory = (
   options: MemberServerOptions,
   factory: EngineFactory,

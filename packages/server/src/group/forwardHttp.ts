@@ -1,4 +1,7 @@
-/** Forwards an HTTP request to the leader. The member has checked the client's rights and origin, and uses its own certificate. */
+/**
+ * Forwards an HTTP request to the leader. The forwarding member has already checked the client's rights and origin, and
+ * calls the leader with its own certificate.
+ */
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
 import { Agent as SecureAgent, request as secureRequest } from "node:https"
 import type { Tls } from "@reefkv/grpc"
@@ -9,10 +12,16 @@ import { SILENT_MS_MAX } from "../port/eventStream.ts"
 import type { HttpRequest, HttpResponse } from "../port/HttpServer.ts"
 import { parseAddress } from "../port/OnePort.ts"
 
-/** On the answer of a member that does not lead to a forwarded request, which it has not run. */
+/**
+ * The response header with which a member rejects a forwarded request because it is not the leader. The request has not
+ * been run.
+ */
 export const NOT_LEADER_HEADER = "reefkv-not-leader"
 
-/** Not the global agents, which may use `http_proxy`. Without keep-alive, so that a failure to connect means "not sent". */
+/**
+ * Private HTTP agents, because the global agents may use `http_proxy`. They have no keep-alive, so that each request
+ * opens a connection, and a failure to connect proves that the request was not sent.
+ */
 const agent = new Agent()
 const secureAgent = new SecureAgent()
 

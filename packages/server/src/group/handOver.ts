@@ -1,6 +1,7 @@
 /**
- * The first step of a node's stop. Its regions move only when the next leader of the schedulers serves: their new leaders need a
- * timestamp, and a transaction that met both moves would wait for the sum of them.
+ * The first step of stopping a node: transfers the leadership of the scheduler group, and waits until the successor
+ * serves. The node's region leaders are transferred only afterwards. New region leaders need a timestamp from the
+ * scheduler, so a transaction that ran into both transfers would wait for one after the other.
  */
 import type { GroupMember } from "@reefkv/scheduler-group"
 import { pdpb, services } from "@reefkv/wire"
@@ -9,7 +10,10 @@ import { leaderOf, type Served } from "./Dispatch.ts"
 import type { Peers } from "./Peers.ts"
 
 const SUCCESSOR_WAIT_MS = 1_000
-/** For clients and stores to find the new leader. Its code is still cold, so its first answers are slow. */
+/**
+ * The time that clients and stores get to find the new leader. The new leader's code has not warmed up yet, so its
+ * first responses are slow.
+ */
 const FOLLOW_MS = 500
 
 export const handOver = Effect.fnUntraced(function* (member: GroupMember<Served>, peers: Peers) {
@@ -19,9 +23,9 @@ export const handOver = Effect.fnUntraced(function* (member: GroupMember<Served>
   if (!hasLed || leads()) return
   const successorServes = Effect.gen(function* () {
     const channel = yield* peers.channelTo((yield* leaderOf(member)).address)
-    // A leader answers when its term is open.
+    // The new leader answers this call only once it serves requests.
     yield* channel.unary(services.PD.methods.GetMembers, pdpb.GetMembersRequest.create())
   })
-  // The successor may be stopping too. The node stops in any case.
+  // Ignore failures and timeouts: the successor may be stopping too, and this node must stop in any case.
   yield* successorServes.pipe(Effect.timeout(SUCCESSOR_WAIT_MS), Effect.andThen(Effect.sleep(FOLLOW_MS)), Effect.ignore)
 })

@@ -10,7 +10,9 @@ import { raftBindings } from "../store/tikv/raftStreams.ts"
 import { defaultTikvLimits } from "../store/tikv/TikvCalls.ts"
 import { leaderOf, type MemberPort, noLeaderText } from "./Dispatch.ts"
 
-/** Below the 200 ms after which the Java client gives a call up. */
+/**
+ * How long GetMembers waits for a leader transfer to end. This is less than the Java client's call timeout of 200 ms.
+ */
 const TRANSFER_WAIT_MS = 100
 
 export const toPdMember = (
@@ -38,7 +40,7 @@ export const memberBindings = Effect.fnUntraced(function* (
       limits: defaultTikvLimits,
       router: {
         storeId: () => view.self.id,
-        // Before the replica runs they are dropped, and Raft sends them again.
+        // Messages that arrive before the replica runs are dropped. Raft sends them again.
         onRaftMessages: (messages) => member.router()?.onRaftMessages(messages),
         onSnapshot: (head, chunks, watchBytes) =>
           member.router()?.onSnapshot(head, chunks, watchBytes) ??
@@ -46,7 +48,8 @@ export const memberBindings = Effect.fnUntraced(function* (
       }
     }
   })
-  // During a transfer no member knows a leader. Clients that hear "no leader" pause for up to a second.
+  // Wait briefly for a leader transfer to end, because no member knows a leader meanwhile. A client that is told "no
+  // leader" backs off for up to a second.
   const afterTransfer = Effect.suspend(() =>
     member.now() === undefined
       ? Effect.andThen(member.confirmed, Effect.timeoutOption(leaderOf(member), TRANSFER_WAIT_MS))
@@ -63,16 +66,18 @@ export const memberBindings = Effect.fnUntraced(function* (
     ...guardBindings(peerAccess, ofPeers),
     ...makeHealth(["pdpb.PD"]).bindings,
     unary(PD.methods.GetMembers, (_, reply, call) => {
-      // A store takes the address at which a list of one was answered for that of the member.
+      // Refuse until this process knows the group. If it answered with a list of one member, a store would assume that
+      // this process is that member.
       const knowsGroup = member.router() !== undefined || (member.isStandby() && view.members().length > 1)
       if (!knowsGroup) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
-      // Clients trust a member that names itself, so it must have confirmed that it leads.
+      // Clients trust a member that names itself as the leader, so the member must first confirm that it still leads.
       run(
         Effect.map(Effect.andThen(afterTransfer, member.confirmed), (term) => {
           const known = view.leader()
           const named = term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
-          // client-py keeps a list without a leader, and from then on panics in each attempt to reconnect. client-rust,
-          // which has the same user agent, treats that list as an error. Source: `try_connect_leader` in pd/cluster.rs.
+          // Send an error to tonic clients instead of a member list without a leader. client-py would keep such a list,
+          // and then panic in each attempt to reconnect. client-rust has the same user agent, and treats such a list as
+          // an error anyway. Source: `try_connect_leader` in pd/cluster.rs.
           if (named === undefined && libraryOf(call) === "tonic") {
             return reply.fail(GrpcCode.unavailable, noLeaderText(member))
           }

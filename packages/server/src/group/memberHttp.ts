@@ -1,4 +1,7 @@
-/** The HTTP side of a member's port. Readiness and metrics are its own; the leader serves everything else. */
+/**
+ * The HTTP side of a member's port. Each member serves its own readiness and metrics; the leader serves everything
+ * else.
+ */
 import type { Tls } from "@reefkv/grpc"
 import { ownFaults } from "@reefkv/scheduler/internal/health"
 import type { GroupMember } from "@reefkv/scheduler-group"
@@ -45,14 +48,21 @@ export const memberHttp = (
   options: {
     readonly tls: Tls | undefined
     readonly startSeconds: number
-    /** For a web page of another origin. The leader cannot tell that of a forwarded request. */
+    /**
+     * Returns a refusal if the request comes from a web page of another origin. The receiving member must check this,
+     * because the leader cannot see the origin of a forwarded request.
+     */
     readonly refusalOfPage: (request: HttpRequest) => HttpResponse | undefined
   }
 ): HttpHandler => {
   const { view } = member
   const changes = routesHandler(memberRoutes(member, (request) => dispatch(request, true)))
 
-  /** A change cannot be repeated, and may itself have moved the leadership. So the former leader gets time to answer it. */
+  /**
+   * Calls the listener, which aborts a forwarded request, when the leader at `address` is replaced. For a request other
+   * than GET, the former leader first gets extra time to answer: such a request cannot be retried, and may itself have
+   * transferred the leadership.
+   */
   const onReplaced =
     (address: string, { method }: HttpRequest) =>
     (listener: () => void) => {

@@ -17,7 +17,7 @@ const priorityIn = ({ body }: HttpRequest) =>
 const removalJson = ({ address, costs, hasSeat, obstacle, replicas, state, storeIds }: NodeRemoval) =>
   json({ address, state, store_ids: storeIds, replicas, has_seat: hasSeat, costs, ...(obstacle && { obstacle }) })
 
-/** `again` serves a request anew, after the leadership has moved. */
+/** `again` dispatches a request once more, after this member has transferred the leadership. */
 export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): ReadonlyArray<Route> => {
   const { view } = member
   const named = (name: string | undefined) =>
@@ -33,7 +33,10 @@ export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): R
     id === view.self.id
       ? Effect.andThen(member.stepAside, again(request))
       : Effect.as(member.remove(id), json(`removed, pd: ${view.member(id)?.name ?? id}`))
-  /** The request may be repeated, and a node loses its seat by itself when its stores are removed. */
+  /**
+   * Whether the named member has already been removed. Removing it again succeeds, because the request may be a retry,
+   * and because a node leaves the group automatically when its stores are removed.
+   */
   const isRemoved = (name: string | undefined) =>
     view.roster.removed.some((one) => one.name === name) && !view.members().some((one) => one.name === name)
   const moved = json("The leadership is transferred.")

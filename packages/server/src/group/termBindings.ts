@@ -1,10 +1,11 @@
 /**
- * The methods of the scheduler on a member's port, which outlives the terms. Each request, also each one of a stream, reaches
- * the scheduler only after the lease or a read index has shown that this member still leads. Streams end with their term.
+ * Binds the scheduler's gRPC methods to a member's port, which stays open across leader terms. Each request, including
+ * each message of a stream, reaches the scheduler only after the lease or a read index has confirmed that this member
+ * still leads. A stream ends when its term ends.
  *
- * A follower refuses PD's calls at once, so that the client searches the leader, and forwards etcd's. It forwards
- * PD's too for a client that names the leader in a header, because it cannot reach it.
- * Source: pd `server/grpc_service.go` validateRequest; tikv/pd#2622.
+ * A follower forwards calls of etcd's API to the leader. It refuses calls of PD's API at once, so that the client looks
+ * for the leader. The exception is a client that cannot reach the leader and names it in a header: the follower
+ * forwards that client's PD calls too. Source: pd `server/grpc_service.go` validateRequest; tikv/pd#2622.
  */
 import { type Binding, type Call, type Flow, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/grpc"
 import { addressOf, FORWARD_HEADER } from "@reefkv/pd-client"
@@ -21,7 +22,7 @@ type CanFail = Pick<Sink<Uint8Array>, "fail">
 const methodsOf = (all: ReadonlyArray<{ readonly methods: object }>): ReadonlyArray<AnyMethod> =>
   all.flatMap(({ methods }): Array<AnyMethod> => Object.values(methods))
 
-/** The handler of a call, and its term unless it is forwarded. */
+/** The handler of a call, and the term in which it runs. The term is undefined if the call is forwarded. */
 interface Target {
   readonly binding: Binding
   readonly term: Term<Served> | undefined
@@ -54,7 +55,10 @@ class MethodGate {
     return isForwarded ? Effect.succeed(leader.address) : member.confirmed
   }
 
-  /** Calls `use`, or fails the call. At once under a lease. */
+  /**
+   * Finds the handler for a call and passes it to `use`, or fails the call. This is synchronous while the member holds
+   * the leader lease.
+   */
   find(call: Call, to: CanFail, use: (target: Target) => void): void {
     const { member, run } = this.port
     const { isEtcd, method } = this
@@ -81,14 +85,20 @@ class MethodGate {
   }
 }
 
-/** A stream, from its start until its handler, its client or its term ends it. */
+/**
+ * Wraps a streaming call, and checks the leadership before it delivers each request. The stream lasts until its handler
+ * or its client ends it, or until the term ends.
+ */
 class TermStream implements Inbound<Uint8Array> {
   readonly sink: Sink<Uint8Array>
   private readonly port: MemberPort
   private readonly flow: Flow | undefined
   private handler: (Outbound & Partial<Inbound<Uint8Array>>) | undefined
   private term: Term<Served> | undefined
-  /** Requests that wait for the check; undefined is the half-close. The flow is paused meanwhile, which bounds them. */
+  /**
+   * Requests that wait for the leadership check; undefined stands for the half-close. The stream is paused meanwhile,
+   * which bounds this queue.
+   */
   private waiting: Array<Uint8Array | undefined> = []
   private isChecking = true
   private isPausedByHandler = false
@@ -131,7 +141,7 @@ class TermStream implements Inbound<Uint8Array> {
     this.handler = start()
     if (this.isOver) return
     this.stopListening = term?.onEnd(() => this.onTermEnd())
-    // Requests may have arrived after the check began, so they get one of their own.
+    // Requests may have arrived after the first leadership check began, so they need a new check.
     this.check()
   }
 
@@ -234,7 +244,8 @@ const bindingOf = (gate: MethodGate, { path, requestStream, responseStream }: An
       gate.find(call, reply, ({ binding, term }) => {
         if (isCancelled) return
         const handler = binding.kind === "unary" ? binding.start(request, reply, call) : otherKind(binding)
-        // A handler of the term runs to its end. Interrupted during its write, it would leave memory behind the records.
+        // Only forwarded calls can be cancelled. A local handler runs to its end: if it were interrupted during a
+        // write, the in-memory state would lag behind the stored records.
         if (term === undefined) forwarded = handler
       })
       return {

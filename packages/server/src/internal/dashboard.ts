@@ -1,3 +1,3 @@
-/** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
+/** Exports for ReefKV's own packages only. The public exports are included, so that a file needs only one import. */
 export type * from "../contract/collections.ts"
 export * from "../dashboard/index.ts"

@@ -1,4 +1,4 @@
-/** What every scheduler says about the leadership, under the names that PD has from etcd. */
+/** The leadership metrics of every scheduler. They have the names that PD inherits from etcd. */
 import { type Family, gauge } from "./prometheus.ts"
 
 export const leadershipMetrics = (state: {

@@ -1,4 +1,7 @@
-/** The schedulers as status, metrics and the dashboard show them, and the problems that depend on their addresses. */
+/**
+ * The scheduler processes as the status, the metrics and the dashboard show them. Also finds the risks that follow from
+ * how processes are spread over machines.
+ */
 import { findReplicaRisks, findSchedulerRisks, type SchedulerServiceShape, sharesMachines } from "@reefkv/scheduler"
 import { findReplicaCountRisks } from "@reefkv/scheduler/internal/health"
 import { Effect } from "effect"
@@ -14,7 +17,10 @@ export const memberRows = (scheduler: SchedulerServiceShape): Effect.Effect<Read
     }))
   )
 
-/** The scheduler's own problems, and then the machines whose death would stop the cluster. */
+/**
+ * Returns the problems that the scheduler has found, followed by risks such as a single machine whose failure would
+ * stop the cluster.
+ */
 export const problemsWithRisks = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
   const stores = (yield* scheduler.stores).map(({ store }) => store)
   const voters = (yield* memberRows(scheduler)).filter(({ role }) => role !== "learner").map(({ address }) => address)

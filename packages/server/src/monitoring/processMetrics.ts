@@ -1,4 +1,7 @@
-/** The metrics that every process has. Those of the runtime have the names of Prometheus' own clients. */
+/**
+ * The metrics that every process has. The runtime metrics have the same names as in the official Prometheus client
+ * libraries.
+ */
 import { readdirSync } from "node:fs"
 import { descriptorLimit } from "@reefkv/disk/internal"
 import type { Tls } from "@reefkv/grpc"
@@ -48,7 +51,7 @@ const certificateSamples = (tls: Tls | undefined): ReadonlyArray<Sample> => {
   )
 }
 
-/** Empty where the system does not tell. */
+/** Returns the number of open files, or no samples on a system without `/proc`. */
 const openFiles = () => {
   try {
     return readdirSync("/proc/self/fd").length

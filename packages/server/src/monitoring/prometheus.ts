@@ -51,7 +51,7 @@ export const histogram = (name: string, help: string, samples: ReadonlyArray<His
   samples: "counts" in samples ? [{ value: samples }] : samples
 })
 
-/** One sample for each name. */
+/** Returns one sample per entry, with the entry's name as the value of `label`. */
 export const byLabel = (label: string, values: Iterable<readonly [string, number]>): ReadonlyArray<Sample> =>
   [...values].map(([name, value]) => ({ labels: { [label]: name }, value }))
 

@@ -1,11 +1,17 @@
-/** The port for an orchestrator's probes. Any machine may ask it, so it has no TLS, and its answers name no reason and no address. */
+/**
+ * The port for an orchestrator's liveness and readiness probes. Any machine may connect, so the port has no TLS, and
+ * its responses reveal neither reasons nor addresses.
+ */
 import { type ListenError, Security } from "@reefkv/grpc"
 import { Effect, type Scope } from "effect"
 import { type HttpRequest, type HttpResponse, makeHttpServer, text } from "../port/HttpServer.ts"
 import { listen } from "../port/OnePort.ts"
 import { otherMethod } from "../port/Routes.ts"
 
-/** A probe uses one connection for a moment. A flood must not take the file descriptors of the node's other ports. */
+/**
+ * The connection limit, which keeps a flood from using up the file descriptors that the node's other ports need. A real
+ * probe holds one connection only briefly.
+ */
 const connectionsMax = 256
 const idleMs = 5_000
 

@@ -1,4 +1,6 @@
-/** The parts of the services that need no socket, for the simulator and for a cluster that lives inside a page. */
+/**
+ * The parts of the services that need no socket, for the simulator and for a cluster that runs inside a browser page.
+ */
 
 export { FORWARDED_HEADER } from "../contract/forwarded.ts"
 export { HeatMap } from "../dashboard/Heat.ts"

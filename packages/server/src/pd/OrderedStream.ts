@@ -1,10 +1,11 @@
 /**
  * A bidi stream with one reply for each request, in order: Tso, QueryRegion and etcd's LeaseKeepAlive.
  *
- * Requests wait in a queue of limited length, above which the stream is paused. They are answered in batches: a batch
- * contains all requests that arrived during the one before. States: idle → answering → idle; `draining` after the
- * client's half-close, which ends the stream with OK after the last reply; `over` after an error, a cancelled call or
- * the end.
+ * Requests wait in a bounded queue, and the stream is paused while the queue is full. Requests are answered in batches:
+ * a batch contains the requests that arrived while the previous batch was being answered.
+ *
+ * The stream alternates between idle and answering. After the client's half-close it is `draining`, and ends with OK
+ * after the last reply. It is `over` once it has ended, failed or been cancelled.
  */
 
 import { type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
@@ -25,7 +26,10 @@ export interface OrderedStreamHandler<Request, Response> {
   readonly answer: (batch: ReadonlyArray<Request>) => Effect.Effect<ReadonlyArray<Response>, SchedulerError>
 }
 
-/** `check` of a PD method: the request must be for this cluster, and `why` must not find an error. */
+/**
+ * Builds the `check` of a PD method. It refuses a request for another cluster, and a request for which `why` returns an
+ * error text.
+ */
 export const checkPdRequest =
   <Request extends { readonly header: pdpb.RequestHeader | undefined }>(
     pd: PdContext,
@@ -51,7 +55,7 @@ export const orderedStream = <Request, Response>(
   let paused = false
   let draining = false
   let over = false
-  /** An invalid request: ends the stream once all earlier requests are answered. */
+  /** The refusal of an invalid request. It ends the stream once all earlier requests are answered. */
   let pendingRefusal: Refusal | undefined
 
   const end = (finish: () => void): void => {
@@ -98,7 +102,7 @@ export const orderedStream = <Request, Response>(
         flow.resume()
       }
       const answer = handler.answer(batch)
-      // A fiber would take longer than a timestamp.
+      // Use an immediate result directly, because starting a fiber takes longer than allocating a timestamp.
       if (Exit.isExit(answer)) {
         onBatch(answer as Exit.Exit<ReadonlyArray<Response>, SchedulerError>)
         continue

@@ -1,12 +1,12 @@
-/** What the scheduler's port has done since its start. http/metrics.ts has the names of the metrics. */
+/** Counters and histograms of the scheduler's port since its start. http/metrics.ts exports them as metrics. */
 import { Histogram } from "@reefkv/core"
 import type { Binding } from "@reefkv/grpc"
 import type { StoreId } from "@reefkv/wire"
 import type { ProcessEvent } from "../events/ProcessEvent.ts"
 
-/** In buckets from 0.5 ms to 2 s, as in PD. */
+/** A histogram of request durations, with buckets from 0.5 ms to 2 s, as in PD. */
 const requestHistogram = (): Histogram => new Histogram({ firstMs: 0.5, buckets: 13 })
-/** 0.5 s to about an hour. */
+/** A histogram of operator durations, with buckets from 0.5 s to about an hour. */
 const operatorHistogram = (): Histogram => new Histogram({ firstMs: 500, buckets: 13 })
 
 /** PD's words for how an operator ended. */
@@ -14,12 +14,15 @@ const outcomes = { success: "finish", timeout: "timeout", cancelled: "cancel", r
 
 export class PdCounts {
   readonly monotonicMs: () => number
-  /** Timestamps that were allocated at once count as 0: a look at the clock takes longer than the allocation. */
+  /**
+   * The durations of timestamp requests. An allocation that did not wait is recorded as 0, because reading the clock
+   * would take longer than the allocation.
+   */
   readonly tso: Histogram = requestHistogram()
-  /** By the path of the method. */
+  /** The durations of unary calls, by the path of the method. */
   readonly calls: Map<string, Histogram> = new Map()
   readonly heartbeats: Map<StoreId, { ok: number; err: number }> = new Map()
-  /** By the operator's purpose. */
+  /** The event counts and durations of operators, by operator name, such as `balance-leader`. */
   readonly operators: Map<string, { readonly events: Map<string, number>; readonly durations: Histogram }> = new Map()
 
   constructor(monotonicMs: () => number) {
@@ -44,7 +47,9 @@ export class PdCounts {
     if (name === "finish" && event.type === "OperatorEnded") counts.durations.observe(event.elapsedMs)
   }
 
-  /** The same binding; the time until its answer is counted. Streams are returned as they are. */
+  /**
+   * Wraps a unary binding so that the time until its response is recorded. Streaming bindings are returned unchanged.
+   */
   timed(binding: Binding): Binding {
     if (binding.kind !== "unary") return binding
     const durations = requestHistogram()

@@ -1,7 +1,7 @@
 /**
- * The prices of request units, which PD saves under an etcd key at its start. A TiKV store asks for them once a second,
- * and logs an error, until it gets them (tikv `load_controller_config`). The scheduler gives it PD's defaults without
- * saving them, so other clients see no new key.
+ * The prices of request units for resource control, which PD saves under an etcd key at its start. Until a TiKV store
+ * gets these prices, it asks for them and logs an error once a second (tikv `load_controller_config`). The scheduler
+ * answers such a store with PD's defaults. It does not save the defaults, so other clients see no new key.
  */
 
 import { equalBytes, meta_storagepb } from "@reefkv/wire"
@@ -22,7 +22,10 @@ const value = utf8.encode(
   })
 )
 
-/** A value that a client has saved replaces the defaults. */
+/**
+ * Returns the default prices if the request asks for them and no client has saved any. Otherwise returns `found`
+ * unchanged.
+ */
 export const withControllerConfig = (
   request: meta_storagepb.GetRequest,
   found: meta_storagepb.GetResponse

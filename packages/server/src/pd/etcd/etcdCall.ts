@@ -39,7 +39,10 @@ const etcdRefusalOf = (cause: Cause.Cause<EtcdRefusal | SchedulerError>): Refusa
   return { code: refusals[error.reason][0], message: refusalTextOf(error.reason) }
 }
 
-/** The header with the revision of `partial`. There is one member, so the term never changes. */
+/**
+ * Builds a response header. The revision comes from `partial`, or else is the current one. The Raft term is always
+ * reported as 1.
+ */
 export const etcdHeader = (
   pd: PdContext,
   partial: etcdserverpb.ResponseHeader | undefined

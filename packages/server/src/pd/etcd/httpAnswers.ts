@@ -5,7 +5,7 @@ import type { HttpResponse } from "../../port/HttpServer.ts"
 import { schedulerReasons } from "../http/schedulerReasons.ts"
 import { ETCD_VERSION, isEtcdFull } from "./maintenance.ts"
 
-/** Without spaces, as etcd prints it: scripts search the text. */
+/** A JSON response without spaces, as etcd prints it, because scripts search for the exact text. */
 const compact = (value: object, status = 200): HttpResponse => ({
   status,
   contentType: "application/json",

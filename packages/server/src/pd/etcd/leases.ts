@@ -1,6 +1,6 @@
 /**
- * etcd's leases: `etcdserverpb.Lease`. A renewal of an unknown lease is answered with TTL 0, not with an error: one stream
- * renews all leases of a client.
+ * etcd's leases: `etcdserverpb.Lease`. A renewal of an unknown lease is answered with TTL 0. An error would end the
+ * stream, which also renews all other leases of the client.
  */
 
 import { type Binding, bidi } from "@reefkv/grpc"
@@ -16,8 +16,8 @@ export const leaseBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { methods } = services.Lease
   const renew = ({ id }: etcdserverpb.LeaseKeepAliveRequest) =>
     Effect.suspend(() => {
-      // The revision from before the renewal: if the lease is revoked at the same time, the client must not take a later
-      // revision for one at which the lease existed.
+      // Take the revision before the renewal. If the lease is revoked concurrently, a later revision would make the
+      // client believe that the lease still existed at that revision.
       const header = etcdHeader(pd, undefined)
       return Effect.map(etcd.leaseRenew(id), (ttl) => etcdserverpb.LeaseKeepAliveResponse.create({ header, id, ttl }))
     }).pipe(Effect.catchTag("EtcdRefusal", ({ reason }) => Effect.fail(schedulerError("unavailable", reason))))

@@ -1,7 +1,8 @@
 /**
- * The state of the server for etcd's tools, and of its authentication, which is never enabled: `etcdserverpb.Maintenance` and
- * `etcdserverpb.Auth`. A Go client with a user name asks for a token first, and goes on without one if it hears that there is no
- * authentication. All other methods of both services fail with UNIMPLEMENTED.
+ * `etcdserverpb.Maintenance` and `etcdserverpb.Auth`: the server's status and alarms for etcd's tools, and the status
+ * of authentication, which is never enabled. A Go client with a user name first asks for a token, and continues without
+ * a token if the response says that authentication is disabled. All other methods of both services fail with
+ * UNIMPLEMENTED.
  */
 
 import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
@@ -11,7 +12,7 @@ import { Effect } from "effect"
 import type { PdContext } from "../pdCall.ts"
 import { etcdHeader, etcdUnary } from "./etcdCall.ts"
 
-/** The version whose answers these services have. */
+/** The etcd version whose responses these services imitate. */
 export const ETCD_VERSION = "3.5.15"
 
 /** A full server rejects every put, until keys are deleted. */
@@ -30,7 +31,8 @@ export const maintenanceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
           dbSize: etcd.liveBytes(),
           dbSizeInUse: etcd.liveBytes(),
           leader: pd.memberId,
-          // There is one member and no log. The revision rises with each change, and tools compare it between members.
+          // Report the revision as the Raft index. Like an index, it rises with each change, so tools can compare it
+          // between members.
           raftIndex: etcd.revision(),
           raftAppliedIndex: etcd.revision(),
           raftTerm: 1,

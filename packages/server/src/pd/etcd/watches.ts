@@ -1,9 +1,9 @@
 /**
- * etcd's watches: `etcdserverpb.Watch`, one stream for many watches. `WatchStream` of the scheduler decides what to send.
- * While the client does not read its responses, its requests wait too.
+ * etcd's watches: `etcdserverpb.Watch`, one stream for many watches. `WatchStream` of the scheduler decides what to
+ * send. While the client does not read its responses, the server does not read its requests (backpressure).
  *
- * After a half-close the watches continue, as in etcd. When the scheduler stops, the stream fails with UNAVAILABLE, after
- * which clients connect again and resume. Any other status would end their watches for good.
+ * After a half-close the watches continue, as in etcd. When the scheduler stops, the stream fails with UNAVAILABLE,
+ * after which clients reconnect and resume. Any other status would end their watches permanently.
  */
 
 import { type Binding, bidi } from "@reefkv/grpc"

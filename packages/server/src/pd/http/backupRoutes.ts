@@ -17,7 +17,7 @@ export type FlushBackup = Effect.Effect<string | undefined>
 
 export interface LeaderBackup {
   readonly flush: FlushBackup
-  /** Only if the archive is a folder. */
+  /** Lets a node compare its backup folder with the leader's. Present only if the archive is a folder. */
   readonly checkFolder?: ((check: FolderCheck) => Effect.Effect<FolderSample | undefined>) | undefined
 }
 
@@ -77,7 +77,8 @@ export const backupRoutes = (
 }
 
 export const backupMetrics = (reports: ReadonlyArray<BackupReport>): ReadonlyArray<Family> => {
-  // Prometheus refuses two series with equal labels, so a path shows its archive with the largest lag.
+  // Prometheus refuses two series with equal labels. If several archives have the same path, report only the archive
+  // with the largest lag.
   const byName = new Map<string, BackupReport>()
   for (const one of reports) if (one.lag_ms >= (byName.get(one.to)?.lag_ms ?? 0)) byName.set(one.to, one)
   const seconds = (msOf: (report: BackupReport) => number | undefined) =>

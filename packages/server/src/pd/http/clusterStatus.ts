@@ -1,6 +1,6 @@
 /**
- * `GET /status` on the scheduler's port: what is wrong and what to do next, then stores and regions in numbers. The problems
- * are those that the dashboard shows. `ctl status` prints this response.
+ * `GET /status` on the scheduler's port: the cluster's problems with advice, followed by figures on stores and regions.
+ * The dashboard shows the same problems. `ctl status` prints this response.
  */
 import {
   type ClusterStatus,

@@ -10,7 +10,7 @@ import type { SchedulerConfig } from "@reefkv/scheduler"
 import { Result } from "effect"
 import { durationText } from "./regionJson.ts"
 
-/** PD writes durations as Go does, and labels as one text with commas. */
+/** Formats a setting as PD does: durations in Go's syntax, and labels as one comma-separated string. */
 const shownValue = (setting: RuntimeSetting, config: SchedulerConfig): unknown => {
   const { field, jsonSection } = setting
   if (jsonSection !== "reefkv" && field.endsWith("Ms")) return durationText(Number(config[field]))

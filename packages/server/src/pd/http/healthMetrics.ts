@@ -1,4 +1,7 @@
-/** The verdict on each store, and the measurements behind it. */
+/**
+ * Metrics of each store's health: the faults that the scheduler has diagnosed, and the measurements behind the
+ * diagnosis.
+ */
 import type { StoreStatus } from "@reefkv/scheduler"
 import { runningFaultKinds } from "@reefkv/scheduler/internal/health"
 import { metapb } from "@reefkv/wire"
