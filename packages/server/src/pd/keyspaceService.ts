@@ -29,9 +29,9 @@ export const keyspaceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { keyspaces } = pd.scheduler
   const { methods } = services.Keyspace
   /**
-   * Splits regions at the bounds of a keyspace before a client uses it. PD does so when a keyspace is created. The Rust
-   * client depends on it: a raw scan that ends in a region without an end starts again at the first key. The client gets
-   * its keyspace even if the splits fail or take longer.
+   * Splits regions at the bounds of a keyspace before a client uses it, as PD does when it creates a keyspace. The Rust
+   * client depends on these splits: if its raw scan ends in a region without an end key, the scan restarts at the first
+   * key. The keyspace is returned even if the splits fail or time out.
    */
   const withRegions = (keyspace: keyspacepb.KeyspaceMeta) =>
     keyspace.state === keyspacepb.KeyspaceState.ENABLED

@@ -26,7 +26,10 @@ export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
     revision: header?.revision ?? etcd.revision(),
     error
   })
-  /** `refused` makes the response that has only a header. */
+  /**
+   * Replies with the result of `effect`. If etcd rejects the request, `refused` builds a response that has only a
+   * header with the error.
+   */
   const answer = <Response>(
     reply: Reply<Response>,
     effect: Effect.Effect<Response, EtcdRefusal | SchedulerError>,

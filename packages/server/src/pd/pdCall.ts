@@ -53,7 +53,7 @@ export const errorHeader = (pd: PdContext, error: SchedulerError): pdpb.Response
   error: toPdError(error)
 })
 
-/** Undefined if the request is for this cluster; otherwise PD's error text, which clients show to users. */
+/** Checks the request's cluster id. On a mismatch, returns PD's error text, which clients show to users. */
 export const clusterMismatch = (pd: PdContext, header: pdpb.RequestHeader | undefined): string | undefined => {
   const got = header?.clusterId ?? 0n
   return got === pd.scheduler.clusterId
@@ -67,8 +67,8 @@ export interface Refusal {
 }
 
 /**
- * The gRPC status if the scheduler did not process the request: it is stopping or unavailable, or there is a bug. Also for
- * rejections, in services whose replies have no place for them.
+ * Returns the gRPC status for a request that the scheduler did not process, because it is stopping or unavailable, or
+ * because of a bug. Services whose responses have no error field use this for rejected requests too.
  */
 export const refusalOf = (cause: Cause.Cause<SchedulerError>): Refusal => {
   if (Cause.hasInterruptsOnly(cause)) {
@@ -147,7 +147,7 @@ export const pdUnary = <Request extends WithRequestHeader, Response extends With
     return answerWith(pd, method.response.create, reply, handler(request, call))
   })
 
-/** A unary PD method without the check, for calls that a client makes before it knows the cluster id. */
+/** A unary PD method that does not check the cluster id, for calls that a client makes before it knows that id. */
 export const pdUnaryUnchecked = <Request, Response extends WithResponseHeader>(
   pd: PdContext,
   method: UnaryMethod<Request, Response>,

@@ -53,7 +53,7 @@ export const queryRegionBinding = (pd: PdContext): Binding => {
   )
 }
 
-/** A shorter list would crash the client. */
+/** Checks that a response has one region id per key, because a shorter list would crash the client. */
 const assertLength = (name: string, actual: number, expected: number): void => {
   if (actual !== expected) throw new Error(`QueryRegion: ${actual} region ids for ${expected} ${name}`)
 }

@@ -36,7 +36,7 @@ export const regionHeartbeatBinding = (pd: PdContext): Binding =>
     const write = (response: pdpb.RegionHeartbeatResponse): Effect.Effect<void> =>
       Effect.suspend(() => {
         if (sink.write(response)) return Effect.void
-        // While this waits, the scheduler keeps only the newest step of each region.
+        // Wait until the stream is writable again. Meanwhile the scheduler keeps only the newest step of each region.
         return Effect.callback<void>((resume) => {
           const wake = () => resume(Effect.void)
           waitingForRoom.add(wake)
@@ -45,7 +45,8 @@ export const regionHeartbeatBinding = (pd: PdContext): Binding =>
       })
     /** Forwards the steps for one store, until the scheduler ends them because the store has opened another stream. */
     const subscribe = (storeId: StoreId) => {
-      // A late heartbeat on a stream that the store has given up ends the steps of its new stream, which takes them back here.
+      // Subscribe again if the subscription has ended. A late heartbeat on the store's abandoned stream can take the
+      // subscription away from this stream.
       if (subscribed?.storeId === storeId && subscribed.steps.pollUnsafe() === undefined) return
       subscribed?.steps.interruptUnsafe()
       const steps = pd.run(

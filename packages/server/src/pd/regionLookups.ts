@@ -1,9 +1,9 @@
 /**
- * Chooses the bounds that a client gets in a cluster of API version dual: exact ones for raw clients, rounded ones for
- * transactional clients (docs/decisions/0030-one-default.md).
+ * Chooses the region bounds that a client gets in a cluster of API version dual: exact bounds for raw clients, and
+ * rounded bounds for transactional clients (docs/decisions/0030-one-default.md).
  *
- * No request says which kind its client is. But a transactional client asks only for memcomparable keys. So a connection counts as
- * transactional until it asks for any other key, and as raw from then on.
+ * A request does not say whether its client is raw or transactional. But a transactional client asks only for
+ * memcomparable keys. So a connection counts as transactional until it asks for any other key, and as raw from then on.
  */
 
 import type { Call } from "@reefkv/grpc"
@@ -30,7 +30,10 @@ export type RegionLookups = Pick<
 
 const isRawConnection = new WeakMap<object, boolean>()
 
-/** `keys` are all that the request names, without the open bounds of ranges. */
+/**
+ * Returns the exact or the rounding lookups, whichever suits the client of `call`. `keys` are all keys in the request,
+ * except for the empty keys that stand for unbounded ranges.
+ */
 export const lookupsFor = (
   scheduler: SchedulerServiceShape,
   call: Call,
@@ -39,7 +42,8 @@ export const lookupsFor = (
   ids: ReadonlyArray<RegionId> = []
 ): RegionLookups => {
   if (header?.callerId === OWN_CALLER_ID || header?.callerId === RESTORE_CALLER_ID) return scheduler
-  // Another member forwards the calls of all its clients over one connection.
+  // Do not remember the client's kind for a forwarded call: the forwarding member sends the calls of all its clients
+  // over one connection.
   const connection = call.metadata(FORWARDED_HEADER) === undefined ? call.connection : undefined
   let isRaw = connection && isRawConnection.get(connection)
   if (isRaw !== true && keys.length > 0) isRaw = !keys.every(isMemcomparable)
@@ -61,14 +65,18 @@ const startsBeforeEnd = ({ startKey }: Bounds, { endKey }: Bounds): boolean =>
   endKey.length === 0 || compareBytes(startKey, endKey) < 0
 
 /**
- * Rounding can move the start of a region up to the end of the range that was asked for. PD never returns such a region, and client-go
- * asks again for ever if the last region does not contain the end of its range.
+ * Whether a rounded region still overlaps a requested range. Rounding can move a region's start up to the end of the
+ * range, and such a region must be dropped. PD never returns one, and client-go retries for ever if the last region
+ * does not contain the end of its range.
  */
 const overlapsAny = ({ region }: pdpb.Region, ranges: ReadonlyArray<Bounds>): boolean =>
   region !== undefined && ranges.some((range) => startsBeforeEnd(region, range) && startsBeforeEnd(range, region))
 
 const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
-  /** With other versions a store does not know rounded regions. */
+  /**
+   * Whether the found regions must be rounded. That needs API version dual, because stores of other versions do not
+   * recognise rounded regions.
+   */
   const mustRound = (found: ReadonlyArray<pdpb.RegionResponse | undefined>) =>
     found.every((one) => one === undefined || isRound(one))
       ? Effect.succeed(false)
@@ -78,7 +86,10 @@ const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
   const one = (lookup: ReturnType<RegionLookups["getRegion"]>) =>
     Effect.flatMap(lookup, (found) => Effect.map(mustRound([found]), (must) => (must ? rounded(found) : found)))
 
-  /** Clients take fewer regions than their limit as the end of the range, so those that are left out must not count. */
+  /**
+   * Scans regions and rounds them. If rounding drops some regions, it scans again with a higher limit, because clients
+   * take a result with fewer regions than their limit as the end of the range.
+   */
   const many = Effect.fnUntraced(function* (
     ranges: ReadonlyArray<Bounds>,
     limit: number,

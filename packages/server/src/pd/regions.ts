@@ -23,9 +23,12 @@ const found = (region: pdpb.Region | undefined): Partial<pdpb.GetRegionResponse>
       }
 
 /**
- * After its election, a scheduler knows no region's leader until that leader reports. Old versions of client-rust, as in the Python
- * client, fail at once on a region without a leader. So other clients get the voter whose store has reported last. If that voter does
- * not lead, it names the leader. ReefKV's own client gets no guess, because it may know better.
+ * Builds the response for a region, and guesses its leader if none is known.
+ *
+ * A newly elected scheduler does not know a region's leader until that leader reports. Old versions of client-rust, as
+ * in the Python client, fail at once on a region without a leader. The guess is the voter whose store sent the latest
+ * heartbeat; if that voter does not lead, it redirects the client. ReefKV's own client gets no guess, because it may
+ * have better information.
  */
 const foundWithLeader =
   (scheduler: SchedulerServiceShape, header: pdpb.RequestHeader | undefined) =>
@@ -43,7 +46,7 @@ const foundWithLeader =
 
 const boundsOf = ({ endKey, startKey }: pdpb.KeyRange) => [startKey, endKey].filter(({ length }) => length > 0)
 
-/** A lookup by key, which a closed gate refuses. */
+/** Binds a lookup by key. Such lookups are refused while the `ClientGate` is closed during a restore. */
 const byKey: typeof pdUnary = (pd, method, handler) =>
   pdUnary(pd, method, (request, call) => throughGate(pd.gate, request.header, handler(request, call)))
 

@@ -12,7 +12,7 @@ import { answerEtcd } from "./etcd/etcdCall.ts"
 import { orderedStream } from "./OrderedStream.ts"
 import type { PdContext } from "./pdCall.ts"
 
-/** The groups of one request. TiDB asks for those of one client together. */
+/** The most resource groups in one token request. TiDB asks for all groups of one client in a single request. */
 const REQUESTS_MAX = 10_000
 
 /** What `put` returns. Clients show the text to people. */

@@ -47,7 +47,8 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
     ),
     pdUnary(pd, methods.GetAllKeyspacesGCStates, (request) =>
       Effect.gen(function* () {
-        // The cluster's state is returned under the null keyspace. A keyspace without its own only says so.
+        // The cluster's state is returned under the null keyspace. A keyspace without keyspace-level GC gets an entry
+        // with only its scope.
         const gcState = yield* scheduler.getGcState(scopeOf(nullKeyspaceId))
         const enabled = (yield* scheduler.keyspaces.all).filter(
           ({ state }) => state === keyspacepb.KeyspaceState.ENABLED

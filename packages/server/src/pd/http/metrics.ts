@@ -26,7 +26,7 @@ import { backupMetrics } from "./backupRoutes.ts"
 import { healthMetrics } from "./healthMetrics.ts"
 
 const MIB = 1024 * 1024
-/** PD's limit for an empty region. */
+/** PD counts a region as empty up to this size. */
 const emptyBytesMax = MIB
 
 export interface MetricsInput {
@@ -71,7 +71,10 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
   ...processMetrics(input.startSeconds, input.tls)
 ]
 
-/** The problems of `ctl status`. It counts regions without a quorum too, which have no leader to report them. */
+/**
+ * The problems that `ctl status` shows, as metrics. They include regions without a quorum, which have no leader that
+ * could report them.
+ */
 const problemMetrics = ({ problems }: MetricsInput): ReadonlyArray<Family> => {
   const all = unfoldProblems(problems)
   const countOf = (kind: string, severity: string) =>
@@ -95,7 +98,10 @@ const problemMetrics = ({ problems }: MetricsInput): ReadonlyArray<Family> => {
   ]
 }
 
-/** PD's types for the state of a store; each store has 1 in one of them. */
+/**
+ * Returns PD's `type` label for the state of a store. A store's metric is 1 for this type, and 0 for the other state
+ * types.
+ */
 const storeStateType = ({ liveness, store }: StoreStatus): string => {
   if (store.state === metapb.StoreState.Offline) return "store_offline_count"
   if (store.state === metapb.StoreState.Tombstone) return "store_tombstone_count"
@@ -175,7 +181,10 @@ const regionMetrics = ({ config, regions, stores }: MetricsInput): Family => {
   )
 }
 
-/** Regions whose reads alone, or writes alone, make them hot. */
+/**
+ * Metrics of hot regions. A region counts as hot if its read load or its write load, taken separately, reaches the
+ * threshold.
+ */
 const hotspotMetrics = ({ config, regions, stores }: MetricsInput): Family => {
   const readHot = regions.filter(({ readLoad = 0 }) => readLoad >= config.hotRegionKeyRate)
   const writeHot = regions.filter(({ writeLoad = 0 }) => writeLoad >= config.hotRegionKeyRate)

@@ -1,13 +1,22 @@
-/** The metrics of queues. Only a scrape reads them, and it writes nothing, so a cluster has no background work for them. */
+/**
+ * The metrics of queues. The queues are read only when the metrics are scraped, and nothing is written, so these
+ * metrics cause no background work.
+ */
 import { Clock, Effect, Exit, Fiber, type Scope } from "effect"
 import type { QueueRow } from "../../contract/collections.ts"
 import { byLabel, type Family, gauge } from "../../monitoring/prometheus.ts"
 
-/** The other queues share the empty name, so the alerts cover them too. */
+/**
+ * The most queues that get their own series. The remaining queues are reported together under the empty name, so that
+ * alerts cover them too.
+ */
 const namedQueuesMax = 100
-/** Scrapes share a read for this long after its end. */
+/** How long the result of a read is reused by later scrapes. */
 const keptMs = 10_000
-/** The other metrics matter most when the stores do not answer, so a scrape waits no longer for the queues. */
+/**
+ * The longest time that a scrape waits for the queues. Reading them blocks while stores do not answer, which is when
+ * the other metrics matter most.
+ */
 const waitMsMax = 1_000
 const readMsMax = 60_000
 
@@ -16,7 +25,10 @@ const hungIn = ({ holders = [] }: QueueRow): number => holders.filter(({ isHung 
 const failingIn = ({ isFailing }: QueueRow): number => Number(isFailing === true)
 const heldIn = ({ heldGroupCount }: QueueRow): number => heldGroupCount?.count ?? 0
 
-/** Whole minutes, so that ordinary waits do not change which queues have a series. */
+/**
+ * The age of the oldest waiting message, for ranking the queues. It is rounded to whole minutes, so that ordinary waits
+ * do not change which queues have a series.
+ */
 const minutesOf = ({ oldestWaitingMs }: QueueRow): number => Math.floor(oldestWaitingMs / 60_000)
 
 const familiesOf = (queues: ReadonlyArray<QueueRow>, isRead: boolean): ReadonlyArray<Family> => {

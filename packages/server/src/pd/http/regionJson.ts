@@ -84,7 +84,7 @@ const storeStateName = (status: StoreStatus): string => {
 export const storeJson = (status: StoreStatus) => {
   const { store, stats } = status
   const disk = diskOf(status)
-  // Protobuf has seconds.
+  // The protobuf fields are in seconds.
   const startUnixMs = (stats?.startTime ?? store.startTimestamp) * 1_000
   const mib = (bytes: number) => Math.round(bytes / MIB)
   return {

@@ -33,7 +33,7 @@ export const timestampRoutes = (scheduler: SchedulerServiceShape): ReadonlyArray
   ),
   /** Returns control of the GC safe point from a program to the cluster, until the program moves it again. */
   del(`${v1}/gc/program`, () => Effect.as(scheduler.forgetGcMover, json("No program is in charge."))),
-  // After 0, or the largest number, clients ask the stores instead (GetStoreSafeTS).
+  // If this route returns 0 or the largest 64-bit number, clients ask the stores instead (GetStoreSafeTS).
   /** The lowest resolved timestamp of the cluster, or of the stores in `scope`. */
   get(`${v1}/min-resolved-ts`, (request) =>
     Effect.gen(function* () {
