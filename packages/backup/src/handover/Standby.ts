@@ -1,4 +1,7 @@
-/** A database that does not hold its archive. It follows the log, and asks for the archive when its program wants to write. */
+/**
+ * The role of a database that does not hold its archive and so may not write. It follows the archive's log, and
+ * requests the archive from the holder when its program wants to write. README.md has the protocol.
+ */
 import { checkConditions } from "@reefkv/archive/internal"
 import type { Obstacle } from "@reefkv/client/internal/embedded"
 import { Effect, Latch, Result } from "effect"
@@ -20,43 +23,73 @@ import { hasLogObject, lowestRank, requestName, sendRequest } from "./requests.t
 import { awayMs, pollEveryMs, silenceMsMax } from "./timing.ts"
 
 const urgentPollMs = 100
-/** A waiting write is repeated at least twice a second. */
+/**
+ * The program counts as wanting to write for this long after its last attempt. A waiting write is retried at least
+ * twice a second.
+ */
 const demandMs = 1_500
-/** After an object of a newer holder, writes are refused for this long. A later write waits for the answer to a request. */
+/**
+ * A newer holder counts as alive for this long after its last log object, and writes are refused at once meanwhile.
+ * After that time, a write sends a request and waits for the answer.
+ */
 const aliveMs = 3_000
-/** The holder may have closed since an older poll, so only a poll of this age justifies a refusal. */
+/**
+ * A write is refused only if the last poll is at most this old. After an older poll, the holder may have closed
+ * meanwhile.
+ */
 const freshMs = 200
 /** The status shows the last refusal for this long. */
 const refusalShownMs = 60_000
-/** A standby that is further behind lists the log, whose objects may have been merged. */
+/**
+ * The maximum number of new log objects that a poll reads one by one. A standby that is further behind lists the log
+ * instead, because its objects may have been merged.
+ */
 const polledObjectsMax = 4
 const pollGapMsMax = 5_000
-/** After a longer catch-up, the archive may have many new changes. */
+/**
+ * If a catch-up took longer than this, the standby still counts as lagging, because the archive may have received many
+ * changes meanwhile.
+ */
 const behindMsMax = 250
-/** Background work asks whether the holder lives if the log has not grown for this long. Each answer costs two uploads. */
+/**
+ * Background work checks whether the holder is alive only after the log has not grown for this long, because each check
+ * costs two uploads.
+ */
 const quietMs = 5_000
-/** A standby whose polls are on time reports no lag. */
+/** The status reports no lag while the last successful poll is more recent than this. */
 const onTimeMs = 2 * pollEveryMs
 const never = Number.NEGATIVE_INFINITY
 
-/** The database may try to create the next object. */
+/**
+ * The result that ends the standby role. Unless `refusal` or `unusable` is set, the database may try to take the
+ * archive by creating the next log object.
+ */
 export interface Claim {
-  /** Undefined if the archive has no log. */
+  /** The archive's timeline, or undefined if the archive has no log. */
   readonly timeline: Timeline | undefined
-  /** Undefined if the database has not followed this log, so that the ordinary rules of a writer decide. */
+  /**
+   * How to continue the log. Undefined if the database has not followed this log, in which case a writer's ordinary
+   * rules decide.
+   */
   readonly takeover?: Takeover
-  /** The claim ends if the log grows, because another database has then taken the archive. */
+  /**
+   * True if the claim relies on the archive having no active holder. It is void if the log grows, because another
+   * database has then taken the archive.
+   */
   readonly isFree?: boolean
-  /** The holder has not released the archive. */
+  /** True if the archive is taken from a holder that stopped answering, without having released it. */
   readonly isFromSilent?: boolean
   /** Why this database can neither follow nor continue the log. */
   readonly refusal?: string
-  /** Why no database can hold the archive: its server has no conditional writes. */
+  /**
+   * Set if no database can hold the archive, because its server does not support conditional writes. The text is the
+   * error message.
+   */
   readonly unusable?: string
 }
 
 export class Standby {
-  /** The database has the state of the log at this object. */
+  /** The number of the last log object that the database has applied. */
   appliedNumber: number | undefined
   private readonly parts: HandoverParts
   private readonly record: HandoverRecord | undefined
@@ -69,29 +102,35 @@ export class Standby {
   /** Why the last attempt to follow the log has failed. */
   problem: string | undefined
   private sentRequest: string | undefined
-  /** A user has restored the database to an earlier time, or has written to it since. Following would undo that. */
+  /**
+   * True if a user has restored the database to an earlier time, or has written to it since its restore. It then does
+   * not follow the log, which would undo that.
+   */
   isDiverged: boolean
-  /** A transaction waits for this object, which is known to exist. */
+  /** The number of a log object that is known to exist, and that a transaction is waiting for. */
   private neededNumber = 0
   private hasSentRank = false
   private isClosing = false
   private hasConditions: boolean
   private hasFailed = false
-  /** A durable holder can create objects faster than they are read one by one. */
+  /**
+   * True if the log grows faster than its objects can be read one by one, as it can with a durable holder. The next
+   * poll then lists the log.
+   */
   private isLogBusy = false
   private demandAtMs = never
   private backgroundAtMs = never
-  /** The database has all that the archive had at this time. */
+  /** The last time at which the database is known to have had everything that the archive had. */
   private currentAtMs: number
   private objectAtMs = never
   private refusedAtMs = never
   private polledAtMs: number
-  /** For how long the archive has answered without a new object, since the request. */
+  /** How long polls have succeeded without finding a new log object, since the last request or object. */
   private silentMs = 0
   /** How long the last poll and its catch-up took. */
   private behindMs = 0
 
-  /** `release` is the timeline with which this process has just released the archive. */
+  /** `past.release` is the timeline with which this process has just released the archive, if it has. */
   constructor(
     parts: HandoverParts,
     record: HandoverRecord | undefined,
@@ -130,16 +169,19 @@ export class Standby {
     return waitBecause(`this database writes only when it holds the archive ${archive.name}: ${this.problem ?? why}`)
   }
 
-  /** Background work waits. It gets the archive only from a holder that has closed or is silent. */
+  /**
+   * Called when background work is waiting to write. The standby then takes the archive only if its holder has closed
+   * or stopped answering.
+   */
   askIfVacant(): void {
-    // A copy of an earlier time would roll the archive back.
+    // A diverged copy never takes the archive for background work, because that would roll the archive back.
     if (this.isDiverged) return
     const { isWanted } = this
     this.backgroundAtMs = this.parts.nowMs()
     if (!isWanted) this.wanted.openUnsafe()
   }
 
-  /** Follows the log up to this object without waiting for the next poll. It does not ask for the archive. */
+  /** Follows the log up to the object `number` without waiting for the next poll. This does not request the archive. */
   hurryTo(number: number): void {
     if (number <= Math.max(this.neededNumber, this.appliedNumber ?? 0)) return
     this.neededNumber = number
@@ -166,7 +208,10 @@ export class Standby {
     }
   }
 
-  /** True if the archive has all writes of this database. Otherwise a database that closes sets them aside if it cannot send them. */
+  /**
+   * Returns true if the archive has all writes of this database. With `isClosing`, unsent writes that cannot be sent
+   * are saved as a separate copy in the archive (`Follower.setAside`).
+   */
   tryFlush(isClosing: boolean): boolean {
     this.isClosing ||= isClosing
     return this.hasSentAll
@@ -181,7 +226,8 @@ export class Standby {
       this.wanted.closeUnsafe()
       const result = yield* Effect.result(this.step())
       if (Result.isSuccess(result) && result.success !== undefined) return result.success
-      // A restore to an earlier time is the way past a damaged end of the log, and only a writer can continue there.
+      // Let a restored database start a writer if the end of the log is damaged. Restoring an earlier time is how users
+      // recover from that damage, and only a writer can continue the log from there.
       if (
         Result.isFailure(result) &&
         this.timeline === undefined &&
@@ -216,7 +262,10 @@ export class Standby {
     return holder !== undefined && holder.rank > (this.isDiverged ? lowestRank : this.parts.rankAt(number))
   }
 
-  /** Such a writer accepts writes also without its archive, and cannot be asked whether it lives. */
+  /**
+   * True if a new writer that does not take part in handovers has taken the archive. Such a writer accepts writes even
+   * without its archive, and cannot be asked whether it is alive.
+   */
   private isReplacedForGood({ cluster, holder }: LogHead): boolean {
     return holder === undefined && cluster !== this.predecessor
   }
@@ -248,7 +297,8 @@ export class Standby {
     const rank = rankAt(timeline?.last.number ?? 0)
     if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
     const { last } = timeline
-    // A database that closes stays the last holder, so that its next start does not need the archive.
+    // Do not follow the log after a release without a successor, as when the database closes. It then still counts as
+    // the last holder, so that its next start does not need the archive.
     if (timeline === this.release && last.holder?.rank === "" && !this.isWanted) {
       this.currentAtMs = beganMs
       return undefined
@@ -266,7 +316,8 @@ export class Standby {
       this.isDiverged = restored !== undefined && !(restored.isNewest && (yield* follower.isUnchanged(timeline)))
       if (this.isDiverged) this.demandAtMs = nowMs()
       else {
-        // A standby reads no old versions.
+        // Drop this database's writer state for the log, including its hold on old versions, which a standby does not
+        // need.
         yield* forgetLog(endpoint, last.log)
         this.follower = follower
       }
@@ -286,7 +337,8 @@ export class Standby {
     if (follower?.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
       yield* follower.setAside(timeline)
     }
-    // No database writes between the release and the takeover, so the standby asks only when its lag is short or has stopped shrinking.
+    // Do not request the archive while the lag is long and still shrinking. No database can write between the holder's
+    // release and the takeover, so the last catch-up should be short.
     const behindMs = nowMs() - beganMs
     const isGaining = behindMs > behindMsMax && (behindMs < this.behindMs || this.behindMs <= behindMsMax)
     this.behindMs = behindMs
@@ -302,7 +354,8 @@ export class Standby {
     }
     const hasAsked = this.sentRequest === requestName(last)
     const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
-    // A copy that is only read must not roll the archive back when a holder that it has met closes for a deploy.
+    // A diverged copy takes a free archive without a waiting write only if it has never seen another holder write. A
+    // copy that is only read must not roll the archive back when the holder closes for a deploy.
     const isReplacement = this.isDiverged && this.objectAtMs === never
     const isVacant = isSilent || (isFree && (last.holder?.rank === "" || last.holder?.rank === rank))
     const insists = this.hasDemand || (hasAsked && this.hasSentRank) || isReplacement
@@ -329,12 +382,14 @@ export class Standby {
     const isRecent = before !== undefined && !this.hasFailed && nowMs() - this.polledAtMs < pollGapMsMax
     const { neededNumber } = this
     const polled = isRecent && !this.isLogBusy ? yield* this.readAfter(before) : undefined
-    // A poll ends at an object that a merge has deleted.
+    // List the log if reading objects one by one did not reach the needed object. Such reading stops at an object that
+    // a merge has deleted.
     const timeline = polled !== undefined && polled.last.number >= neededNumber ? polled : yield* readTimeline(archive)
     this.isLogBusy = isRecent && (timeline?.last.number ?? 0) - before.last.number > polledObjectsMax
     const isSame = timeline?.last.sha256 === before?.last.sha256
     const gapMs = nowMs() - this.polledAtMs
-    // An outage may have kept the holder from answering too.
+    // Restart the count after a long gap between polls, because an outage of the archive may have kept the holder from
+    // answering too.
     this.silentMs = isSame && gapMs < awayMs ? this.silentMs + gapMs : 0
     this.polledAtMs = nowMs()
     if (isSame) return before
@@ -359,7 +414,10 @@ export class Standby {
     }
   )
 
-  /** The state of the last object that this database has created. A run claims one number more than it has created. */
+  /**
+   * Returns the position of the last log object that this database has created. A writer records its claim to a number
+   * before it creates that object, so the highest claimed number may be one too high.
+   */
   private readonly lastSent = Effect.fnUntraced({ self: this }, function* ({ log }: LogHead): Effect.fn.Return<
     Position,
     WriterError

@@ -1,4 +1,7 @@
-/** The time in which a database holds its archive. It runs the writer, lets writes pass, and answers requests for the archive. */
+/**
+ * The role of a database while it holds its archive. It runs the backup's writer, allows writes, and answers other
+ * databases' requests for the archive. README.md has the protocol.
+ */
 import type { Obstacle, WritePolicy } from "@reefkv/client/internal/embedded"
 import { Deferred, Effect, Latch, Option } from "effect"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
@@ -14,23 +17,31 @@ import { awayMs, checkEveryMs, lifeSignEveryMs, pauseMsMax, pollEveryMs } from "
 
 const tickEveryMs = 500
 const urgentPollMs = 200
-/** A writer that takes over without a request is noticed after so many polls. */
+/**
+ * Every this many polls, the holder also checks whether another writer has continued the log without sending a request.
+ */
 const pollsPerLogCheck = 5
-/** How long a release waits for the transactions that are between their two phases. */
+/** How long a release waits for transactions that are between the two phases of their commit. */
 const drainMsMax = 1_000
-/** A holder that cannot send its rest in this time keeps the archive, and accepts writes again. */
+/**
+ * The timeout for flushing the remaining writes before a release. After it, the holder keeps the archive and accepts
+ * writes again.
+ */
 const releaseMsMax = 30_000
 
 type Writer = Effect.Success<ReturnType<typeof runWriter>>
 
 export interface TenureOptions {
   readonly takeover: TenureHooks["takeover"]
-  /** The database was the last holder as far as it knows, so it accepts writes also if the archive is away. */
+  /**
+   * True if the database was the last holder as far as it knows. It then accepts writes even if the archive is
+   * unreachable.
+   */
   readonly wasHolder: boolean
-  /** The database and the archive are both empty. */
+  /** True if the database and the archive are both empty. */
   readonly isEmpty: boolean
   readonly writableAtMs: number
-  /** Called after the first object. */
+  /** Called after the tenure's first log object has been written. */
   readonly onBegun: () => void
 }
 
@@ -41,7 +52,7 @@ const until = Effect.fnUntraced(function* (isTrue: () => boolean) {
 export class Tenure implements TenureHooks, WritePolicy {
   readonly takeover: TenureHooks["takeover"]
   writer: Writer | undefined
-  /** It ends with the last object of this tenure. */
+  /** The archive's timeline up to the last log object that this tenure has written. */
   timeline: Timeline | undefined
   private readonly parts: HandoverParts
   private readonly wasHolder: boolean
@@ -54,15 +65,21 @@ export class Tenure implements TenureHooks, WritePolicy {
   private hasBegun = false
   private isReleasing = false
   private hasEnded = false
-  /** Set while the database must check that it still holds the archive. */
+  /**
+   * Set while the database must verify that it still holds the archive, at the start and after a pause. It acknowledges
+   * no writes meanwhile.
+   */
   private doubt: { readonly sinceMs: number } | undefined
   private tickedAt: { readonly nowMs: number; readonly wallMs: number }
   private answeredAtMs: number
   /** The handover round whose request the holder has declined. */
   private declinedRound: number | undefined
-  /** The successor's rank, once the archive has all writes. */
+  /**
+   * The successor's rank, set once the archive has all writes and can be released. Empty for a release to any
+   * successor.
+   */
   private heir: string | undefined
-  /** An object with at least this number is due. */
+  /** The writer must create log objects until the log has reached this number, even if there are no changes. */
   private dueNumber = 0
 
   constructor(parts: HandoverParts, { isEmpty, onBegun, takeover, wasHolder, writableAtMs }: TenureOptions) {
@@ -111,7 +128,8 @@ export class Tenure implements TenureHooks, WritePolicy {
 
   onObject(timeline: Timeline): void {
     this.timeline = timeline
-    // Until its first base an empty database accepts no write, so that a crash leaves an archive that counts as empty.
+    // An empty database accepts no write until its first base backup is complete, so that a crash before then leaves an
+    // archive that counts as empty.
     if (timeline.bases.length > 0) this.isEmpty = false
     this.begun.openUnsafe()
     if (this.doubt !== undefined) this.pollNow.openUnsafe()
@@ -122,7 +140,7 @@ export class Tenure implements TenureHooks, WritePolicy {
     Deferred.doneUnsafe(this.closing, Effect.succeed(""))
   }
 
-  /** Returns undefined after a release, and otherwise the reason why the writer has stopped. */
+  /** Runs the tenure. Returns undefined after a release, and otherwise the reason why the writer has stopped. */
   readonly run = Effect.gen({ self: this }, function* () {
     const { archive, endpoint, gate, options } = this.parts
     gate.sealedTs = undefined
@@ -136,7 +154,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     return problem
   }).pipe(Effect.scoped)
 
-  /** The monotonic clock stands still while a machine is suspended. */
+  /**
+   * Detects that the process was paused, and then stops writes until it has verified that it still holds the archive.
+   * The wall clock is checked too, because the monotonic clock stands still while a machine is suspended.
+   */
   private noticePause(): void {
     const [nowMs, wallMs] = [this.parts.nowMs(), this.parts.wallMs()]
     if (nowMs - this.tickedAt.nowMs < pauseMsMax && wallMs - this.tickedAt.wallMs < pauseMsMax) return
@@ -151,7 +172,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     this.parts.gate.settle(true)
   }
 
-  /** An archive that is away stops no write of its holder, unless that is durable. */
+  /**
+   * The timer that detects pauses. It also lets the holder accept writes again if the archive is unreachable, unless
+   * the database is durable.
+   */
   private readonly tick = Effect.fnUntraced({ self: this }, function* (writer: Writer) {
     const { endpoint, nowMs, wallMs } = this.parts
     for (;;) {
@@ -163,7 +187,8 @@ export class Tenure implements TenureHooks, WritePolicy {
       const sinceMs = isFailing ? this.doubt.sinceMs : Math.max(this.doubt.sinceMs, this.answeredAtMs)
       const isHolder = this.wasHolder || (this.hasBegun && !this.isEmpty)
       if (isHolder && !this.parts.isDurable && nowMs() - sinceMs >= awayMs) this.endDoubt()
-      // The writer waits for the end of `db.restore`, which needs its writes.
+      // Allow writes during `db.restore`. The writer waits for the end of that restore, which cannot finish without
+      // writing.
       else if (isFailing && (yield* readRestoreMark(endpoint)) !== undefined) this.endDoubt()
     }
   })
@@ -175,7 +200,8 @@ export class Tenure implements TenureHooks, WritePolicy {
     yield* saveHandoverRecord(endpoint, { log: this.last.log, rank })
     this.hasBegun = true
     this.onBegun()
-    // The upload of each commit checks that the database holds the archive.
+    // A durable database needs no separate check, because the upload of each commit proves that it still holds the
+    // archive.
     if (isDurable && !this.isEmpty) this.endDoubt()
     for (;;) {
       const heir = yield* Effect.raceFirst(Deferred.await(this.closing), this.awaitRequest(writer))
@@ -198,7 +224,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     return this.timeline!.last
   }
 
-  /** Tells a writer that is slow to start from an archive that is away. */
+  /**
+   * Probes the archive until the first log object is written, to distinguish a writer that is slow to start from an
+   * unreachable archive.
+   */
   private readonly watchArchive = Effect.fnUntraced({ self: this }, function* () {
     for (;;) {
       yield* Effect.sleep(pollEveryMs)
@@ -215,7 +244,8 @@ export class Tenure implements TenureHooks, WritePolicy {
       this.answeredAtMs = nowMs()
       if (rank !== undefined) return rank
       if ((checksLog || doubt !== undefined) && (yield* hasLogObject(archive, last.number + 1))) {
-        // Unless the object is the writer's own, the attempt to create it stops the writer.
+        // The next log object exists already. Make the writer try to create it: if another database has written it,
+        // that attempt stops the writer.
         this.dueNumber = last.number + 1
         writer.wake()
         return undefined
@@ -226,7 +256,8 @@ export class Tenure implements TenureHooks, WritePolicy {
     })
     for (let polls = 1; ; polls++) {
       this.pollNow.closeUnsafe()
-      // A request to S3 is repeated with growing pauses, which would delay the answer after an outage.
+      // Limit each poll by a timeout. The S3 client retries with growing backoff, which would delay the answer to a
+      // request after an outage.
       const rank = yield* Effect.catch(Effect.timeout(poll(polls % pollsPerLogCheck === 0), awayMs), ({ message }) =>
         Effect.as(Effect.logDebug(`the backup could not look for a successor: ${message}`), undefined)
       )
@@ -243,10 +274,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     }
   })
 
-  /** Returns true if the archive has all writes, and the gate lets no more pass. */
+  /** Closes the write gate and flushes the remaining writes. Returns true if the archive then has all writes. */
   private readonly sendRest = Effect.fnUntraced({ self: this }, function* (writer: Writer) {
     const { gate } = this.parts
-    // A base can take minutes, in which the holder goes on serving.
+    // Let a running base backup finish first. That can take minutes, during which the holder keeps accepting writes.
     yield* until(() => this.doubt !== undefined || writer.status().state !== "base")
     this.isReleasing = true
     yield* Effect.timeoutOption(
@@ -258,7 +289,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     return Option.getOrElse(sent, () => false)
   })
 
-  /** Afterwards every commit that can still succeed is older than any new timestamp, so a flush includes it. */
+  /**
+   * Closes the write gate to new commits, and waits for the running writes. Afterwards every commit that can still
+   * succeed is older than any new timestamp, so a flush includes it.
+   */
   private readonly seal = Effect.fnUntraced({ self: this }, function* () {
     const { endpoint, gate } = this.parts
     gate.sealedTs ??= yield* endpoint.data.timestamp

@@ -1,4 +1,4 @@
-/** Compares the keys of a database with a state of its archive. The gate must be closed. */
+/** Compares the keys of a database with a state of its archive. The database's write gate must be closed. */
 import type { Item } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BaseError } from "../base/BaseError.ts"
@@ -12,7 +12,7 @@ import { checkEveryMs } from "./timing.ts"
 /** Up to this size a standby applies changes in one transaction, so that its readers see all of them or none. */
 export const appliedBytesMax = 4 * 1_048_576
 
-/** The number of keys in which the database differs from every one of the states. */
+/** Counts the keys for which the database differs from each of the given states. */
 export const countOwnKeys = Effect.fnUntraced(function* (
   { data }: BackupEndpoint,
   states: ReadonlyArray<ArchivedState>,
@@ -28,7 +28,8 @@ export const countOwnKeys = Effect.fnUntraced(function* (
     )
     for (let page = yield* own; page !== undefined; page = yield* own) count += page.length
   }
-  // A write that the disk has lost is a difference too, and must not pass for a write of this database.
+  // Have the store check for damage if there are differences. A write that the disk has lost is a difference too, and
+  // must not be mistaken for an unsent write of this database.
   if (count > 0) for (const kind of kinds) yield* checkRange(kind, everything, ts)
   return count
 }, Effect.scoped)
@@ -56,7 +57,10 @@ export const adoptRawKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoin
   }
 }, Effect.scoped)
 
-/** False only if the store can tell that no transaction has committed after `sinceTs`. It needs no download. */
+/**
+ * Returns false only if the store's commit feed shows that no transaction has committed after `sinceTs`. This reads
+ * nothing from the archive.
+ */
 export const mayHaveCommits = Effect.fnUntraced(
   function* ({ data }: BackupEndpoint, sinceTs: bigint | undefined) {
     if (sinceTs === undefined || data.openCommitFeed === undefined) return true

@@ -1,11 +1,14 @@
 /**
- * A restore into a cluster that follows an archive which is still written, so that the old database stops only for the last round:
+ * A restore into a cluster that keeps following an archive while the old database still writes to it. The old database
+ * then needs to stop only for the last round.
  *
- *   check ─▶ journal ─▶ base ─▶ rounds: the log up to its end, and raw keys that have a newer copy
- *   another command:  takes the fence ─▶ one round ─▶ etcd's keys ─▶ raise the timestamps ─▶ remove the journal
+ * 1. `followRestore` checks the target, opens the journal, and restores a base backup. It then runs rounds, each of
+ *    which applies the log up to its end and any newer copy of the raw keys.
+ * 2. `finishFollowing`, in another command, fences the first command. It runs one last round, restores etcd's keys,
+ *    raises the timestamps, and removes the journal.
  *
- * If the log does not lead on from the target's position, after a gap, retention or damage, a round compares all keys with the
- * newest base and writes the differences, as a standby does (Follower.ts).
+ * The log may not continue from the target's position, because of a gap, retention or damage. A round then compares all
+ * keys with the newest base and writes the differences, as a standby does (Follower.ts).
  */
 
 import type { Archive } from "@reefkv/archive/internal"
@@ -39,24 +42,36 @@ import { adoptRawKeys, adoptTransactionalKeys } from "./differences.ts"
 
 const roundMs = 500
 const retryMs = 2_000
-/** A finish cannot be undone, so the archive must be still for longer than a change takes to reach it by default. */
+/**
+ * How long the archive must receive no changes before a restore may finish, which cannot be undone. This is longer than
+ * a change takes to reach the archive by default.
+ */
 const quietMs = 2_000
 
 export interface Followed {
   /** The target has all transactions up to this timestamp. */
   readonly timestamp: bigint
   readonly dateMs: number
-  /** How long after their upload the round's changes were applied, at most. It is 0 if there were none. */
+  /**
+   * An upper bound for the time between the upload of the round's changes and their application. It is 0 if the round
+   * had no changes.
+   */
   readonly lagMs: number
-  /** Why the archive itself lacks the later changes, until its next base. */
+  /**
+   * Set if the archive itself has a gap, and so lacks the later changes until its next base backup. The text is the
+   * reason.
+   */
   readonly gap: string | undefined
 }
 
-/** The log can bring transactions at any time, so the target must fit them. */
+/**
+ * Reads the base backup, and checks that the target can store its keys. The target must accept transactional keys even
+ * if the base has none, because the log can add them at any time.
+ */
 const checkedBase = (source: Source, target: BackupEndpoint) =>
   Effect.tap(baseOf(source), (base) => checkTarget(base, target, ["txn"]))
 
-/** Checks the target, and takes the fence. */
+/** Checks the target, and opens its journal, which fences any earlier restore. */
 const begin = Effect.fnUntraced(function* (archive: Archive, target: BackupEndpoint, source: Source) {
   const found = yield* findJournal(target)
   const { last } = source.timeline
@@ -67,7 +82,9 @@ const begin = Effect.fnUntraced(function* (archive: Archive, target: BackupEndpo
   }
   yield* checkedBase(source, target)
   yield* target.raiseTimestamps(last.to)
-  // A user may have emptied the target, and an ordinary restore may have written only some of the raw keys.
+  // Continue from an earlier journal only if the target still has keys, because a user may have emptied it. Unless that
+  // journal is from a following restore, restore the raw keys again, because an ordinary restore may have written only
+  // some of them.
   const hasKeys = earlier !== undefined && (yield* firstKeyOf(target)) !== undefined
   return yield* openJournal(target, found, {
     ...{ log: last.log, base: source.base.timestamp, target: source.target, files: [], otherKeys: 0 },
@@ -79,7 +96,10 @@ const begin = Effect.fnUntraced(function* (archive: Archive, target: BackupEndpo
   })
 })
 
-/** Gives the target the state of `wanted`. With `compares`, that may be an earlier one than it has. */
+/**
+ * Brings the target to the state of `wanted`. With `compares`, all keys are compared with the archive, which also
+ * allows going back to an earlier state.
+ */
 const advance = Effect.fnUntraced(function* (
   wanted: Source,
   target: BackupEndpoint,
@@ -123,7 +143,8 @@ const advance = Effect.fnUntraced(function* (
     wanted.base.timestamp > (journal.current().replay?.after ?? journal.current().base)
   if (!(yield* Effect.catchIf(byLog, isReplaceable, () => Effect.succeed(false)))) {
     onProgress?.(waiting("the log does not lead on from here, so all keys are compared with a base"))
-    // The target now leaves its position, so an interrupted comparison is repeated.
+    // Clear the position in the journal first, because the comparison changes the target. If it is interrupted, the
+    // next round then repeats it.
     yield* journal.change(({ replay: _, ...so }) => ({ ...so, base: 0n, files: [] }))
     yield* withArchiveRetries(adoptTransactionalKeys(endpoint, stateOf(wanted.base.timestamp)))
     yield* replayFrom(wanted.base)
@@ -146,7 +167,10 @@ const gapOf = ({ timeline }: Source): string | undefined =>
 const canPass = (error: { readonly reason?: string | undefined }): boolean =>
   error instanceof DeletedSource || ["unavailable", "deadline", "undetermined"].includes(error.reason ?? "")
 
-/** Returns when another restore has taken over. It outlasts an archive or a target that is away. */
+/**
+ * Restores the archive and keeps following it. Returns when another restore has taken over. While the archive or the
+ * target is unreachable, it keeps retrying.
+ */
 export const followRestore = Effect.fnUntraced(function* <E, R>(
   archive: Archive,
   target: BackupEndpoint,
@@ -181,7 +205,10 @@ export const followRestore = Effect.fnUntraced(function* <E, R>(
   if (!journal.isTakenOver()) return yield* Effect.fail(error)
 }, Effect.mapError(toBackupError))
 
-/** Its time does not grow with the data, so the result has no count of the keys. */
+/**
+ * Applies the last changes and completes a following restore. The result has no count of the keys, because this step
+ * must not take longer for a larger database.
+ */
 export const finishFollowing = Effect.fnUntraced(function* (
   archive: Archive,
   target: BackupEndpoint,
@@ -194,7 +221,7 @@ export const finishFollowing = Effect.fnUntraced(function* (
     return gap === undefined ? Effect.void : new BackupError({ message })
   })
   const journal = yield* begin(archive, target, yield* whole)
-  // The follower may have gone on until it lost the fence, so the archive is read again.
+  // Read the archive again, because the following restore may have applied more changes before it was fenced.
   const source = yield* whole
   const quiet = yield* Effect.forkChild(Effect.sleep(at === undefined ? quietMs : 0))
   yield* advance(source, target, journal, { ...options, compares: at !== undefined })
@@ -205,7 +232,8 @@ export const finishFollowing = Effect.fnUntraced(function* (
     return yield* new BackupError({ message })
   }
   const base = yield* baseOf(source)
-  // A key of etcd is never overwritten, so only the last copy is restored. The other files only name what has no place here.
+  // Restore etcd's keys only now, from the last copy, because a restore never overwrites an etcd key. The other files
+  // are passed as done, and only serve to report the kinds that this target cannot store.
   const done = base[0].manifest.files.filter(({ kind }) => kind !== "etcd")
   const { leftOut } = yield* restoreBase(base, target, { jobs, journal: { done, add: () => Effect.void } })
   const { changes = 0 } = journal.current().replay ?? {}

@@ -1,23 +1,38 @@
-/** What a log object says about a writer that hands its archive over when it is asked. handover/README.md has the protocol. */
+/**
+ * The metadata in a log object about the holder: a writer that hands its archive over on request. handover/README.md
+ * has the protocol.
+ */
 import { Schema } from "effect"
 
 export const Holder = Schema.Struct({
-  /** Of two living databases, the one whose rank sorts later gets the archive. In a release it is the successor's rank, or empty. */
+  /**
+   * The holder's rank. Of two running databases, the database whose rank sorts later gets the archive. In an object
+   * that releases the archive, this is the successor's rank, or empty if there is no successor.
+   */
   rank: Schema.String,
   /**
-   * The handover round, under its stored name. It is the number of the object with which the holder took the archive,
-   * or answered the last request. It names the next request.
+   * Identifies the handover round; `turn` is its name in the stored format. The value is the number of the log object
+   * with which the holder took the archive, or answered the last request. The name of the next request contains it.
    */
   turn: Schema.Int,
-  /** The archive has every write that the holder has acknowledged, and the holder acknowledges no more. */
+  /**
+   * True if the holder has released the archive: the archive has every write that the holder has acknowledged, and the
+   * holder acknowledges no more.
+   */
   isReleased: Schema.optionalKey(Schema.Boolean),
-  /** The holder declines every request, and releases the archive only when it closes. */
+  /**
+   * True if the holder has the option `durable`. It then declines every request, and releases the archive only when it
+   * closes.
+   */
   isDurable: Schema.optionalKey(Schema.Boolean),
-  /** The database has no keys, and accepts no write before its first base is complete. */
+  /** True if the holder has no keys, and accepts no write before its first base backup is complete. */
   isEmpty: Schema.optionalKey(Schema.Boolean)
 })
 export type Holder = typeof Holder.Type
 
-/** Such a holder may still run, and acknowledges each commit whose object it can create. */
+/**
+ * True for a durable holder that has not released the archive. It may still be running, and acknowledges each commit
+ * whose log object it can create.
+ */
 export const holdsDurably = (holder: Holder | undefined): boolean =>
   holder?.isDurable === true && holder.isReleased !== true

@@ -20,17 +20,17 @@ const BaseEntry = Schema.Struct({
   timestamp: Timestamp,
   /** The checksum of the base's manifest. */
   sha256: Schema.String,
-  /** A checksum of its other files, which is the same for two bases of the same data. */
+  /** A checksum of the base's files other than the manifest. It is equal for two bases of the same data. */
   content: Schema.String,
-  /** No object before this one has a change after the base. */
+  /** The number of the first log object that can contain a change after the base. */
   firstLog: Schema.Int,
   bytes: Schema.Int,
   items: Schema.Int,
-  /** The `ranMs` of the object that has announced it. */
+  /** The `ranMs` of the log object that added the base to the catalog. */
   ranMs: Schema.optionalKey(Schema.Int),
-  /** The timestamps of its raw copies, oldest first (base/rawCopies.ts). */
+  /** The timestamps of the base's raw copies, oldest first (base/rawCopies.ts). */
   raw: Schema.optionalKey(Schema.Array(Timestamp)),
-  /** The log continues this base only up to this timestamp. A gap follows, for this reason. */
+  /** Set if a gap follows the base: the log continues the base only up to `timestamp`, and `reason` says why. */
   end: Schema.optionalKey(Schema.Struct({ timestamp: Timestamp, reason: Schema.String }))
 })
 export type BaseEntry = typeof BaseEntry.Type
@@ -49,32 +49,40 @@ const Head = Schema.Struct({
   /** A random id that a writer chooses at each start. See writer/marks.ts. */
   run: Schema.String,
   holder: Schema.optionalKey(Holder),
-  /** The checksum of the object before; empty in the first. */
+  /** The checksum of the previous object; empty in the first object. */
   previous: Schema.String,
-  /** The `to` of the object before. It is higher only after a gap. */
+  /**
+   * The timestamp after which this object's changes begin. It equals the previous object's `to`, except after a gap,
+   * where it is higher.
+   */
   from: Timestamp,
   /**
    * With this object the log has all changes up to this timestamp. If a transaction is too large for one object, the object ends
    * with changes above `to`. A later writer may write those changes again.
    */
   to: Timestamp,
-  /** The bytes of changes in this object and in all before it. */
+  /** The total size of the changes in this object and all earlier objects. */
   logBytes: Schema.Int,
   /** `logBytes` when the newest base began. */
   baseLogBytes: Schema.Int,
-  /** When a writer has last found objects missing. Older objects may be worth having although no catalog names them. */
+  /**
+   * When a writer last found that objects were missing. Older objects may then be worth keeping, although no catalog
+   * lists them.
+   */
   damagedAt: Schema.optionalKey(Timestamp),
-  /** For how long all writers of this log have run, by their monotonic clocks. */
+  /** The total time for which the writers of this log have run, by their monotonic clocks. */
   ranMs: Schema.optionalKey(Schema.Int),
-  /** Oldest first. */
+  /** The history of the database's clock offset, oldest first. It converts timestamps to dates (calendar.ts). */
   spans: Schema.optionalKey(Schema.Array(Span)),
   /** The number of the newest object that has a catalog. */
   catalogAt: Schema.Int,
-  /** All bases that can be restored, oldest first. An object has it only if it has changed. */
+  /**
+   * The catalog: all bases that can be restored, oldest first. It is present only in an object in which it has changed.
+   */
   catalog: Schema.optionalKey(Schema.Array(BaseEntry)),
   /**
-   * The catalog of the object before, if this one has no newer one. An older catalog cannot replace a lost one, because the lost
-   * one may have recorded a gap.
+   * A copy of the previous object's catalog, unless this object has a newer catalog. The copy is used if the previous
+   * object is lost. An older catalog would not do, because the lost catalog may have recorded a gap.
    */
   catalogCopy: Schema.optionalKey(Schema.Array(BaseEntry))
 })
@@ -131,7 +139,10 @@ export const encodeLogObject = (
 ): Effect.Effect<{ readonly head: LogHead; readonly bytes: Uint8Array }> =>
   Effect.map(seal(encodeContent(fields, changes)), ({ bytes, sha256 }) => ({ head: { ...fields, sha256 }, bytes }))
 
-/** The keys and values of the result are views of `bytes`. A failure is the end of a sentence that begins with the object's name. */
+/**
+ * Decodes an object's content. The keys and values of the result are views of `bytes`. A failure is a text that
+ * completes a sentence beginning with the object's name.
+ */
 export const decodeContent = (bytes: Uint8Array, sha256: string): Result.Result<LogObject, string> => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length

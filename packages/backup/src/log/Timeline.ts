@@ -17,7 +17,7 @@ export const basePrefix = (timestamp: bigint): string => `${basesPrefix}${timest
 
 export interface Timeline {
   readonly last: LogHead
-  /** Oldest first. It is empty until the first base is complete. */
+  /** The base backups, oldest first. The list is empty until the first base is complete. */
   readonly bases: ReadonlyArray<BaseEntry>
   /** The objects from which the timeline was read. A reader of the log need not download them again. */
   readonly known?: ReadonlyArray<LogObject>
@@ -27,7 +27,10 @@ export interface Timeline {
 
 export type { Interval }
 
-/** Undefined if the archive has no log. It reads the last object, and the object with the newest catalog. */
+/**
+ * Reads the timeline from the last log object and the object with the newest catalog. Returns undefined if the archive
+ * has no log.
+ */
 export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
   const number = yield* findLastNumber(archive)
   return number === undefined ? undefined : yield* readTimelineAt(archive, number)
@@ -45,7 +48,10 @@ const withCatalog = Effect.fnUntraced(function* (archive: Archive, object: LogOb
   return timeline
 })
 
-/** Fails with `damage`, the error of the object with the catalog, unless the next object has a copy. */
+/**
+ * Reads the timeline from the copy of the catalog in the next object, after the object with the catalog has failed with
+ * `damage`. Fails with `damage` if there is no such copy.
+ */
 const withCatalogCopy = Effect.fnUntraced(function* (
   archive: Archive,
   object: LogObject,
@@ -63,7 +69,7 @@ const withCatalogCopy = Effect.fnUntraced(function* (
   return timeline
 })
 
-/** The timeline as it was when the object with this number was the last one. */
+/** Reads the timeline as it was when the log ended with the object `number`. */
 export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, number: number) {
   const object = yield* readLogObject(archive, number)
   return yield* Effect.catchIf(withCatalog(archive, object), isDamage, (damage) =>
@@ -91,7 +97,7 @@ export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
   return intervals.flatMap((interval) => datesOf(timeline.last, interval))
 }
 
-/** `ctl restore --at` accepts this text, so users can copy a time from a message. */
+/** Formats a time for messages. `ctl restore --at` accepts this format, so users can copy a time from a message. */
 export const timeText = (ms: number): string => new Date(ms).toISOString()
 
 export interface RestorePlan {
@@ -100,7 +106,7 @@ export interface RestorePlan {
   readonly target: bigint
 }
 
-/** A sentence for messages. */
+/** Describes the restorable times in a sentence for messages. */
 export const restorableText = (intervals: ReadonlyArray<Interval>): string => {
   const times = intervals.map(({ from, until }) => `from ${timeText(from)} until ${timeText(until)}`)
   return times.length === 0
@@ -110,14 +116,20 @@ export const restorableText = (intervals: ReadonlyArray<Interval>): string => {
 
 const lastOf = (ms: number): bigint => composeTimestamp(ms + 1, 0) - 1n
 
-/** The times of the database that a date can mean. One before the oldest base counts only if there is no other. */
+/**
+ * Returns the database times that a date can mean; there can be several if the clock was set back. A time before the
+ * oldest base is returned only if there is no other candidate.
+ */
 export const meaningsOf = ({ bases, last }: Timeline, dateMs: number): ReadonlyArray<number> => {
   const times = timesOf(last, Math.floor(dateMs))
   const kept = times.filter((ms) => lastOf(ms) >= (bases[0]?.timestamp ?? 0n))
   return kept.length > 0 ? kept : times.slice(0, 1)
 }
 
-/** `at` is a date in milliseconds, which includes all their commits, or an exact timestamp. Without it, the newest state is planned. */
+/**
+ * Chooses the base and the target timestamp of a restore. `at` is either an exact timestamp, or a date in Unix
+ * milliseconds, which includes all commits of that millisecond. Without `at`, the newest state is restored.
+ */
 export const planRestore = (
   timeline: Timeline,
   at: number | bigint | undefined

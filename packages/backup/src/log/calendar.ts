@@ -1,6 +1,7 @@
 /**
- * Converts between the database's time and dates. The log records *spans* of the database's time, in which a writer saw the clock
- * run evenly. Between two spans the clock was set, or no writer ran. After a clock that was a year ahead for a moment:
+ * Converts between the database's time, which timestamps contain, and dates on the wall clock. The log records *spans*
+ * of the database's time, in which a writer saw the clock run evenly. A *break* lies between two spans: the clock was
+ * set there, or no writer ran. This example shows a clock that was a year ahead for a moment:
  *
  *   time   ├─ offset 0 ─┤ · · · a year · · · ├offset 0┤├── offset 1 year ──▶
  *   date   May 1     May 9                   next May   May 9
@@ -8,19 +9,26 @@
 import { physicalMsOf } from "@reefkv/wire"
 import type { Span } from "./LogObject.ts"
 
-/** Two readings of one clock offset can differ by this. */
+/** Two readings of the clock offset that differ by at most this much count as equal. */
 const noiseMs = 100
-/** A round of the writer can differ from its measured length by this without a step, because a timestamp takes time to arrive. */
+/**
+ * Between two readings, the database's time may advance by this much more than the measured time without counting as a
+ * clock jump. The tolerance allows for the latency of getting a timestamp.
+ */
 const delayMsMax = 2_000
-/** Every object of the log has all spans. So only the longest breaks between spans of one clock offset are kept. */
+/**
+ * The maximum number of breaks between spans with equal clock offsets; only the longest breaks are kept. The list must
+ * stay short, because every log object repeats all spans.
+ */
 const breaksMax = 8
 const spansMax = 64
 
 export const isSameOffset = (aMs: number, bMs: number): boolean => Math.abs(aMs - bMs) <= noiseMs
 
 /**
- * Adds a reading of the time. `measuredMs` have passed since the reading before, or 0 if that is not known. A step can have
- * happened at any moment of them, so they belong to both spans.
+ * Adds a reading of the database's time to the spans. `measuredMs` is the time since the previous reading, or 0 if that
+ * is not known. If the clock has jumped, that interval is added to both the old and the new span, because the jump can
+ * have happened at any moment of it.
  */
 export const withReading = (
   spans: ReadonlyArray<Span>,
@@ -45,7 +53,7 @@ const bounded = (spans: ReadonlyArray<Span>): ReadonlyArray<Span> => {
   return spans.toSpliced(index, 2, joined)
 }
 
-/** The spans that the times from `timestamp` on need. */
+/** Returns the spans that are needed to date `timestamp` and all later times. */
 export const spansSince = (spans: ReadonlyArray<Span>, timestamp: bigint): ReadonlyArray<Span> =>
   spans.slice(
     Math.max(
@@ -64,22 +72,26 @@ export const isForgotten = ({ spans = [] }: Recorded, ms: number): boolean =>
 
 const clockOffsetAt = ({ spans = [] }: Recorded, ms: number): number => {
   const [first] = spans
-  // An earlier release has recorded no clock offset. A time after the first recorded date must have had one.
+  // Assume no offset for times before the first span's date, because earlier releases recorded no spans. A time between
+  // that date and the first span can only be explained by the span's offset.
   if (first === undefined || ms < first.fromMs - first.leadMs) return 0
   return (spans.find(({ untilMs }) => ms < untilMs) ?? spans.at(-1) ?? first).leadMs
 }
 
-/** What the clock showed at a timestamp, in Unix milliseconds. */
+/** Returns what the wall clock showed at a timestamp, in Unix milliseconds. */
 export const dateOf = (head: Recorded, timestamp: bigint): number =>
   physicalMsOf(timestamp) - clockOffsetAt(head, physicalMsOf(timestamp))
 
-/** Unix milliseconds. Both ends can be restored. */
+/** An interval in Unix milliseconds. Both ends are inclusive. */
 export interface Interval {
   readonly from: number
   readonly until: number
 }
 
-/** The dates of an interval of the database's time. Where the clock was set back, a new interval begins. */
+/**
+ * Converts an interval of the database's time to intervals of dates. A new interval begins wherever the clock was set
+ * back.
+ */
 export const datesOf = (head: Recorded, { from, until }: Interval): ReadonlyArray<Interval> => {
   const { spans = [] } = head
   const dates: Array<Interval> = []
@@ -88,7 +100,8 @@ export const datesOf = (head: Recorded, { from, until }: Interval): ReadonlyArra
     const next = spans[index + 1]
     if (next === undefined || untilMs <= from || untilMs > until || isSameOffset(leadMs, next.leadMs)) continue
     const nextDate = Math.min(until, Math.max(untilMs, next.fromMs)) - next.leadMs
-    // A clock that was behind has not shown the dates up to its correction.
+    // Do not split the interval where a clock that was behind was corrected forward. It never showed the dates in
+    // between, so they are not ambiguous.
     if (nextDate >= untilMs - leadMs && dates.length === 0) continue
     dates.push({ from: fromDate, until: untilMs - leadMs })
     fromDate = nextDate
@@ -96,10 +109,13 @@ export const datesOf = (head: Recorded, { from, until }: Interval): ReadonlyArra
   return [...dates, { from: fromDate, until: until - clockOffsetAt(head, until) }]
 }
 
-/** The times of the database that a date can mean, in ascending order. There is at least one. */
+/** Returns the database times that a date can mean, in ascending order. There is always at least one. */
 export const timesOf = ({ spans = [] }: Recorded, dateMs: number): ReadonlyArray<number> => {
   const shown: Array<number> = []
-  /** The date lies in a break. That says nothing if the clock came to the date again, because the break was then a wrong step. */
+  /**
+   * The candidates if the date lies in a break between spans. They are dropped if a later span contains the date,
+   * because the break was then a wrong jump of the clock.
+   */
   let passed: ReadonlyArray<number> = [dateMs]
   /** The end of the span whose dates end closest before the date. */
   let closest = { dateMs: Number.NEGATIVE_INFINITY, ms: 0 }

@@ -1,10 +1,11 @@
 /**
- * What single and merged objects of the log have around their content:
+ * The envelope around the content of a log object or a merged object:
  *
- *   "RKVL" │ length of the label (4 bytes) │ label, as JSON │ the content in frames │ SHA-256 of all bytes before it (32)
+ *   "RKVL" │ length of the label (4 bytes) │ label, as JSON │ the content in frames │ SHA-256 of all bytes before it
+ *   (32)
  *
- * In format 1 the content follows "RKVL" as it is, and begins with a head in the place of the label. So each release finds the
- * format of each other one.
+ * In format 1 the uncompressed content follows "RKVL" directly, and its JSON head is in the place of the label. Every
+ * release can therefore read the format number of an object from any other release.
  */
 import { createHash } from "node:crypto"
 import { type Archive, ArchiveError, readWhole } from "@reefkv/archive/internal"
@@ -17,7 +18,9 @@ const format = 2
 const magic = 0x524b564c
 const labelOffset = 8
 export const checksumBytes = 32
-/** Far more than a full object that ends with the largest value. */
+/**
+ * The maximum size of an object's content. It is far more than a full object that ends with the largest possible value.
+ */
 const contentBytesMax = 512 * 1_048_576
 
 const labelIn = Schema.decodeUnknownOption(
@@ -39,7 +42,10 @@ export const seal = Effect.fnUntraced(function* (content: Uint8Array) {
 export const objectError = (archive: Archive, name: string, what: string): BackupError =>
   new BackupError({ code: "damaged", message: `${name} in ${archive.name} ${what}` })
 
-/** Fails if the object is missing, cut or changed. */
+/**
+ * Reads an object, verifies its checksum, and decompresses its content. Fails if the object is missing, truncated or
+ * modified.
+ */
 export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: string) {
   const fail = (what: string) => objectError(archive, name, what)
   const bytes = yield* readWhole(archive, name)

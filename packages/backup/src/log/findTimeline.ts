@@ -6,18 +6,21 @@ import { type BackupError, isDamage } from "../common/BackupError.ts"
 import { findLastNumber, readLogObject } from "./readLog.ts"
 import { readTimelineAt, type Timeline } from "./Timeline.ts"
 
-/** So many damaged objects at the end of a log are skipped in the search for a timeline. */
+/** The maximum number of damaged objects at the end of a log that the search for a timeline skips. */
 const skippedMax = 100
 
 export { isDamage }
 
 export interface FoundTimeline {
   readonly timeline: Timeline
-  /** If this is set, the timeline ends before the end of the log, for this reason. */
+  /**
+   * Set if the timeline ends before the end of the log because later objects are damaged. The text describes the
+   * damage.
+   */
   readonly damage?: string | undefined
 }
 
-/** The newest timeline that can be read. It is undefined if the archive has no log. */
+/** Returns the newest timeline that can be read, or undefined if the archive has no log. */
 export const findTimeline = Effect.fnUntraced(function* (
   archive: Archive
 ): Effect.fn.Return<FoundTimeline | undefined, ArchiveError | BackupError> {
@@ -29,13 +32,15 @@ export const findTimeline = Effect.fnUntraced(function* (
     if (Result.isSuccess(found)) return { timeline: found.success, damage: first?.message }
     if (!isDamage(found.failure)) return yield* found.failure
     if (first === undefined && skipped < skippedMax) {
-      // A writer may have gone on since the list, and its retention may have deleted the object.
+      // Look for newer objects before assuming damage. A writer may have continued the log since it was listed, and
+      // retention may have deleted the object.
       const newer: number | undefined = yield* withArchiveRetries(findLastNumber(archive, number))
       number = newer ?? number
       if (newer !== undefined) continue
     }
     first ??= found.failure
-    // If this object is intact, the one with its catalog is damaged, and all objects in between refer to that one.
+    // If this object is intact, the damage is in the object with its catalog. Skip to before that object, because all
+    // objects in between refer to the same catalog.
     const catalogAt: number = yield* withArchiveRetries(readLogObject(archive, number)).pipe(
       Effect.map((object) => object.catalogAt),
       Effect.catchIf(isDamage, () => Effect.succeed(Number.POSITIVE_INFINITY))

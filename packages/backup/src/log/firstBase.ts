@@ -1,7 +1,9 @@
 /**
- * An archive without a complete base can restore nothing. If its writer has died, another database must be able to take it, or no
- * container would ever start again. A living writer of 0.4 or of a cluster cannot be asked, and one file of its base can take many
- * minutes. So the archive counts as *abandoned* only long after its last sign of life.
+ * Decides when an archive without a complete base backup counts as *abandoned*. Such an archive can restore nothing. If
+ * its writer has died, another database must be able to take it over, or no container would ever start again.
+ *
+ * A writer of release 0.4 or of a cluster cannot be asked whether it is alive, and one file of its base can take many
+ * minutes. The archive therefore counts as abandoned only long after its last sign of activity.
  */
 
 import type { Archive } from "@reefkv/archive/internal"
@@ -10,10 +12,16 @@ import { withArchiveRetries } from "../base/BaseError.ts"
 import { dateOf } from "./calendar.ts"
 import { basesPrefix, type Timeline } from "./Timeline.ts"
 
-/** A writer creates the plan of its base directly after its first object. */
+/**
+ * The timeout for an archive that has log objects but no files of a base. It is short because a writer creates the plan
+ * of its base directly after its first log object.
+ */
 export const beforePlanMs = 15_000
 const afterPlanMs = 3_600_000
-/** A list has no times, so the finished files count as written at this rate. */
+/**
+ * The assumed minimum upload rate. A listing has no modification times, so the time of the last upload is estimated
+ * from the size of the finished files.
+ */
 const bytesPerMsMin = 1_000
 
 /** The time from which an archive without bases counts as abandoned, in Unix milliseconds. */

@@ -1,9 +1,11 @@
 /**
- * A merged object has consecutive objects of the log, each with all its changes and its head. Its content repeats
+ * A merged object combines consecutive log objects, each with its head and all its changes. Its content has this entry
+ * for each of them:
  *
  *   the object's checksum (32 bytes) │ length of its content (4) │ its content (LogObject.ts)
  *
- * Its name begins with its last number, so one list finds the merged object that has a given number.
+ * Its name begins with the number of its last log object, so a single list request finds the merged object that
+ * contains a given number.
  */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { hex } from "@reefkv/wire"
@@ -12,11 +14,14 @@ import { checksumBytes, objectError, readSealed, seal } from "./envelope.ts"
 import { decodeContent, encodeContent, type LogObject } from "./LogObject.ts"
 
 const mergedPrefix = "merged/"
-/** A day of the busiest log then has 576 merged objects, and a restore reads about this many single ones after them. */
+/**
+ * The maximum number of log objects in a merged object. With this size, the busiest log has 576 merged objects per day.
+ * A restore reads about this many unmerged objects at the end of the log.
+ */
 export const mergedObjectsMax = 200
 const entryHeadBytes = checksumBytes + 4
 
-/** Both ends belong to it. */
+/** A range of log object numbers. Both ends are inclusive. */
 export interface NumberRange {
   readonly first: number
   readonly last: number
@@ -32,7 +37,10 @@ export const listMerged = (archive: Archive, from: number): Stream.Stream<Number
     Stream.map(({ name }) => ({ first: Number(name.slice(-12)), last: Number(name.slice(-25, -13)) }))
   )
 
-/** The merged objects that have a number of the range. Two of them can overlap if two writers have merged at once. */
+/**
+ * Lists the merged objects that overlap the range. Merged objects can overlap each other if two writers have merged at
+ * the same time.
+ */
 export const findMerged = (archive: Archive, { first, last }: NumberRange) =>
   listMerged(archive, first).pipe(
     Stream.takeWhile((range) => range.last < last + mergedObjectsMax),
@@ -51,7 +59,7 @@ export const encodeMerged = (objects: ReadonlyArray<LogObject>): Effect.Effect<U
   return Effect.map(seal(Buffer.concat(parts)), ({ bytes }) => bytes)
 }
 
-/** Fails unless the merged object has exactly the numbers of its name. */
+/** Reads a merged object. Fails unless it contains exactly the log objects that its name states. */
 export const readMerged = Effect.fnUntraced(function* (archive: Archive, range: NumberRange) {
   const name = mergedName(range)
   const { content } = yield* readSealed(archive, name)
