@@ -16,7 +16,10 @@ import { whyNotSettled } from "./workloads/settled.ts"
 const startMaxMs = 30_000
 const lastOperationsMaxMs = 20_000
 const lastAnswersMaxMs = 5_000
-/** The stream of a dropped snapshot lasts longest: up to `snapshotTimeoutMs`. */
+/**
+ * How long the stores' background tasks may take to end. The slowest is the stream of a dropped snapshot, which lasts
+ * up to `snapshotTimeoutMs`.
+ */
 const lastTasksMaxMs = 25_000
 /** Interval at which a condition is checked. */
 const lookEveryMs = 20
@@ -26,7 +29,7 @@ export class Run {
   readonly options: RunOptions
   readonly cluster: Cluster
   readonly nemesis: Nemesis
-  /** For random choices of the workload. */
+  /** The source of the workload's random choices. */
   readonly rng: Rng
   /** What the workload has counted, for the result of the run. */
   readonly counts: Record<string, number> = {}
@@ -47,7 +50,8 @@ export class Run {
     const { loss } = faults
     const lossEndsMs = world.nowMs + (loss > 0 ? startMaxMs : 0)
     cluster.start()
-    // One lost chunk breaks a simulated snapshot, so a long one can fail again and again. Progress is only promised without loss.
+    // Turn packet loss off if the start takes too long. One lost chunk breaks a simulated snapshot, so a long snapshot
+    // can fail repeatedly, and progress is only guaranteed without loss.
     const why = (): string | undefined => {
       if (world.nowMs >= lossEndsMs) faults.loss = 0
       return whyNotSettled(cluster)
@@ -64,7 +68,10 @@ export class Run {
     return client
   }
 
-  /** Waits until `why` returns undefined. Otherwise it returns what is missing. */
+  /**
+   * Advances virtual time until `why` returns undefined. While the condition does not hold, `why` returns the reason.
+   * The run fails with that reason after `boundMs`.
+   */
   until(what: string, why: () => string | undefined, boundMs = 10_000, everyMs = lookEveryMs): void {
     const { world } = this
     const untilMs = world.nowMs + boundMs
@@ -131,8 +138,9 @@ export class Run {
     )
     const counts = new PendingCounts()
     let pending = cluster.stores
-    // Consistency checks fill the logs, so that a store hands over one truncation and receives the next a few
-    // milliseconds later.
+    // Check each store separately and every millisecond, because the counts may be 0 only briefly. Consistency checks
+    // keep filling the logs, so a store gets its next log truncation a few milliseconds after it has handed over the
+    // previous truncation.
     this.until(
       "all pending counts of the stores return to 0",
       () => {
@@ -152,7 +160,7 @@ export class Run {
     if (world.violation !== undefined) throw world.violation
   }
 
-  /** Each client must be able to read a key, although its region cache is from before the cluster settled. */
+  /** Checks that each client can read a key, even though its region cache dates from before the cluster settled. */
   private askAllClients(): void {
     const { clients, cluster, options, rng, world } = this
     let asked = clients.length

@@ -45,7 +45,7 @@ export interface ClientWires {
   readonly tap?: WireTap
 }
 
-/** Sees the storage commands of a client, so that faults can be aimed at them. */
+/** Observes the storage commands of a client, so that a workload can inject faults into specific commands. */
 export interface WireTap {
   /** It is called before the request is sent. */
   onRequest(request: BatchedRequest): void
@@ -72,7 +72,7 @@ export const makeSimClient = (
   }))
 }
 
-/** For transactions. The stores must have API version V1, or the one that is given. */
+/** Creates a transactional client. The stores must have the API version `api`. */
 export const makeSimTxnClient = (
   wires: ClientWires,
   options: Partial<ClientOptions>,
@@ -80,14 +80,19 @@ export const makeSimTxnClient = (
 ): Effect.Effect<TxnClientService, KvError, Scope.Scope> =>
   Effect.flatMap(makeSimRouting(wires, makeStores(wires), makeKeyCodec(api, "txn"), options), makeTxnClient)
 
-/** For a workload that builds transactional requests itself. The stores must have API version V1. */
+/**
+ * Creates only the routing layer, for a workload that builds transactional requests itself. The stores must have API
+ * version V1.
+ */
 export const makeSimTxnRouting = (
   wires: ClientWires,
   options: Partial<ClientOptions>
 ): Effect.Effect<Routing, KvError, Scope.Scope> =>
   makeSimRouting(wires, makeStores(wires), makeKeyCodec("V1", "txn"), options)
 
-/** Both clients, as `connect` makes them. The stores must have the API version DUAL. */
+/**
+ * Creates the raw client and the transactional client, as `connect` does. The stores must have the API version DUAL.
+ */
 export const makeSimClients = (wires: ClientWires, options: Partial<ClientOptions>) =>
   Effect.flatMap(makePd(wires), (pd) =>
     makeClients({
@@ -125,7 +130,10 @@ const context = {
   clusterId: 0n
 } as const
 
-/** The client is told its cluster, so it does not wait for the scheduler before its first call. */
+/**
+ * Creates the scheduler client. It is given the cluster id in advance, so it does not wait for the scheduler before its
+ * first call.
+ */
 const makePd = ({ host, rpc, scheduler }: ClientWires): Effect.Effect<PdClient, KvError, Scope.Scope> =>
   Effect.flatMap(connectToPd(host, scheduler, rpc), (connection) => {
     if (scheduler.clusterId === undefined)
@@ -162,7 +170,10 @@ const makeStores = (wires: ClientWires): Stores => {
 }
 
 const unavailable = (message: string): GrpcError => new GrpcError({ code: GrpcCode.unavailable, message })
-/** The message of grpc-js, by which the dispatcher knows that nothing was sent. */
+/**
+ * The error for a refused connection. It has the message of grpc-js, from which the dispatcher concludes that nothing
+ * was sent.
+ */
 const refused = unavailable(notConnected)
 const broken = unavailable("the connection broke")
 
@@ -177,12 +188,18 @@ const callTo =
       }
     )
 
-/** Longer than the attempt timeout of the dispatcher, which cancels the call. */
+/**
+ * The timeout of a simulated call. It is longer than the dispatcher's attempt timeout, so the dispatcher cancels the
+ * call first.
+ */
 const answerMaxMs = 60_000
 
 /** Sends each request as a unary call of its method, not on a BatchCommands stream. */
 class SimLane implements Lane {
-  /** As on a stream, each reply updates them, and they end with the connection. */
+  /**
+   * The features that the store has announced. As on a real stream, each reply updates the features, and a broken
+   * connection clears them.
+   */
   features = STORE_FEATURES
   private readonly wires: ClientWires
   private readonly store: Host

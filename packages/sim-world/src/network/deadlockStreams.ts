@@ -1,7 +1,9 @@
 /**
- * The streams on which stores report lock waits to the store that finds deadlocks: `deadlock.Deadlock/Detect` over the simulated
- * network. Each message is a call, and a stream ends when one is lost. Unlike on a real stream, messages can overtake each other:
- * a wait that has ended may then be known for some time longer, and a transaction may be told of a deadlock that is over.
+ * Simulates `deadlock.Deadlock/Detect`, the streams on which stores report lock waits to the store that detects
+ * deadlocks. Each message is an RPC call, and a stream ends when a message is lost.
+ *
+ * Unlike on a real stream, messages can overtake each other. The detector may then remember a wait after it has ended,
+ * and report a deadlock that no longer exists.
  */
 import { type Binding, GrpcCode, GrpcError, type Inbound, type RequestStream, type StreamListener } from "@reefkv/grpc"
 import type { ConnectToStore } from "@reefkv/server/deadlock"
@@ -15,7 +17,7 @@ const messageTimeoutMs = 400
 const isOver = Uint8Array.of(1)
 const broken = new GrpcError({ code: GrpcCode.unavailable, message: "the connection broke" })
 
-/** For the store that reports its waits. */
+/** The client side: opens streams from a store that reports its lock waits. */
 export const connectOver =
   (host: Host, { hostOf, nextStreamId, rpc }: StoreNetwork): ConnectToStore =>
   (storeId) =>
@@ -57,7 +59,7 @@ export const connectOver =
       }
     })
 
-/** For the store that finds deadlocks. */
+/** The server side: the RPC handlers of the store that detects deadlocks. */
 export const detectHandlers = (
   host: Host,
   { rpc }: StoreNetwork,

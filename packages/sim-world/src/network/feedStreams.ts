@@ -1,7 +1,7 @@
 /**
- * Streams of a store's change feed to clients, `cdcpb.ChangeData/EventFeed` over the simulated network. The client asks for events,
- * and the store answers when it has some, or after `answerMs`. Requests have numbers, so that they arrive in their order. A lost
- * message ends the stream, as a lost connection does. So does a store that has started again since the stream was opened.
+ * Simulates `cdcpb.ChangeData/EventFeed`, the streams of a store's change feed to clients. The client long-polls for
+ * events: the store answers when it has events, or after `answerMs`. Requests are numbered, so that the store processes
+ * them in order. The stream ends if a message is lost, or if the store has restarted since the stream was opened.
  */
 
 import type { OpenFeed } from "@reefkv/client/parts"
@@ -14,16 +14,22 @@ import type { Handler, Reply, Rpc } from "./Rpc.ts"
 
 const answerMs = 400
 const usualLostMs = 1_200
-/** A client that does not ask for so long is gone. */
+/** The store closes a stream whose client has not polled for this long. */
 const clientGoneMs = 3_000
-/** Bytes that wait for the client, as in the buffer of a connection. */
+/**
+ * The number of bytes that may wait for the client before the feed gets backpressure, as with a connection's send
+ * buffer.
+ */
 const roomBytes = 65_536
 
 const unavailable = (message: string): GrpcError => new GrpcError({ code: GrpcCode.unavailable, message })
 
 /**
- * `isFull`: the store does not learn that this client wants commits only. So it sends what TiCDC gets: prewrites with the values,
- * commits without long ones, and resolved timestamps at intervals. `lostMs`: the stream ends after so long without an answer.
+ * The client side: opens feed streams from `host` to `store`.
+ *
+ * If `isFull` is true, the store is not told that this client wants only commits. The store then sends what TiCDC gets:
+ * prewrites with their values, commits without long values, and periodic resolved timestamps. The stream ends if a call
+ * gets no answer within `lostMs`.
  */
 export const feedOver =
   (host: Host, store: Host, rpc: Rpc, isFull: boolean, lostMs = usualLostMs): OpenFeed =>
@@ -69,7 +75,7 @@ export const feedOver =
     }
   }
 
-/** An answer begins with this byte; an empty one says that the stream is over. */
+/** The first byte of every answer on an open stream. An empty answer means that the stream has ended. */
 const isOpenMark = Uint8Array.of(1)
 
 class ServedFeed {
@@ -147,7 +153,7 @@ class ServedFeed {
   }
 }
 
-/** For a store. */
+/** The server side: a store's RPC handlers for feed streams. */
 export const feedHandlers = (world: World, host: Host, storage: Storage): Readonly<Record<string, Handler>> => {
   const feeds = new Map<number, ServedFeed>()
   return {

@@ -1,6 +1,7 @@
 /**
- * The calls to a member of a group besides those of pdChannel.ts: etcd's, and those between members. Their streams are as
- * reliable as real ones: the messages are numbered, and a lost one breaks the stream.
+ * Simulates the calls to a scheduler group member that pdChannel.ts does not cover: the etcd API, and calls between
+ * members. These streams are as reliable as real streams: the messages are numbered, and a lost message breaks the
+ * stream.
  */
 import { type Binding, type GrpcChannel, GrpcCode, GrpcError, type Inbound } from "@reefkv/grpc"
 import type { Peers } from "@reefkv/server/parts"
@@ -14,7 +15,7 @@ import type { Handler, Headers, Rpc } from "./Rpc.ts"
 const broken = new GrpcError({ code: GrpcCode.unavailable, message: "the connection broke" })
 const cancelled = new GrpcError({ code: GrpcCode.cancelled, message: "cancelled by the client" })
 
-/** In place of a message's number. */
+/** Special values of the message number that signal a cancellation or a half-close of the stream. */
 const cancelling = 0xffff_ffff
 const halfClosing = cancelling - 1
 const headBytes = 8
@@ -90,7 +91,10 @@ export const peersOver = (host: Host, members: ReadonlyArray<Host>, rpc: Rpc): P
   }
 }
 
-/** The handlers of a member's host, for one incarnation. Raft's messages take another way: storeTransport.ts. */
+/**
+ * Returns the RPC handlers of a member's host, which are valid until its process ends. Raft messages use
+ * storeTransport.ts instead.
+ */
 export const memberHandlers = (
   host: Host,
   bindings: ReadonlyArray<Binding>,

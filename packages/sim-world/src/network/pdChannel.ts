@@ -1,10 +1,12 @@
 /**
- * gRPC calls to the PD port over the simulated network. Both ends are the real ones: PdConnection with its search for the
- * leader, and the handlers of the port.
+ * gRPC calls to the PD port over the simulated network. Both ends run production code: PdConnection with its leader
+ * discovery, and the handlers of the port.
  *
- * A unary call is a call of Rpc with the method's name. Each message of a stream is a frame with the stream's id. Every answer
- * begins with a gRPC code: a response follows `ok`, a text any other. Streams are less reliable than real ones, so that one
- * stream stands for many that broke: a single message can be lost or late, and a stream outlives a restart of the scheduler.
+ * A unary call is a call of Rpc with the method's name. Each message of a stream is a frame with the stream's id. Every
+ * answer begins with a gRPC code. The code `ok` is followed by the response, and any other code by an error message.
+ *
+ * Simulated streams are less reliable than real streams: a single message can be lost or late, and a stream outlives a
+ * restart of the scheduler. One simulated stream thus models a series of real streams that broke and were reopened.
  */
 import { type Binding, type Call, GrpcCode, GrpcError, type Inbound, notConnected } from "@reefkv/grpc"
 import { defaultPdTimes, makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
@@ -15,9 +17,15 @@ import { markOfText } from "../world/Trace.ts"
 import type { Handler, Headers, Reply, Rpc } from "./Rpc.ts"
 
 export const simClusterId = 0xd00d_0000_0000_0077n
-/** A tenth of those in production, like the other times of a run. */
+/**
+ * Timeouts for connections to a single scheduler. Like the other times of a run, they are a tenth of the production
+ * values.
+ */
 const times: PdTimes = { attemptMs: 300, patienceMs: 10, refreshMs: 1_000 }
-/** The elections of a group take a third of their time in production. */
+/**
+ * Timeouts for connections to a scheduler group. They are longer, because a simulated group's elections take a third of
+ * the production time.
+ */
 const timesOfGroup: PdTimes = { attemptMs: 300, patienceMs: 30, refreshMs: 3_000 }
 
 export const pdAddressOf = (scheduler: Host): string => `${scheduler.name}:2379`
@@ -29,9 +37,9 @@ export const hostAt = (schedulers: ReadonlyArray<Host>, address: string): Host =
 }
 
 export interface PdPorts {
-  /** All that can have a PD port. */
+  /** All hosts that can serve a PD port. */
   readonly hosts: ReadonlyArray<Host>
-  /** Those that stores and clients are given. They learn the others. */
+  /** The hosts with which stores and clients are configured. The remaining hosts are discovered at run time. */
   readonly endpoints: ReadonlyArray<Host>
   /** Undefined until a group is founded. */
   readonly clusterId: ClusterId | undefined
@@ -54,7 +62,10 @@ const lost = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answe
 const cancelled = new GrpcError({ code: GrpcCode.cancelled, message: "cancelled by the client" })
 
 const heartbeats = services.PD.methods.RegionHeartbeat.name
-/** Scenarios find the frames of a region's heartbeats by this label, and those of operator steps by `step`. */
+/**
+ * Returns the trace label of a request. Scenarios recognize a region's heartbeats by the label `heartbeat <region id>`,
+ * and operator steps by the label `step`.
+ */
 const labelOfRequest = (name: string, request: unknown): string =>
   name === heartbeats ? `heartbeat ${(request as pdpb.RegionHeartbeatRequest).region?.id}` : name
 const labelOfResponse = (name: string): string => (name === heartbeats ? "step" : `${name} answer`)
@@ -123,7 +134,7 @@ export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => (
   }
 })
 
-/** The handlers of the scheduler's host, for one incarnation. */
+/** Returns the RPC handlers of the scheduler's host, which are valid until its process ends. */
 export const pdHandlers = (
   host: Host,
   bindings: ReadonlyArray<Binding>,
@@ -137,11 +148,12 @@ export const pdHandlers = (
       handlers[name] = (from, bytes, reply, headers) =>
         void binding.start(bytes, sinkTo(host, name, reply), callOf(binding, from, headers))
     } else if (binding.kind === "bidi") {
-      // A stream of one request, called as a unary method.
+      // Let a streaming method also be called like a unary method, as a stream with a single request.
       handlers[name] = (from, bytes, reply, headers) => {
         let isAnswered = false
         const sink = sinkTo(host, name, (answer) => {
-          // The end of a term can fail the stream between its response and its end.
+          // Ignore an error that follows the response. The end of the leader's term can fail the stream after it has
+          // answered.
           if (!isAnswered || answer[0] === GrpcCode.ok) reply(answer)
           isAnswered = true
         })
@@ -156,7 +168,10 @@ export const pdHandlers = (
 }
 
 const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kind: "bidi" }>, rpc: Rpc): Handler => {
-  /** By id. An ended stream answers each message with its end, in case that frame was lost. */
+  /**
+   * The streams, keyed by id. An ended stream answers each further message with another end frame, in case the first
+   * was lost.
+   */
   const streams = new Map<number, Inbound<Uint8Array> | "ended">()
   const label = labelOfResponse(name)
   const mark = markOfText(label)
@@ -174,7 +189,7 @@ const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kin
     })
     if (known === "ended") return sink.end()
     const inbound = known ?? binding.start(sink, flow, callOf(binding, from, headers))
-    // A follower ends the stream within `start`.
+    // `start` may already have ended the stream, as it does on a member that is not the leader.
     if (streams.get(id) === "ended") return
     streams.set(id, inbound)
     inbound.message(frame.subarray(1 + idBytes))

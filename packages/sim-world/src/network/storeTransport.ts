@@ -1,7 +1,8 @@
 /**
- * Core's Transport over the simulated network. The Raft messages of one pass to one store are one frame. A snapshot is sent
- * chunk by chunk, and the next chunk only after the acknowledgement of the one before. On a link with limited bandwidth a
- * chunk is sent in parts, as the real transport paces it, so that other frames need not wait for all of it.
+ * Implements core's Transport over the simulated network. All Raft messages that one iteration of a store's loop sends
+ * to another store form one frame. A snapshot is sent chunk by chunk, and each chunk waits for the acknowledgement of
+ * the previous chunk. On a link with limited bandwidth a chunk is sent in parts, like the real transport's pacing, so
+ * that other frames need not wait for the whole chunk.
  */
 import { type RouterService, TransportError, type TransportService } from "@reefkv/core"
 import { decode, encode, raft_serverpb, type StoreId, tikvpb } from "@reefkv/wire"
@@ -11,18 +12,21 @@ import { markAlso, markOfText } from "../world/Trace.ts"
 import type { Frame, Network } from "./Network.ts"
 import type { CallEnd, Handler, Rpc } from "./Rpc.ts"
 
-/** The fate of a snapshot that is ready to be sent: `hold` asks again until it is something else. */
+/**
+ * What happens to a snapshot that is ready to be sent. After `hold`, the gate is polled until it returns `pass` or
+ * `break`.
+ */
 export type SnapshotGate = "pass" | "break" | "hold"
 
-/** Takes Raft messages and snapshots for a workload. */
+/** Hooks through which a workload intercepts Raft messages and snapshots. */
 export interface Wires {
-  /** The messages that pass, of one frame that is about to leave. */
+  /** Filters the messages of a frame that is about to be sent, and returns the messages that may pass. */
   passing(
     from: Host,
     to: Host,
     messages: ReadonlyArray<raft_serverpb.RaftMessage>
   ): ReadonlyArray<raft_serverpb.RaftMessage>
-  /** Asked before the first chunk of a snapshot leaves. */
+  /** Decides what happens to a snapshot. Called before its first chunk is sent. */
   gateOf(from: Host, to: Host, head: raft_serverpb.RaftMessage): SnapshotGate
 }
 
@@ -42,10 +46,14 @@ const chunkTimeoutMs = 500
 const lastTimeoutMs = 2_000
 /** Interval at which the workload is asked again about a snapshot on `hold`. */
 const gateEveryMs = 5
-/** A part takes this long on its link. Like the real transport's bound, it is a tenth of the usual election timeout. */
+/**
+ * The transmission time of one part of a chunk. As in the real transport, it is a tenth of the usual election timeout.
+ */
 const partMs = 10
 const partBytesMin = 64
-/** On a link with limited bandwidth only the store's own timeout ends a snapshot. */
+/**
+ * The call timeout on a link with limited bandwidth. It is so long that only the store's own timeout ends a snapshot.
+ */
 const narrowTimeoutMs = 3_600_000
 
 export const makeTransport = (host: Host, net: StoreNetwork): TransportService => ({
@@ -65,7 +73,10 @@ export const makeTransport = (host: Host, net: StoreNetwork): TransportService =
 
 const raftMark = markOfText("raft")
 
-/** A class, because these are the most frequent frames, and an object literal with a getter is slow to create. */
+/**
+ * A frame of Raft messages. It is a class because these are the most frequent frames, and an object literal with a
+ * getter is slow to create.
+ */
 class RaftFrame implements Frame {
   readonly from: Host
   readonly to: Host
@@ -195,10 +206,10 @@ interface Receiving {
   onVerdict: ((verdict: Uint8Array) => void) | undefined
 }
 
-/** Most streams that a receiver keeps in memory. The oldest is dropped first. */
+/** The maximum number of snapshot streams that a receiver keeps in memory. The oldest stream is dropped first. */
 const receivingMax = 64
 
-/** The handlers of a store's host for the calls of `sendSnapshot`, for one incarnation. */
+/** Returns a store's RPC handlers for the calls of `sendSnapshot`. They are valid until the store's process ends. */
 export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Record<string, Handler>> => {
   const receiving = new Map<number, Receiving>()
   const text = new TextEncoder()

@@ -2,10 +2,10 @@
 
 /** The part of a host that the world needs to run its events. */
 export interface EventOwner {
-  /** Number of the current incarnation. Events of earlier ones do not run. */
+  /** Identifies the current run of the host's process. Events that were scheduled before a restart do not run. */
   readonly generation: number
   readonly paused: boolean
-  /** Keeps an event or task that is due while the host is paused. */
+  /** Queues an event or task that became due while the host is paused, to run it after the resume. */
   stall(run: () => void): void
   /** If it is set, it is called before each event and task of the host. */
   readonly beforeTask?: (() => void) | undefined
@@ -16,7 +16,10 @@ export interface WorldEvent {
   readonly atMs: number
   readonly tie: number
   readonly sequence: number
-  /** The event runs only in this incarnation of the host. Undefined: it belongs to no host and always runs. */
+  /**
+   * The host that owns the event. The event is dropped if that host's `generation` has changed. An event without a host
+   * always runs.
+   */
   readonly host: EventOwner | undefined
   readonly generation: number
   /** Undefined if the event was cancelled. */

@@ -11,19 +11,22 @@ import { type Cause, Clock, Context, Duration, Effect, Exit, Random, References,
 import type { Rng } from "./Rng.ts"
 import type { World } from "./World.ts"
 
-/** A fiber yields at the latest after this many operations. */
+/** The maximum number of operations that a fiber runs before it yields. */
 const operationsMax = 2_048
 /** Wall time at the start of every run: 2026-01-01T00:00:00Z. */
 export const epochUnixMs = 1_767_225_600_000
 
 export type HostPhase = "down" | "up" | "stopping"
 
-/** The wall clock's deviation from `fromMs` in the world's time, until the next piece begins. */
+/**
+ * One linear segment of the wall clock's deviation. It applies from the virtual time `fromMs` until the next segment
+ * begins.
+ */
 interface WallPiece {
   readonly fromMs: number
   /** How far the wall clock is ahead at `fromMs`. */
   readonly skewMs: number
-  /** Additional milliseconds per millisecond. */
+  /** The milliseconds that the wall clock gains per virtual millisecond. */
   readonly slew: number
 }
 
@@ -32,7 +35,10 @@ export class Host {
   readonly name: string
   /** Unique in the world. */
   readonly index: number
-  /** The index of the first host on its machine. Links are between machines. */
+  /**
+   * Identifies the host's machine, by the index of the first host on that machine. Network links connect machines, not
+   * hosts.
+   */
   readonly machine: number
   generation = 0
   phase: HostPhase = "down"
@@ -41,18 +47,21 @@ export class Host {
   readonly rate: number
   context: Context.Context<never> = Context.empty()
   /**
-   * Set for a host that runs `async` code. It is called before each of the host's events and tasks, so that the driver knows whose
-   * promises run next.
+   * A hook for hosts that run `async` code. It is called before each of the host's events and tasks, so that the driver
+   * knows which host the next promise callbacks belong to.
    */
   beforeTask: (() => void) | undefined
   private readonly random: Rng
   private stalled: Array<() => void> = []
   private scope: Scope.Closeable | undefined
-  /** A new piece begins with each jump and each change of the rate. */
+  /** The history of the wall clock. A new segment begins with each jump and each change of the rate. */
   private readonly wall: Array<WallPiece>
   private readonly guests: Array<Host> = []
 
-  /** `clock` is the rate, or another host on the same machine: this one has its clocks and links, and is paused with it. */
+  /**
+   * `clock` is either the rate of this host's clock, or another host on the same machine. In the second case this host
+   * shares the other host's clocks and network links, and is paused together with it.
+   */
   constructor(world: World, name: string, clock: number | Host = 1) {
     this.world = world
     this.name = name
@@ -80,7 +89,9 @@ export class Host {
   wallSeconds(): number {
     return Math.floor(this.wallMs() / 1_000)
   }
-  /** Added to the wall clock, not to timers and monotonic time. Setting it makes the clock jump. */
+  /**
+   * The offset of the wall clock. It does not affect timers or monotonic time. Setting it makes the wall clock jump.
+   */
   get wallSkewMs(): number {
     const { fromMs, skewMs, slew } = this.wall[this.wall.length - 1]!
     return skewMs + (this.world.nowMs - fromMs) * slew
@@ -88,7 +99,10 @@ export class Host {
   set wallSkewMs(skewMs: number) {
     this.wall.push({ fromMs: this.world.nowMs, skewMs, slew: this.wall[this.wall.length - 1]!.slew })
   }
-  /** Changes the rate of the wall clock without a jump: it gains `slew` milliseconds per millisecond. More than -1. */
+  /**
+   * Changes the rate of the wall clock without a jump: the clock gains `slew` milliseconds per millisecond. `slew` must
+   * be greater than -1.
+   */
   slewWall(slew: number): void {
     this.wall.push({ fromMs: this.world.nowMs, skewMs: this.wallSkewMs, slew })
   }
@@ -109,8 +123,9 @@ export class Host {
   }
 
   /**
-   * Runs the program. When it returns, everything must be started; this then runs in the program's scope, until the host is
-   * stopped or killed. Calls `onStarted`, or `onFailure` if the start failed.
+   * Starts the host's process by running `program`. The program must return once it has started everything. Its
+   * background work continues in the program's scope until the host is stopped or killed. Calls `onStarted`, or
+   * `onFailure` if the start failed.
    */
   start<A, E>(
     program: Effect.Effect<A, E, Scope.Scope>,
@@ -169,7 +184,10 @@ export class Host {
     this.world.log(`${this.name} resume ${stalled.length}`)
     this.world.resume(this, stalled)
   }
-  /** Runs an event from another host, at once or after the resume. The host must not be down. */
+  /**
+   * Runs an event from another host immediately, or after the resume if this host is paused. This host must not be
+   * down.
+   */
   receive(run: () => void): void {
     if (this.paused) {
       this.stall(run)
@@ -213,10 +231,11 @@ export class Host {
     const scheduler: Scheduler.Scheduler = {
       executionMode: "sync",
       makeDispatcher: () => dispatcher,
-      // Not at the first operations: after each yield the count starts again, so the fiber would never continue.
+      // Never yield within the first two operations. The count restarts after each yield, so the fiber might never make
+      // progress.
       shouldYield: (fiber) => fiber.currentOpCount > 2 && (fiber.currentOpCount >= operationsMax || world.preempts())
     }
-    // Cached, because it is read several times at the same virtual time.
+    // Cache the monotonic time, because it is read several times at the same virtual time.
     let askedMs = -1
     let nanos = 0n
     const monotonicNanos = (): bigint => {

@@ -1,6 +1,6 @@
 /**
- * Pseudo-random numbers (sfc32). A stream depends only on its name, which contains the run's seed. Each user has its own
- * stream, so that one more draw in one place does not change all others.
+ * Pseudo-random numbers (sfc32). A stream depends only on its name, which contains the run's seed. Each component has
+ * its own stream, so that an additional draw in one component does not change the numbers of the other components.
  */
 export class Rng {
   private a: number

@@ -1,9 +1,9 @@
 /**
- * The log of a run. A rolling hash covers all lines, and the newest lines are kept for the report of a failure. Two runs
- * are identical if their hashes are equal.
+ * The log of a run. A rolling hash covers all lines, and the newest lines are kept for the report of a failure. Two
+ * runs are identical if their hashes are equal.
  *
- * Most lines are frames on the network, and are never printed. They are hashed as numbers (`mark`). Their text is made only
- * if it is printed.
+ * Most lines describe network frames and are never printed. To save time, the caller passes a numeric hash (`mark`) for
+ * such a line, and its text is only built if the line is printed.
  */
 export class Trace {
   lines = 0
@@ -21,7 +21,10 @@ export class Trace {
   add(atMs: number, line: string): void {
     this.addMarked(atMs, markOfText(line), line)
   }
-  /** `mark` is a hash of the line. `words` must return the same text whenever it is called. */
+  /**
+   * Adds a line whose text may be built lazily. `mark` is a hash of the line. If `words` is a function, it must always
+   * return the same text.
+   */
   addMarked(atMs: number, mark: number, words: string | (() => string)): void {
     timeAsDouble[0] = atMs
     const h1 = Math.imul(this.h1 ^ mark, 2654435761) ^ timeAsWords[0]!
@@ -61,7 +64,7 @@ export const markOfText = (text: string): number => {
   for (let i = 0; i < text.length; i++) mark = Math.imul(mark ^ text.charCodeAt(i), 2654435761)
   return mark ^ (mark >>> 15)
 }
-/** The hash of `mark` and a whole number, in this order. */
+/** Mixes an integer into the hash `mark`. The result depends on the order in which values are mixed in. */
 export const markAlso = (mark: number, value: number): number => {
   const mixed = Math.imul(mark ^ value, 2654435761)
   return mixed ^ (mixed >>> 15)
@@ -82,7 +85,7 @@ export class ByteHash {
     this.h1 = Math.imul(h1 ^ (h1 >>> 16), 2246822507) ^ Math.imul(h2 ^ (h2 >>> 13), 3266489909)
     this.h2 = Math.imul(h2 ^ (h2 >>> 16), 2246822507) ^ Math.imul(this.h1 ^ (this.h1 >>> 13), 3266489909)
   }
-  /** 53 of its 64 bits. */
+  /** Returns 53 of the hash's 64 bits, so that the result is a safe integer. */
   value(): number {
     return (this.h2 >>> 0) * 2_097_152 + (this.h1 >>> 11)
   }

@@ -15,11 +15,14 @@ export interface WorldOptions {
   readonly trace: Trace
   /** Probability that a fiber yields after an operation. This finds code that relies on not being interrupted. */
   readonly preemption: number
-  /** Most events and tasks of a run. More count as a livelock. */
+  /** The maximum number of events and tasks in a run. Exceeding it counts as a livelock. */
   readonly budget: number
 }
 
-/** Most events and tasks at the same virtual time. Two tasks that wake each other would stop the time. */
+/**
+ * The maximum number of events and tasks at one virtual time. Without this limit, two tasks that wake each other would
+ * keep time from advancing.
+ */
 const momentMax = 100_000
 
 interface Task {
@@ -35,7 +38,7 @@ export class Violation extends Error {
   override readonly name = "Violation"
 }
 
-/** The run has used up its events. */
+/** Thrown when a run exceeds its limit of events. */
 export class Livelock extends Violation {}
 
 export class World {
@@ -74,7 +77,7 @@ export class World {
   log(line: string): void {
     this.trace.add(this.nowMs, line)
   }
-  /** For frequent lines: their text is made only if it is printed. See Trace.addMarked. */
+  /** Logs a frequent line, whose text is only built if the line is printed. See Trace.addMarked. */
   logMarked(mark: number, words: () => string): void {
     this.trace.addMarked(this.nowMs, mark, words)
   }
@@ -118,7 +121,10 @@ export class World {
     step()
   }
 
-  /** Called for each operation of each fiber. True if the fiber must yield now, with the probability `preemption`. */
+  /**
+   * Decides whether a fiber must yield now, which happens with the probability `preemption`. Called for each operation
+   * of each fiber.
+   */
   preempts(): boolean {
     if (--this.untilPreemption > 0) return false
     this.untilPreemption = this.drawPreemption()
@@ -130,11 +136,11 @@ export class World {
     return 1 + Math.floor(Math.log(1 - this.order.double()) / Math.log(1 - this.preemption))
   }
 
-  /** Adds a task of a host's scheduler to the ready ones. */
+  /** Adds a task from a host's Effect scheduler to the list of ready tasks. */
   schedule(host: EventOwner, generation: number, run: () => void): void {
     this.ready.push({ host, generation, run })
   }
-  /** Runs the events and tasks that a host kept while it was paused, in seeded order. */
+  /** Schedules the events and tasks that became due while a host was paused. They run in seeded order. */
   resume(host: EventOwner, stalled: ReadonlyArray<() => void>): void {
     for (const run of stalled) this.schedule(host, host.generation, run)
   }
@@ -158,7 +164,10 @@ export class World {
     }
   }
 
-  /** Runs one ready task, or else the next event, in the same order as `run`. It is for drivers that wait between two steps. */
+  /**
+   * Runs one ready task, or the next event if no task is ready. The order is the same as in `run`. Drivers use this
+   * when they must await promises between steps.
+   */
   step(): void {
     if (this.ready.length > 0) this.runTask()
     else {

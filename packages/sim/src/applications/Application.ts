@@ -1,18 +1,21 @@
-/** A workload that is a program of a user: asynchronous code that calls `reefkv`, and runs as under `simulate`. */
+/**
+ * A workload in the form of a user's program: asynchronous code that calls `reefkv`, and runs in the same way as under
+ * `simulate`.
+ */
 import type { Rng } from "@reefkv/sim-world/internal"
 import type { SimulateOptions } from "reefkv/internal"
 
 export interface Application {
-  /** As given to `--workload`. */
+  /** The name that `--workload` selects. */
   readonly name: string
   /** One line for `bun run sim list`. */
   readonly what: string
-  /** It is called for each run, so the memory of a checker can live in its closure. */
+  /** Builds the plan of a run. It is called once per run, so a checker can keep its state in the closure. */
   readonly plan: (run: ApplicationRun) => ApplicationPlan
 }
 
 export interface ApplicationPlan extends Omit<SimulateOptions, "firstSeed" | "seed" | "seeds" | "state"> {
-  /** How long a process may rely on the shape of a collection. By default it is 5 s, as in a real cluster. */
+  /** How long a process may use its cached schema of a collection. The default is 5 s, as in a real cluster. */
   readonly leaseMs?: number
   /** Regions split at these keys during the whole run. The scheduler merges them again. */
   readonly splitKeys?: ReadonlyArray<Uint8Array>
@@ -20,11 +23,16 @@ export interface ApplicationPlan extends Omit<SimulateOptions, "firstSeed" | "se
 
 export interface ApplicationRun {
   readonly seed: number
-  /** For the options of the run. Inside a process, `Math.random` follows the seed too. */
+  /**
+   * The random source for choosing the run's options. Code inside a process can use `Math.random`, which is seeded too.
+   */
   readonly rng: Rng
-  /** Adds to a total that shows what the run has done and checked. */
+  /** Increments a counter in the run's result, which shows what the run has done and checked. */
   count(name: string, by?: number): void
-  /** Throws. The run fails even if the error is caught, as it is in the handler of a job. */
+  /**
+   * Fails the run and throws. The run fails even if the error is caught, for example by the code that calls a job's
+   * handler.
+   */
   fail(message: string): never
   assert(holds: boolean, otherwise: string): asserts holds
 }

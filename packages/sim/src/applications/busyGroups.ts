@@ -1,6 +1,7 @@
 /**
- * Slow transactions keep sending to one group, with and without a delay, while two quiet groups get single messages. Every group must
- * keep making progress, and a delayed message must start before the messages that were sent after it became due.
+ * Tests fairness between the message groups of a queue. Slow transactions keep sending to one busy group, with and
+ * without a delay, while two quiet groups get single messages. Every group must keep making progress. A delayed message
+ * must start before the messages that were sent after it became due.
  */
 import { type Consumer, type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -12,7 +13,10 @@ const work = queue("work", { value: unchecked<number>() })
 const busySenders = 6
 const transactionMs = 300
 const quietSends = 24
-/** Without faults. Both include the wait for a consumer, and the busy group also waits for its own senders. */
+/**
+ * The longest that a message may wait in a run without faults. Both limits include the wait for a consumer. Messages of
+ * the busy group also wait for that group's open transactions.
+ */
 const quietWaitMsMax = 1_000
 const busyWaitMsMax = 4 * busySenders * transactionMs
 const drainMsMax = 180_000
@@ -20,9 +24,9 @@ const drainMsMax = 180_000
 interface Sent {
   readonly group: string
   readonly isDelayed: boolean
-  /** By the database's clock. */
+  /** When the message becomes due, by the database's clock. */
   dueMs: number
-  /** A time after its commit. */
+  /** A time at which the message was known to be committed. */
   knownMs: number
   sent: Happened
   startedMs?: number
@@ -31,7 +35,10 @@ interface Sent {
 class History {
   readonly messages: Array<Sent> = []
   quietSent = 0
-  /** The senders that may still commit. A killed one stays in it, which only matters with faults. */
+  /**
+   * The number of senders that may still commit. A killed sender stays in the count, so the count is only used in runs
+   * without faults.
+   */
   busySenders = 0
   private readonly run: ApplicationRun
 
@@ -57,7 +64,8 @@ class History {
   consume(db: Database): Consumer {
     const handle = async ({ attempt, value }: Job<number>): Promise<void> => {
       const one = this.messages[value] ?? this.run.fail(`the queue has the message ${value}, which was never sent`)
-      // A later attempt shows that the message was taken in the right order, by a process that has died.
+      // Check the order only on the first attempt. A later attempt means that a process took the message earlier and
+      // then died.
       if (attempt === 1 && one.startedMs === undefined) this.checkOrder(one, value)
       one.startedMs ??= await nowOf(db)
     }
