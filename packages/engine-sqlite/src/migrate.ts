@@ -10,7 +10,7 @@ import { fillFunctions } from "./schema/fillFunctions.ts"
 export interface Migrations {
   /** Creates the table in which drizzle's migrator records the migrations, if it is absent. */
   readonly createRecords: string
-  /** Returns the last record. Its third column is the version. */
+  /** Selects the record of the last applied migration. Its third column is the version. */
   readonly lastRecord: string
   /** Creates the newest version in an empty file. */
   readonly create: string
@@ -38,7 +38,7 @@ export const migrate = (db: Database, { migrations }: FileSchema, beforeCommit?:
     for (const script of found === 0 ? [create] : versions.slice(found).map(({ script }) => script)) db.exec(script)
     for (const { record } of versions.slice(recorded)) db.exec(record)
     beforeCommit?.(db)
-    // Older programs check this number, and refuse the file.
+    // Older releases check `user_version`, and refuse a file whose version they do not know.
     db.exec(`PRAGMA user_version = ${versions.length}; COMMIT`)
   } finally {
     // After some failures, a full disk for example, SQLite has rolled back already.

@@ -4,14 +4,14 @@ export interface SqliteOptions {
   /** The directory of `data.db` and `raft.db`; created if absent. */
   readonly directory: string
   /**
-   * The size at which a memtable is full, counting keys, values and 32 bytes per operation. A full memtable is written
-   * to the file, while a second one receives writes and grows to half of this size meanwhile. Default 36 MiB; at most 1
-   * GiB, and less on a small volume.
+   * The size at which a memtable is full, counting keys, values and 32 bytes per operation. While a full memtable is
+   * flushed to the file, a second memtable receives the writes, up to half of this size. Default 36 MiB; at most 1 GiB,
+   * and less on a small volume.
    */
   readonly tableBytes?: number
   /**
-   * The first memtable has a different size on each store. Replicas receive the same writes, and would otherwise all
-   * write their memtables at the same time, so that no quorum is fast. Default false.
+   * If true, the first memtable has a different size on each store. Replicas receive the same writes, and would
+   * otherwise all flush at the same time, which would slow down every quorum. Default false.
    */
   readonly isStaggered?: boolean
   /** Page cache of the connection for `latest` reads. Default 4.5 MiB. */
@@ -26,35 +26,41 @@ export interface SqliteOptions {
   /** Page cache of each snapshot connection. Default 768 KiB, since there may be `snapshotConnectionsMax` of them. */
   readonly snapshotCacheBytes?: number
   /**
-   * Maximum number of connections for snapshots. Snapshots share one until a memtable reaches the file. If all are in use, a
-   * snapshot of a new state of the file waits. Default 32.
+   * Maximum number of connections for snapshots. New snapshots share a connection until the next memtable is flushed.
+   * If all connections are in use, a snapshot that needs a newer state of the file waits. Default 32.
    */
   readonly snapshotConnectionsMax?: number
   /**
-   * When a file of the raft log's journal has this size, the entries of the other file are written to `raft.db`, unless they are
-   * compacted by then. Default 64 MiB: raft logs are compacted before that. Less on a small volume.
+   * The size at which a file of the Raft log's journal is full. The entries of the journal's other file are then moved
+   * to `raft.db`, unless they have been compacted. Default 64 MiB, because Raft logs are usually compacted before that
+   * size; less on a small volume.
    */
   readonly logJournalBytes?: number
   /**
-   * Write memtables and checkpoints on a worker thread. If false, or if the thread cannot start, that happens on the calling
-   * thread. Default true.
+   * Flush memtables and run checkpoints on a worker thread. If false, or if the thread cannot start, this work runs on
+   * the calling thread. Default true.
    */
   readonly checkpointWorker?: boolean
   /**
-   * Sync on a thread of the runtime's pool, so that the calling thread is not blocked. False for callers on simulated time,
-   * which must wait for the result in the same event-loop tick. Default true.
+   * Sync on the runtime's thread pool, so that the calling thread is not blocked. Callers on simulated time set this to
+   * false, because they need the result in the same event-loop tick. Default true.
    */
   readonly syncThread?: boolean
   /**
-   * Small writes and rare steps may sync on the calling thread, which is cheaper than waking another one. If false, that happens only
-   * while the store opens or closes, and when a copy replaces `data.db`. Default true, and false in a server.
+   * Allow small writes and rare maintenance steps to sync on the calling thread, which is cheaper than waking another
+   * thread. If false, the calling thread syncs only while the store opens or closes, and when a copy replaces
+   * `data.db`. Default true, and false in a server.
    */
   readonly blockingSyncs?: boolean
-  /** A close gives disk space back for about this long, if any is due. Default 0; the layers have `layerOptions`. */
+  /**
+   * The approximate time that a close may spend reclaiming disk space. Default 0; the Effect layers take their default
+   * from `layerOptions`.
+   */
   readonly reclaimAtCloseMs?: number
   /**
-   * `data.db` records that it needs its journal only from the first step of `reclaim` on, which saves the first write three syncs.
-   * Until then, the mark of a store's Raft log reveals missing journals. Default false; the layers have `layerOptions`.
+   * If true, `data.db` is marked as needing its journal only at the first step of `reclaim`, which saves three syncs in
+   * the first write. Until then, missing journals are detected by the mark in the store's Raft log. Default false; the
+   * Effect layers take their default from `layerOptions`.
    */
   readonly defersMark?: boolean
   /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
@@ -67,20 +73,23 @@ export interface SqliteOptions {
 
 const mib = 1024 * 1024
 
-/** A random write writes whole pages, so small pages make it cheap. */
+/** SQLite's page size. It is small because each random write rewrites a whole page. */
 export const pageBytes = 4096
 
-/** A larger memtable takes too long to be read after a crash, and to be written at a stop. */
+/**
+ * The largest memtable that `sharesOf` chooses. A larger memtable would take too long to replay after a crash, and to
+ * flush at shutdown.
+ */
 const tableBytesMax = 256 * mib
 
 /** How a store divides its memory for caches and memtables (`[storage] cache-size`). The shares add up to at most all of it. */
 export const sharesOf = (bytes: number) => ({
-  // The operating system caches the file too.
+  // This page cache can be small, because the operating system caches the file too.
   cacheBytes: (bytes * 3) / 64,
   rowCacheBytes: bytes / 8,
   versionCacheBytes: (bytes * 3) / 16,
-  // During a flush, the next memtable needs another half of this size. Each memtable changes most pages of a large
-  // index, so fewer and larger memtables are much cheaper.
+  // During a flush, the next memtable takes up to half of this size in addition. Each flush changes most pages of a
+  // large index, so fewer and larger memtables are much cheaper.
   tableBytes: Math.min((bytes * 3) / 8, tableBytesMax),
   entryCacheBytes: (bytes * 3) / 64,
   workerCacheBytes: bytes / 64,
@@ -88,7 +97,7 @@ export const sharesOf = (bytes: number) => ({
   snapshotCacheBytes: bytes / 128
 })
 
-/** As in the configuration of a store. */
+/** The default of `[storage] cache-size` in a store's configuration. */
 export const usualCacheBytes = 96 * mib
 
 export const defaults = {
@@ -99,16 +108,19 @@ export const defaults = {
   syncThread: true
 } as const
 
-/** A write-ahead log that has grown is truncated to this size when it is reused from its beginning. */
+/** Returns the size to which a write-ahead log is truncated when it restarts, for a volume of `capacityBytes`. */
 export const walBytesOf = (capacityBytes: number): number =>
   Math.ceil(Math.min(256 * mib, capacityBytes / 32 || 256 * mib))
 
-/** Callers on simulated time cannot wait for another thread, whatever `blockingSyncs` says. */
+/**
+ * True if syncs may block the calling thread. They always may without `syncThread`, because callers on simulated time
+ * cannot wait for another thread.
+ */
 export const mayBlock = ({ blockingSyncs = true, syncThread = defaults.syncThread }: SqliteOptions): boolean =>
   blockingSyncs || !syncThread
 
 export const layerOptions = {
-  /** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */
+  /** This is long enough that a short-lived program reclaims its disk space within a few runs. */
   reclaimAtCloseMs: 250,
   defersMark: true
 } as const

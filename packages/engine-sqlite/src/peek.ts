@@ -1,4 +1,7 @@
-/** The Peek of a SQLite directory, in every version of its tables, with the batches that a crash has left in the journal. */
+/**
+ * Implements `Peek`, which reads a SQLite directory before it is opened. Supports every version of the tables, and
+ * includes the batches that a crash has left in the journal.
+ */
 
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import {
@@ -34,7 +37,7 @@ const rolesOf = { store: [raftRole, dataRole], engine: [dataRole], raftLog: [raf
 /** Rows have checksums since this version. */
 const sumsVersion = 2
 
-/** `part`: what the caller is going to open. */
+/** Locks and checks the directory, and returns its `Peek`. `part` says which files the caller is going to open. */
 export const peekSqlite = Effect.fnUntraced(function* (
   directory: string,
   part: keyof typeof rolesOf
@@ -102,7 +105,7 @@ const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => 
     }
   }
   let ops: ReadonlyArray<WriteOp> | undefined
-  /** The oldest first. */
+  /** Returns the journal's operations, oldest first. */
   const journal = (): ReadonlyArray<WriteOp> => {
     ops ??= journalMemTables(path, info)
       .toReversed()

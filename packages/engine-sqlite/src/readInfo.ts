@@ -1,9 +1,9 @@
 /**
- * Reads the table `store_info` of either file.
+ * Reads the table `store_info` of `data.db` or `raft.db`.
  *
- * In `raft.db`, `last_record` is the last journal record that `raft_group` reflects. The last `unmoved_records` records
- * up to that one have their entries only in the journal. `next_seq` is the sequence number of the first of those
- * entries. Rows from it on are left from an interrupted transfer, and are ignored.
+ * In `raft.db`, `last_record` is the last journal record that the table `raft_group` reflects. The entries of the last
+ * `unmoved_records` of these records are still only in the journal. `next_seq` is the row number of the first such
+ * entry. Rows from `next_seq` on are left over from an interrupted move, and are ignored.
  */
 import type { Database } from "better-sqlite3"
 import { readDigestHeader } from "./digest/digestHeader.ts"
@@ -11,7 +11,7 @@ import { allInfo } from "./generated/statements.ts"
 import { neededRecord } from "./journal/neededRecord.ts"
 import { prepareRows } from "./prepareRows.ts"
 
-/** How much of its journal a file has. A number that the file does not have is 0. */
+/** How much of its journal a SQLite file already contains. A value that is missing in `store_info` reads as 0. */
 export interface Progress {
   /** The last whole batch in `data.db`. */
   readonly lastBatch: number

@@ -116,7 +116,7 @@ export class LogWorker {
 
   /**
    * Syncs the write-ahead log on the thread pool. The directory needs no sync here, because `RaftFile` syncs it before
-   * each first transaction.
+   * the first transaction.
    */
   private syncOnPool(done: Done): void {
     try {

@@ -16,7 +16,7 @@ import { ByteReader } from "../journal/ByteReader.ts"
 import type { ByteWriter } from "../journal/ByteWriter.ts"
 
 export interface LogChange {
-  /** Compactions since the change before this one. */
+  /** The compactions made since the previous change. */
   readonly marks: ReadonlyArray<readonly [groupId: number, mark: TruncationMark]>
   readonly destroyed: ReadonlyArray<number>
   readonly appends: ReadonlyArray<GroupAppend>
@@ -59,7 +59,7 @@ const writeAppend = (out: ByteWriter, { entries, groupId, reset, state }: GroupA
   }
 }
 
-/** States and entries are views of `bytes`, which `writeChange` has written. */
+/** Decodes what `writeChange` has written. The returned states and entries share memory with `bytes`. */
 export const readChange = (bytes: Uint8Array): LogChange => {
   const from = new ByteReader(bytes)
   const mark = (): TruncationMark => ({ index: from.float64(), term: from.float64() })

@@ -1,4 +1,7 @@
-/** The statements on `data.db`. A range is a start and, with `hasEnd`, an end that is not part of it. */
+/**
+ * The SQL statements for `data.db`. A range is bound as an inclusive start key and, with `hasEnd`, an exclusive end
+ * key.
+ */
 import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { putsAtOnce } from "../digest/DigestedRows.ts"
@@ -10,8 +13,8 @@ import { build, countParam, family, flag, oneOf, param, statement } from "./text
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 
 /**
- * Returns a row if the file has any data. It queries only the tables that every version has. That is enough, because
- * the raw families never have rows while all others are empty.
+ * Returns a row if the file has any data. Queries only the tables that exist in every version. The raw families can be
+ * left out, because they never have rows while all other families are empty.
  */
 export const anyRow = statement(
   () =>
@@ -21,13 +24,13 @@ export const anyRow = statement(
     )}`
 )
 
-/** Value and sum of a key. */
+/** Selects the value and the checksum of a key. */
 export const getRow = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   return build.select({ value: table.value, sum: table.sum }).from(table).where(eq(table.key, param))
 }, family)
 
-/** For a file of a version without sums. */
+/** Selects only the value of a key. Also works on files of old versions, which have no checksums. */
 export const getValue = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   return build.select({ value: table.value }).from(table).where(eq(table.key, param))
@@ -45,11 +48,13 @@ export const neighbour = statement(
   oneOf("side", "below", "above")
 )
 
-/** The columns without the name of their table, which would make up a third of the generated texts. */
+/** Returns the column names without the table prefix, which would make up a third of the generated SQL. */
 const namesIn = ({ key, sum, value }: FamilyTable) =>
   [sql.identifier(key.name), sql.identifier(sum.name), sql.identifier(value.name)] as const
 
-/** A row as PackedRows.ts reads it. Neither `octet_length` nor `typeof` makes SQLite read a long value. */
+/**
+ * Packs a row in the long form of PackedRows.ts. Neither `octet_length` nor `typeof` makes SQLite read a long value.
+ */
 const packed = (table: FamilyTable, hasKey: boolean, hasValue: boolean): SQL => {
   const [key, sum, value] = namesIn(table)
   const head = (column: typeof key, isWanted: boolean) =>
@@ -83,8 +88,12 @@ const packedRow = (cf: ColumnFamily, side: "at" | "below" | "above", bound: SQL,
 const orNoRow = (row: SQL) => sql`coalesce(${row}, '.')`
 
 /**
- * Seeks of one key or of many in one blob, see RowSeeks.ts. `exact`: the row with the key, or "!" and its two neighbours. `from`: the
- * row below the key and the first one at or after it. Parameters of many: the joined keys, and a JSON array of their places.
+ * Seeks one key or many, and packs the results into one blob (see RowSeeks.ts).
+ *
+ * - `exact` returns the row with the key. If there is none, it returns "!" and the two neighbouring rows.
+ * - `from` returns the last row below the key, and the first row at or after the key.
+ *
+ * With `isMany`, the parameters are the concatenated keys and a JSON array of their positions.
  */
 export const seekRows = statement(
   (cf: ColumnFamily, kind: "exact" | "from", isMany: boolean) => {
@@ -97,7 +106,7 @@ export const seekRows = statement(
         : sql`coalesce(${packedRow(cf, "at", sought, true)}, concat('!', ${below}, ${above}))`
     if (!isMany) return sql`SELECT CAST(${result} AS BLOB) FROM (SELECT ${param} AS sought)`
     const keys = sql`SELECT substr(${param}, place.value >> 24, place.value & 16777215) AS sought FROM json_each(${param}) AS place`
-    // The LIMIT keeps SQLite from merging the subquery into the statement, which would cut each key out several times.
+    // The LIMIT stops SQLite from flattening the subquery, which would evaluate `substr` several times for each key.
     return sql`SELECT CAST(group_concat(${result}, '') AS BLOB) FROM (${keys} LIMIT -1)`
   },
   family,
@@ -106,10 +115,12 @@ export const seekRows = statement(
 )
 
 /**
- * Packs the first rows of a range into one result row, see RowScans.ts. The result begins with the neighbouring row at
- * the scan's start. If the range has fewer rows than requested, the neighbour at the other end follows. Parameters: the
- * near bound, the number of rows, the far bound, the range, the number of rows. An empty end is left out. Aggregates
- * receive the rows of a subquery with a LIMIT in its order.
+ * Packs the first rows of a range into one result row (see RowScans.ts). The result begins with the neighbouring row
+ * outside the scan's start. If the range has fewer rows than requested, the neighbour outside the other end follows.
+ *
+ * The parameters are the bound at which the scan starts, the row limit, the opposite bound, the range's start and end,
+ * and the row limit again. Without `hasEnd`, the end is omitted in both places. The row order is preserved because an
+ * aggregate receives the rows of a subquery with a LIMIT in the subquery's order.
  */
 export const joinedRows = statement(
   (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
@@ -176,7 +187,10 @@ export const keyAfter = statement((cf: ColumnFamily) => {
 const noteRemoved = ({ key, sum, value }: FamilyTable, needsKey: boolean) =>
   sql`row_removed(${needsKey ? key : sql`NULL`}, ${bytesOf(key, value)}, ${weightOf(sum)})`
 
-/** OR FAIL is enough, because the whole transaction is rolled back after a failure. */
+/**
+ * Inserts or replaces `rows` rows. OR FAIL, which does not undo a partial statement, is enough because the whole
+ * transaction is rolled back after a failure.
+ */
 const upsert = (cf: ColumnFamily, rows: number) => {
   const table = tableOf[cf]
   const [key, sum, value] = namesIn(table)

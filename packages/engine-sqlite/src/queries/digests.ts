@@ -1,4 +1,4 @@
-/** The statements on `row_digest`, and those that compute the digest of rows. */
+/** The SQL statements for the table `row_digest`, and for computing the digest of a range of rows. */
 import type { ColumnFamily } from "@reefkv/engine"
 import { and, desc, eq, getTableColumns, gt, gte, inArray, lt, type SQL, sql } from "drizzle-orm"
 import { unknown } from "../digest/RangeDigest.ts"
@@ -15,8 +15,9 @@ const { position, rows } = rowDigest
 const progressNames = ["last_batch", "needed_batch", "pair_id"]
 
 /**
- * The trigger also runs under older releases, which do not maintain the digests. It deletes the header, which
- * invalidates all digests. This release writes the header again before it commits.
+ * Creates the table, and a trigger that detects writes by older releases, which do not maintain the digests. The
+ * trigger runs on every write, and deletes the header, which invalidates all digests. This release writes the header
+ * again before it commits.
  */
 export const createDigests = statement(() => {
   const name = sql`new.${sql.identifier(storeInfo.name.name)}`
@@ -31,11 +32,11 @@ export const hasDigests = statement(() => sql`SELECT 1 FROM sqlite_schema WHERE 
 export const digestBefore = statement(() =>
   build.select().from(rowDigest).where(lt(position, param)).orderBy(desc(position)).limit(1)
 )
-/** The first position after a position. */
+/** Selects the first stored position that is greater than the parameter. */
 export const positionAfter = statement(() =>
   build.select({ position }).from(rowDigest).where(gt(position, param)).orderBy(position).limit(1)
 )
-/** The first position, from a position on, whose rows have no digest yet. */
+/** Selects the first position at or after the parameter whose rows have no digest yet. */
 export const unknownFrom = statement(() =>
   build
     .select({ position })
@@ -48,19 +49,23 @@ export const putDigest = statement(() => {
   const columns = Object.values(getTableColumns(rowDigest))
   return sql`REPLACE INTO ${rowDigest} ${columns.map(({ name }) => sql.identifier(name))} VALUES ${columns.map(() => param)}`
 })
-/** Parameters: the first position, and the one after the last. */
+/** Deletes the digests in a range. Parameters: the inclusive start position and the exclusive end position. */
 export const deleteDigests = statement(() =>
   build.delete(rowDigest).where(and(gte(position, param), lt(position, param)))
 )
 
-/** A longer row can continue on overflow pages, which can be outdated while its checksum is not. */
+/**
+ * The size of the longest row that certainly fits in its page. A longer row can continue on overflow pages, which can
+ * be outdated while the page with its checksum is current. The values of such rows must therefore be read.
+ */
 const onePageBytesMax = 900
 
 /**
- * The `Totals` of a range. With `checksValues`, it calls the function `check_row(key, sum, value)` for each long row.
+ * Computes the `Totals` of a range. With `checksValues`, it calls the function `check_row(key, sum, value)` for each
+ * long row.
  *
- * A table with row ids is joined to its index explicitly. Otherwise SQLite would take the key from the index without comparing it, and
- * an outdated index entry whose row id was used again would count as the new row.
+ * A table with row ids is joined to its index explicitly, and the two keys are compared. SQLite would otherwise trust
+ * the key in the index. An outdated index entry whose row id has been reused would then count as the new row.
  */
 export const rowTotals = statement(
   (cf: ColumnFamily, hasEnd: boolean, checksValues: boolean) => {

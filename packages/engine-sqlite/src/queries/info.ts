@@ -14,5 +14,5 @@ export const setInfo = statement(() => {
 /** Parameter: name. */
 export const deleteInfo = statement(() => build.delete(storeInfo).where(eq(storeInfo.name, param)))
 
-/** 32 hex digits. */
+/** Generates a random id of 32 hex digits. */
 export const randomId = statement(() => sql`SELECT lower(hex(randomblob(16)))`)

@@ -13,9 +13,9 @@ const replace = (id: unknown) => {
 }
 
 /**
- * Every release writes `last_record` in each transaction that changes a group. The trigger also runs under older
- * releases, which do not maintain the digests. It deletes the header, which invalidates all digests. This release
- * writes the header again before it commits.
+ * Creates the table, and a trigger that detects writes by older releases, which do not maintain the digests. Every
+ * release writes `last_record` in each transaction that changes a group. The trigger then deletes the header, which
+ * invalidates all digests. This release writes the header again before it commits.
  */
 export const createLogDigests = statement(
   () => sql`${sql.raw(createTable(raftDigest))};

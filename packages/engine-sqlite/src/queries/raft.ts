@@ -21,7 +21,10 @@ export const readEntries = statement(() =>
     .orderBy(seq)
 )
 
-/** Entries with the length of their data. Parameters: the row before the first one, the number of rows. */
+/**
+ * Selects entries with the length of their data instead of the data. Parameters: the row number after which to start,
+ * and the row limit.
+ */
 export const entryHeads = statement(() =>
   build
     .select({ seq, groupId, index, term, kind, sum, bytes: sql`length(${data})` })
@@ -35,7 +38,7 @@ export const allGroups = statement(() => build.select().from(raftGroup))
 export const anyGroup = statement(() => build.select({ id: raftGroup.groupId }).from(raftGroup).limit(1))
 export const deleteGroup = statement(() => build.delete(raftGroup).where(eq(raftGroup.groupId, param)))
 
-/** Drizzle's builder has no REPLACE. */
+/** Inserts or replaces a group. The SQL is written by hand, because Drizzle's builder has no REPLACE. */
 export const replaceGroup = statement(() => {
   const columns = Object.values(getTableColumns(raftGroup))
   return sql`REPLACE INTO ${raftGroup} ${columns.map(({ name }) => sql.identifier(name))} VALUES ${columns.map(() => param)}`

@@ -1,6 +1,7 @@
 /**
- * Turns drizzle's queries into SQL for `scripts/generate.ts`. The engine runs that SQL on better-sqlite3 directly, because each start
- * would pay for loading drizzle, and each key for its mapping of parameters and rows.
+ * Turns drizzle's queries into SQL text for `scripts/generate.ts`. The engine runs that SQL directly on better-sqlite3.
+ * Using drizzle at run time would slow down each start by loading it, and each key by its mapping of parameters and
+ * rows.
  */
 import { allFamilies, type ColumnFamily } from "@reefkv/engine"
 import { type Placeholder, type SQLWrapper, sql } from "drizzle-orm"
@@ -13,10 +14,13 @@ export const build = drizzle.mock()
 
 /** A parameter. They are bound in the order in which they appear in the statement. */
 export const param = sql.raw("?")
-/** For a LIMIT or OFFSET that is just a parameter, SQLite prepares the statement again at each call. */
+/**
+ * A parameter for LIMIT or OFFSET. It is written as an expression, because with a bare `?` SQLite would prepare the
+ * statement again at each call.
+ */
 export const countParam = sql.raw("+?") as unknown as Placeholder
 
-/** Constants become part of the text. */
+/** Returns the SQL text of a query, with its constants inlined. */
 export const textOf = (query: SQLWrapper): string => dialect.sqlToQuery(query.getSQL().inlineParams()).sql
 
 /** An argument that chooses between the texts of a query. `type` is its type in the generated code. */
@@ -36,7 +40,7 @@ export const oneOf = <const Value extends string>(name: string, ...values: Reado
 
 export interface Query {
   readonly choices: ReadonlyArray<Choice<unknown>>
-  /** For each combination of arguments, joined by commas. */
+  /** The SQL text for each combination of arguments. The key is the arguments joined by commas. */
   readonly texts: ReadonlyMap<string, string>
 }
 

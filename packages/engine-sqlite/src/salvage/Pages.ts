@@ -18,7 +18,10 @@ const pagesPerMap = Math.floor(pageBytes / mapEntryBytes) + 1
 const lockPage = 2 ** 30 / pageBytes + 1
 const [rootType, childType] = [1, 5]
 
-/** Each checksum of the log continues the one before it. All supported processors are little-endian. */
+/**
+ * Verifies a checksum of the write-ahead log, which continues the previous checksum `before`. The words are read as
+ * little-endian, because all supported processors are.
+ */
 const hasChecksum = (before: Buffer, parts: ReadonlyArray<Buffer>, stored: Buffer): boolean => {
   let [first, second] = [before.readInt32BE(0), before.readInt32BE(4)]
   for (const part of parts) {
@@ -31,12 +34,12 @@ const hasChecksum = (before: Buffer, parts: ReadonlyArray<Buffer>, stored: Buffe
 }
 
 export class Pages {
-  /** A commit in the log is damaged, so any page may be an older one. */
+  /** True if a commit in the write-ahead log is corrupt. Any page may then be outdated. */
   isLogDamaged = false
   count: number
   /** False for the files of early releases. */
   readonly hasPointerMap: boolean
-  /** The number of B-trees besides the schema's, by the pointer map. */
+  /** The number of B-trees, not counting the schema's, according to the pointer map. */
   roots = 0
   /** The children of each interior page according to the pointer map, to cross-check the page's own pointers. */
   readonly children = new Map<number, Array<number>>()
@@ -76,7 +79,10 @@ export class Pages {
     for (const fd of [this.file, this.log]) if (fd !== undefined) closeSync(fd)
   }
 
-  /** Goes on after a damaged frame, because a checkpoint may have copied later frames into the file. */
+  /**
+   * Finds the committed pages in the write-ahead log. Continues after a corrupt frame, because a checkpoint may have
+   * copied later frames into the file.
+   */
   private readLog(): void {
     const head = readSectors(this.log, 0, logHeadBytes).bytes
     let before = head.subarray(24)
@@ -86,7 +92,8 @@ export class Pages {
     const uncommitted: Array<readonly [page: number, place: number]> = []
     for (let at = logHeadBytes, size = sizeOf(this.log); at + frameBytes <= size; at += frameBytes) {
       const { bytes: frame, holes } = readSectors(this.log, at, frameBytes)
-      // A crash also leaves a broken frame at the end of the log, but an unreadable one may have been committed.
+      // An unreadable frame counts as corruption, because it may have been committed. A frame that only fails its
+      // checksum may be the normal result of a crash.
       this.isLogDamaged ||= holes.length > 0 && !isBroken
       const [page, pagesAtCommit, sum] = [frame.readUInt32BE(0), frame.readUInt32BE(4), frame.subarray(16, 24)]
       const isIntact = page > 0 && hasChecksum(before, [frame.subarray(0, 8), frame.subarray(frameHeadBytes)], sum)

@@ -13,11 +13,14 @@ export interface Cell {
 export interface TreePage {
   /** Empty for an interior page of a table with row ids. */
   readonly cells: Array<Cell>
-  /** Each child comes before the cell at the same position. */
+  /** The page numbers of the children. In key order, `children[i]` comes before `cells[i]`. */
   readonly children: Array<number>
-  /** Only in an interior page of a table with row ids: the highest id that each child but the last may have. */
+  /**
+   * For each child except the last, the highest row id that the child may contain. Empty unless this is an interior
+   * page of a table with row ids.
+   */
   readonly lastRowIds: Array<number>
-  /** Cells and free blocks fill the page exactly, so no cell is missing. */
+  /** True if the cells and free blocks fill the page exactly, which shows that no cell is missing. */
   isWhole: boolean
 }
 
@@ -38,7 +41,7 @@ const readVarint = (bytes: Buffer, cursor: { at: number }): number => {
   }
 }
 
-/** A row id is signed. A negative one has all nine bytes, and is too long for the arithmetic of `readVarint`. */
+/** Reads a row id, which is a signed varint. A negative id takes all nine bytes, and needs BigInt arithmetic. */
 const readRowId = (bytes: Buffer, cursor: { at: number }): number => {
   const start = cursor.at
   const value = readVarint(bytes, cursor)
@@ -47,7 +50,7 @@ const readRowId = (bytes: Buffer, cursor: { at: number }): number => {
   return Number(BigInt.asIntN(64, high * 256n + BigInt(bytes[start + 8] ?? 0)))
 }
 
-/** Does not decode floating-point numbers, because the tables contain none. */
+/** Decodes the columns of a record. Floating-point numbers are not supported, because the tables contain none. */
 const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<Column> => {
   const cursor = { at: start }
   const headEnd = start + readVarint(bytes, cursor)
@@ -69,7 +72,10 @@ const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<C
   return at === end ? columns : []
 }
 
-/** A broken overflow chain leaves zeros in the value, so that the key can still be reported. */
+/**
+ * Decodes a record that continues on overflow pages. If the chain is broken, the rest of the value is left as zeros, so
+ * that the key can still be reported.
+ */
 const withOverflow = (pages: Pages, local: Buffer, first: number, length: number): ReadonlyArray<Column> => {
   if (length > Math.min(pages.count * pageBytes, 2 ** 30)) return []
   const record = Buffer.alloc(length)

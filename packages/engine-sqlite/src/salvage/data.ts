@@ -11,24 +11,27 @@ export type Finding =
   | { readonly type: "row"; readonly key: Uint8Array; readonly value: Uint8Array }
   /** The key existed. Its value is lost, unless an earlier finding has its row. */
   | { readonly type: "key"; readonly key: Uint8Array }
-  /** Rows between these keys may be lost. An empty key is no bound. */
+  /** Rows between these keys may be lost. An empty key means unbounded. */
   | { readonly type: "gap"; readonly after: Uint8Array; readonly before: Uint8Array }
 
 /** The readable data of an engine. Reading it changes no file. */
 export interface Remains {
-  /** An engine that has digests calls `onMismatch` after the last finding. */
+  /**
+   * Yields the findings of one family. After the last finding, an engine with digests calls `onMismatch` for each range
+   * that its digest does not confirm.
+   */
   readonly read: (cf: ColumnFamily, onMismatch?: (mismatch: Mismatch) => void) => Iterable<Finding>
   readonly batches: Batches
-  /** Set if any row may be wrong or missing regardless of what `read` finds. The text is the reason. */
+  /** If set, the reason why any row may be wrong or missing, regardless of what `read` finds. */
   readonly doubt: string | undefined
   readonly close: () => void
 }
 
 const noBound = new Uint8Array(0)
 
-/** A table with row ids has the id as its first column. */
+/** Returns column `at` of a cell, skipping the id column that comes first in a table with row ids. */
 const columnOf = ({ columns, rowId }: Cell, at: number) => columns[rowId === undefined ? at : at + 1]
-/** For a cell whose key has passed its checksum. */
+/** Returns the key of a cell. The key must already have passed its checksum. */
 const keyOf = (cell: Cell): Buffer => columnOf(cell, 0) as Buffer
 
 const isWholeRow = (cell: Cell): boolean => {
@@ -125,7 +128,7 @@ export const sqliteRemains = (directory: string): Remains => {
     const roots = findRoots(pages, dataRole, path)
     const digests = readDigests(pages, roots)
     const lastBatch = infoNumber(pages, roots, "last_batch")
-    // Outdated digests would vouch for rows that are outdated too.
+    // Check that the digests are current. Outdated digests would confirm rows that are outdated too.
     const areDigestsOld = digests.lastBatch !== undefined && digests.lastBatch < lastBatch
     return {
       read: (cf, onMismatch) => readFamily(pages, roots, digests, cf, onMismatch),

@@ -56,7 +56,7 @@ export const readDigests = (pages: Pages, roots: Roots): StoredDigests => {
     else last.totals = undefined
   }
   const [header] = all
-  // A write of an older release deletes the header.
+  // The digests are invalid without their header, which is deleted when an older release writes to the file.
   if (header?.position.length !== 0) return { all: [], lastBatch: undefined }
   return { all, lastBatch: header.totals?.rows === header.totals?.bytes ? header.totals?.rows : undefined }
 }
@@ -65,7 +65,7 @@ interface Tally {
   readonly start: Uint8Array
   readonly expected: Totals | undefined
   readonly found: Totals
-  /** The correction to `found.sum`, assuming that each row that fails its checksum has an intact key and value. */
+  /** The amount to add to `found.sum` if, in each row that fails its checksum, only the stored checksum is corrupt. */
   otherSum: number
   /** The number of this range's rows in SQLite's index. The index is read only if the table has a gap. */
   indexed: number
@@ -103,8 +103,9 @@ export class DigestComparison {
   }
 
   /**
-   * Whether to use a stray row: false if the range matches its digest without it. An admitted row may be a deleted one,
-   * unless the range then matches.
+   * Decides whether to use a stray row, which is an intact row at the wrong place in the tree. Returns false if the
+   * range already matches its digest without the row. An admitted row may have been deleted long ago, so the range is
+   * reported as a mismatch unless it then matches its digest.
    */
   admitsStray(key: Uint8Array): boolean {
     const tally = this.tallyOf(key)
@@ -112,7 +113,7 @@ export class DigestComparison {
     return tally.hasStray
   }
 
-  /** Rows between these keys are unreadable. An empty key is no bound. */
+  /** Records that the rows between these keys are unreadable. An empty key means unbounded. */
   addGap(after: Uint8Array, before: Uint8Array): void {
     const end = before.length === 0 ? this.tallies.length : this.indexOf(before) + 1
     for (const tally of this.tallies.slice(this.indexOf(after), end)) tally.hasGap = true

@@ -1,4 +1,7 @@
-/** Reads the intact records of both journals, also those behind a damaged or unreadable one. */
+/**
+ * Reads the intact records of the data journal and the Raft log's journal, including records after a corrupt or
+ * unreadable record.
+ */
 import { journalPath, sides } from "../journal/JournalFiles.ts"
 import type { RecordFormat, StoredRecord } from "../journal/RecordFormat.ts"
 import { format } from "../table/Journal.ts"
@@ -19,13 +22,15 @@ const salvageFile = (path: string, journal: RecordFormat) => {
 }
 
 /**
- * The records are ascending. `isCut`: a later record may have existed. `isEndUnreadable`: the disk cannot read the place of such a
- * record, which a crash does not explain.
+ * Returns the intact records of a journal in ascending order. `isCut` is true if a further record may have followed
+ * them. `isEndUnreadable` is true if the disk cannot read the position of such a record, which a mere crash would not
+ * cause.
  */
 export const intactRecords = (path: string, journal: RecordFormat) => {
   const files = sides.map((side) => salvageFile(journalPath(path, side), journal))
   const records: ReadonlyArray<StoredRecord> = files.flatMap((file) => file.records).sort((a, b) => a.number - b.number)
-  // If the older file has lost records that are needed, the record numbers have a gap.
+  // Only the end of the newest file needs checking. If the older file has lost needed records, the record numbers show
+  // a gap.
   const newest = files.filter((file) => file.records.length === 0 || file.records.at(-1) === records.at(-1))
   // A reused file can look like the older one if only the records of its previous use are readable.
   const mayHideNewest = (file: (typeof files)[number]) =>
@@ -43,8 +48,8 @@ export interface Batches {
 }
 
 /**
- * The batches of the data journal after `lastBatch`. That number has no checksum, so the batches that lead up to it are included.
- * Writing them again changes nothing.
+ * Returns the batches of the data journal after `lastBatch`. The consecutive batches that lead up to `lastBatch` are
+ * included too, because that number has no checksum and may be wrong. Applying them again changes nothing.
  */
 export const batchesAfter = (path: string, lastBatch: number): Batches => {
   const { isEndUnreadable, records } = intactRecords(path, format)

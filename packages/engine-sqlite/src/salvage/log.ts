@@ -39,8 +39,8 @@ function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
 }
 
 /**
- * A lost write can hide the last entries of a group, which only its digest (log/LogDigests.ts) reveals. A missing
- * earlier entry shows as a gap in the indexes.
+ * Yields each group's last index according to its digest (log/LogDigests.ts). Only the digest reveals that a lost write
+ * has hidden the last entries of a group. A missing earlier entry shows as a gap in the indexes.
  */
 function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
   const root = roots.get("table raft_digest")
@@ -49,7 +49,7 @@ function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
   const steps = [...walkTree(pages, root, isDigest)]
   const [header, ...digests] = steps.filter((step) => step !== gap)
   if (steps.includes(gap)) yield { type: "gap" }
-  // A write of an older release deletes the header.
+  // The digests are invalid without their header, which is deleted when an older release writes to the file.
   if (header?.rowId !== headerId) return
   if (header.columns[1] !== infoNumber(pages, roots, "last_record")) yield { type: "gap" }
   for (const { columns, rowId: groupId = 0 } of digests) {
@@ -59,7 +59,7 @@ function* readDigests(pages: Pages, roots: Roots): Generator<LogFinding> {
   }
 }
 
-/** The file's findings, and then the journal's, in the order of their appends. Both can have the same entry. */
+/** Yields the findings of `raft.db` and then of its journal, in append order. The same entry can appear in both. */
 export function* logRemains(directory: string): Generator<LogFinding> {
   const path = filePath(directory, raftRole)
   const pages = new Pages(path)

@@ -8,18 +8,24 @@ const blockBytes = 4096
 const readAttemptsMax = 3
 
 export interface ReadBytes {
-  /** Bytes that the file lacks, or that the disk cannot read, are zeros. No checksum accepts those. */
+  /** The bytes that were read. Missing and unreadable bytes are filled with zeros, which fail every checksum. */
   readonly bytes: Buffer
   /** The parts of `bytes` that the disk could not read. */
   readonly holes: ReadonlyArray<readonly [start: number, end: number]>
 }
 
-/** `existsSync` would take an I/O error for a missing file. */
+/**
+ * Opens a file, or returns undefined if it does not exist. `existsSync` is not used, because it would mistake an I/O
+ * error for a missing file.
+ */
 export const openIfPresent = (path: string): number | undefined =>
   statSync(path, { throwIfNoEntry: false }) && openSync(path, "r")
 export const sizeOf = (fd: number | undefined): number => (fd === undefined ? 0 : fstatSync(fd).size)
 
-/** After the first I/O error it continues block by block, so that it loses only the unreadable blocks. */
+/**
+ * Reads `length` bytes from offset `at`. After the first I/O error it continues block by block, so that only the
+ * unreadable blocks are lost.
+ */
 export const readSectors = (fd: number | undefined, at: number, length: number): ReadBytes => {
   const bytes = Buffer.alloc(length)
   const holes: Array<readonly [number, number]> = []
@@ -43,7 +49,7 @@ export const readSectors = (fd: number | undefined, at: number, length: number):
   return { bytes, holes }
 }
 
-/** A missing file is empty. */
+/** Reads a whole file with `readSectors`. A missing file reads as empty. */
 export const readFileSectors = (path: string): ReadBytes => {
   const fd = openIfPresent(path)
   try {

@@ -12,7 +12,7 @@ import type { Pages } from "./Pages.ts"
 export const gap = "gap"
 type Step = Cell | typeof gap
 
-/** SQLite's own limit. */
+/** The maximum depth of a B-tree, as in SQLite itself. */
 const depthMax = 20
 const userVersionAt = 60
 
@@ -32,8 +32,8 @@ interface Owners {
 const knownOwners = new WeakMap<Pages, Owners>()
 
 /**
- * Reads the whole file once. The result settles conflicts between a page and the pointer map, either of which may be
- * outdated.
+ * Determines which pages are claimed by a parent or by the free list. Reads the whole file once, and caches the result.
+ * The result resolves conflicts between a page and the pointer map, either of which may be outdated.
  */
 const ownersIn = (pages: Pages): Owners => {
   const known = knownOwners.get(pages)
@@ -64,7 +64,7 @@ export interface Watcher {
   readonly onStray: (cell: Cell) => void
 }
 
-/** Yields the cells that pass `isIntact` in the order of their keys, and a gap wherever others may have been. */
+/** Yields the cells that pass `isIntact` in key order, and a gap wherever cells may be missing. */
 export function* walkTree(
   pages: Pages,
   root: number | undefined,
@@ -84,7 +84,7 @@ export function* walkTree(
     const strays = page.cells.filter((cell, i) => cells[i] === undefined && isIntact(cell))
     for (const cell of strays) watcher?.onStray(cell)
     const isListed = (child: number) => page.children.includes(child)
-    // An outdated map still names children that have moved or were freed.
+    // Ignore the children that an outdated pointer map still lists, although they have moved or were freed.
     const mapped = (pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children).filter(
       (child) => !page.isWhole || isListed(child) || !ownersIn(pages).accounted.has(child)
     )
@@ -174,7 +174,7 @@ const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
 /** The root pages, by names such as `table cf_write` and `index cf_default`. */
 export type Roots = ReadonlyMap<string, number>
 
-/** Throws EngineError for the file of a newer release. */
+/** Finds the root page of each table and index. Throws EngineError if a newer release has written the file. */
 export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => {
   const rowsOf = (root: number | undefined) =>
     [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
@@ -182,7 +182,8 @@ export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => 
     )
   const layouts = rootsOfNewFile(role)
   const found = rootsIn(rowsOf(1))
-  // With a pointer map, the roots are the pages from 3 on. Each root has one tree.
+  // Keep only plausible roots. With a pointer map, the roots are consecutive pages from page 3 on. No name or page may
+  // appear twice.
   const valid = found.filter(
     ([name, page]) =>
       layouts[1].has(name) &&

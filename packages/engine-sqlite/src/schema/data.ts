@@ -8,7 +8,7 @@ import { readableView } from "./views.ts"
 export const familyTable = <Name extends string>(name: Name) =>
   sqliteTable(name, {
     key: blob("key", { mode: "buffer" }).primaryKey(),
-    /** See checksum.ts in `@reefkv/engine`. */
+    /** The row's checksum. See checksum.ts in `@reefkv/engine`. */
     sum: integer("sum").notNull(),
     value: blob("value", { mode: "buffer" }).notNull()
   })
