@@ -106,6 +106,13 @@ test("a live terminal prints lines above the picture, and overwrites the old one
   expect(plain(written)).toContain("ReefKV  3 stores, 1 region, ~1.0 MB   all is well")
 })
 
+test("the cause of the last split stays above the events that follow it", () => {
+  const split = { ...event(0, "region 2 is too large"), type: "SplitAsked" }
+  const events = [split, ...Array.from({ length: 20 }, (_, i) => event(i + 1, `election ${i}`))]
+  const lines = draw(clusterOf(60, { events }), { columns: 80, rows: 24, footer: [] }).map(plain)
+  expect(lines.join("\n")).toMatch(/region 2 is too large\n.*election 18\n.*election 19$/m)
+})
+
 test("control characters in keys, addresses, events and lines do not reach the terminal", () => {
   const text = "a\u001b]52;c;b\u0007\n\u202e"
   const escaped = "a\\x1b]52;c;b\\x07\\n\\xe2\\x80\\xae"

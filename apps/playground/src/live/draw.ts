@@ -178,8 +178,16 @@ const regionLines = (
   ]
 }
 
+/** The cause of the last split stays visible, because the elections of the new regions would displace it at once. */
+const lastEvents = (events: Cluster["events"], room: number): Cluster["events"] => {
+  const last = room <= 0 ? [] : events.slice(-room)
+  const split = events.findLast(({ type }) => type === "SplitAsked")
+  if (split === undefined || last.includes(split) || last.length < 2 || last[0]?.level !== "info") return last
+  return [split, ...last.slice(1)]
+}
+
 const eventLines = ({ events }: Cluster, width: number, room: number): ReadonlyArray<string> =>
-  (room <= 0 ? [] : events.slice(-room)).map(({ atMs, level, text }) => {
+  lastEvents(events, room).map(({ atMs, level, text }) => {
     const time = new Date(atMs).toTimeString().slice(0, 8)
     const shown = cut(text, width - time.length - 2)
     return `${styled("dim", time)}  ${level === "info" ? shown : styled(level === "error" ? "red" : "yellow", shown)}`

@@ -1,6 +1,6 @@
 /** `reefkv start -- command`, as CI calls it. */
 import { expect, test } from "bun:test"
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { networkInterfaces, tmpdir } from "node:os"
 import { join } from "node:path"
 import { commandOf } from "@reefkv/process/testing"
@@ -36,6 +36,18 @@ const startAt = async (...flags: ReadonlyArray<string>) => {
   await using child = Bun.spawn(command, { stderr: "pipe" })
   return { out: await child.stdout.text(), errors: await child.stderr.text(), code: await child.exited }
 }
+
+test("start takes its engine from --config, unless --engine names one", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-start-"))
+  try {
+    writeFileSync(join(folder, "a.toml"), '[storage]\nengine = "memory"')
+    const flags = ["--config", join(folder, "a.toml"), "--data", join(folder, "data")]
+    expect((await startAt(...flags)).errors).toContain("storage.engine memory keeps no files")
+    expect(await startAt(...flags, "--engine", "sqlite")).toMatchObject({ code: 0, errors: "" })
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}, 120_000)
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"))
 
