@@ -66,3 +66,50 @@ test("an unreadable old value counts as absent, and an only replica looks nothin
   alone.write(10 * mib, 10_000, same)
   expect([failing.size.likelyBytes, alone.counts.read]).toEqual([failing.size.bytes, 0])
 })
+
+/** Repeats a cycle of puts until 120 MiB are written, and returns the reported growth as a share of the true growth. */
+const reportedShareOf = (cycle: ReadonlyArray<readonly [valueBytes: number, kind: "new" | "overwrite"]>): number => {
+  const { counts, size, write } = regionOf()
+  let grownBytes = 0
+  while (counts.written < 120 * mib) {
+    for (const [valueBytes, kind] of cycle) {
+      write(1, valueBytes, kind === "new" ? () => undefined : same)
+      if (kind === "new") grownBytes += key.length + valueBytes
+    }
+  }
+  return (size.likelyBytes - 19 * mib) / grownBytes
+}
+
+test.each([
+  [100_000, 8],
+  [mib, 100],
+  [4 * mib, 70_000]
+])("new values of %d bytes count as growth between overwrites of %d bytes", (newBytes, overwriteBytes) => {
+  const share = reportedShareOf([
+    [newBytes, "new"],
+    [overwriteBytes, "overwrite"]
+  ])
+  expect(share).toBeCloseTo(1, 1)
+})
+
+test.each([
+  [8_176, 8_176],
+  [16_368, 16_368],
+  [120_000, 70_000]
+])("lookups do not fall into step with new values of %d and overwrites of %d bytes", (newBytes, overwriteBytes) => {
+  const share = reportedShareOf([
+    [newBytes, "new"],
+    [overwriteBytes, "overwrite"]
+  ])
+  expect(Math.abs(share - 1)).toBeLessThan(0.35)
+})
+
+test("the scan of a merged region does not subtract the overwrites from before the merge", () => {
+  const { size, write } = regionOf()
+  write(40 * mib, 10_000, same)
+  const merged = RegionSize.sum(size, size)
+  const since = merged.mark()
+  merged.onWrite({ type: "put", cf: "default", key, value: key })
+  merged.onMeasured({ bytes: 38 * mib, keys: 2_000 }, since)
+  expect(merged.likelyBytes / mib).toBeCloseTo(38)
+})

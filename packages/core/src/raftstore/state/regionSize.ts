@@ -58,6 +58,8 @@ export class RegionSize {
   static sum(a: RegionSize, b: RegionSize): RegionSize {
     const size = new RegionSize(a.bytes + b.bytes, a.keys + b.keys, true)
     size.deletedKeys = a.deletedKeys + b.deletedKeys
+    // `onMeasured` relies on the overwrites being a part of `grownBytes`.
+    size.grownBytes = a.grownBytes + b.grownBytes
     size.overwrites.add(a.overwrites)
     size.overwrites.add(b.overwrites)
     return size
@@ -85,9 +87,9 @@ export class RegionSize {
     if (laterBytes < 0 || laterKeys < 0) return
     this.bytes = exact.bytes + laterBytes
     this.keys = exact.keys + laterKeys
+    this.overwrites.onMeasured(laterBytes / Math.max(1, this.grownBytes))
     this.grownBytes = laterBytes
     this.grownKeys = laterKeys
-    this.overwrites.onMeasured(laterBytes)
     this.deletedKeys -= since.deletedKeys
     this.measured = true
     this.splitExpectedMs = Number.POSITIVE_INFINITY
