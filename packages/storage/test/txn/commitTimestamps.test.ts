@@ -223,3 +223,11 @@ test("the highest calculated timestamp follows the clock", async () => {
   await Effect.runPromise(commits.nextTimestamp)
   expect([commits.max(1), commits.max(1)]).toEqual([composeTimestamp(61_000, 0), composeTimestamp(62_000, 0)])
 })
+
+test("a leadership begins at its first timestamp, without the margin of its floor", async () => {
+  const commits = new CommitTimestamps(new TxnMemory(), Effect.succeed(100n), () => 0, Effect.runFork)
+  expect(commits.ledAt(1, 100n)).toBe(false)
+  commits.onRole(1, { isLeader: true })
+  await Effect.runPromise(commits.nextTimestamp)
+  expect([commits.ledAt(1, 99n), commits.ledAt(1, 100n)]).toEqual([false, true])
+})

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, mock, spyOn, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { Replanner } from "../../../src/collections/find/Replanner.ts"
+import { livePolicies, PlanRotation } from "../../../src/common/PlanRotation.ts"
 
 const key = { key: [String, Number], keyFields: ["tenant", "id"] }
 const tickets = collection("tickets", { ...key, value: unchecked(), index: ["due"] })
@@ -58,4 +59,11 @@ test("one wasted run keeps the cheap plan, many buy the quiet one, and its price
 
   expect(await planOfUpdate()).toBe("cheap")
   await results.return()
+})
+
+test("wasted runs earn at most 10,000 rows of credit", () => {
+  const plans = new PlanRotation(livePolicies, 0)
+  const without = plans.affordableRows
+  for (let i = 0; i < 100; i++) plans.onWastedRun(true)
+  expect(plans.affordableRows - without).toBe(10_000)
 })
