@@ -1,8 +1,7 @@
 /**
  * The envelope around the content of a log object or a merged object:
  *
- *   "RKVL" │ length of the label (4 bytes) │ label, as JSON │ the content in frames │ SHA-256 of all bytes before it
- *   (32)
+ *   "RKVL" │ length of the label (4 bytes) │ label, as JSON │ the content in frames │ SHA-256 of all earlier bytes (32)
  *
  * In format 1 the uncompressed content follows "RKVL" directly, and its JSON head is in the place of the label. Every
  * release can therefore read the format number of an object from any other release.

@@ -1,4 +1,8 @@
-/** The names of a log's objects, and how to find and read them without listing all: a month can have millions. */
+/**
+ * Names, finds and reads the objects of a log. The code avoids listing all objects, because a month can have millions.
+ * A *single* object is a log object that is stored under its own name, rather than in a merged object
+ * (mergedObjects.ts).
+ */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Result, Stream } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
@@ -7,9 +11,11 @@ import { decodeContent, type LogHead, type LogObject } from "./LogObject.ts"
 import { findMerged, listMerged, mergedObjectsMax, readMerged } from "./mergedObjects.ts"
 
 export const logPrefix = "log/"
-/** A folder with millions of files would be slow to list. */
+/**
+ * The log is split into folders of this many objects, because a folder with millions of files would be slow to list.
+ */
 const objectsPerFolder = 10_000
-/** One page of an S3 list. */
+/** The number of names that one probe lists. It is one page of an S3 listing. */
 const namesPerLook = 1_000
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0")
@@ -17,7 +23,10 @@ const padded = (number: number, digits: number): string => String(number).padSta
 export const logName = (number: number): string =>
   `${logPrefix}${padded(Math.floor(number / objectsPerFolder), 8)}/${padded(number, 12)}`
 
-/** An empty object which says that an object of the log must stay for ever. These names sort before those of the log. */
+/**
+ * Returns the name of an empty marker object, which says that the log object `number` must never be deleted. These
+ * names sort before the names of log objects.
+ */
 export const fenceName = (number: number): string => `${logPrefix}-fence-${padded(number, 12)}`
 
 /** The single objects after `after`, ascending, with their stored sizes. Other files are ignored. */
@@ -30,27 +39,34 @@ export const listSingles = (archive: Archive, after: number) =>
 export const listNumbers = (archive: Archive, after: number): Stream.Stream<number, ArchiveError> =>
   Stream.map(listSingles(archive, after), ({ number }) => number)
 
-/** The number of requests grows with the logarithm of the number of objects. */
+/**
+ * Finds the number of the last single object, starting from the number `known`. The search gallops and then bisects, so
+ * its requests grow with the logarithm of the number of objects.
+ */
 export const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
   let found = known
-  /** The archive has no object after this number. */
+  /** An upper bound for the search: the archive had no object after this number. */
   let bound: number | undefined
   for (let after = known, step = namesPerLook; ; step *= 2) {
     const numbers = yield* Stream.runCollect(Stream.take(listNumbers(archive, after), namesPerLook))
     found = numbers.at(-1) ?? found
     if (numbers.length === 0 && after > found) bound = after
     else if (numbers.length < namesPerLook) return found
-    // A writer may have passed the bound meanwhile.
+    // Drop the bound if a writer has appended objects beyond it meanwhile.
     if (bound !== undefined && bound <= found) bound = undefined
     if (bound === undefined) after = found + step
     else after = bound - found < namesPerLook ? found : Math.floor((found + bound) / 2)
   }
 })
 
-/** The number of the last object. It is undefined if the log has none after `after`. */
+/**
+ * Returns the number of the last log object, single or merged. Returns undefined if the log has no object after
+ * `after`.
+ */
 export const findLastNumber = Effect.fnUntraced(function* (archive: Archive, after: number = 0) {
   let found = after
-  // The newest objects are never merged. But they can have been lost, or a writer has gone far ahead during the search.
+  // Also look for merged objects beyond the last single object. The newest objects are never merged, but they can have
+  // been lost, or a writer can have advanced far during the search.
   for (let single = -1; single < found; ) {
     single = yield* findLastSingle(archive, found)
     found = (yield* Stream.runCollect(listMerged(archive, single + 1))).at(-1)?.last ?? single
@@ -58,10 +74,14 @@ export const findLastNumber = Effect.fnUntraced(function* (archive: Archive, aft
   return found === after ? undefined : found
 })
 
-/** The first number from `first` to `last` that is in no object, or else `last + 1`. It only lists. */
+/**
+ * Returns the first number from `first` to `last` that is neither a single object nor part of a merged object, or `last
+ * + 1` if no number is missing. It only lists objects, and does not read them.
+ */
 export const findMissing = Effect.fnUntraced(function* (archive: Archive, first: number, last: number) {
   let next = first
-  // A merge creates before it deletes, so in this order of the lists an object cannot be absent from both.
+  // List the single objects before the merged objects. A merge creates its result before it deletes its sources, so in
+  // this order an object cannot be missed by both lists.
   for (let before = -1; before < next && next <= last; ) {
     yield* Stream.runForEachWhile(listNumbers(archive, next - 1), (number) =>
       Effect.sync(() => number === next && ++next <= last)
@@ -78,7 +98,10 @@ export const findMissing = Effect.fnUntraced(function* (archive: Archive, first:
   return Math.min(next, last + 1)
 })
 
-/** Fails if the object is missing, cut or changed, or belongs under another name. */
+/**
+ * Reads a single object. Fails if it is missing, truncated or modified, or if it is a copy of an object with another
+ * number.
+ */
 export const readSingleObject = Effect.fnUntraced(function* (
   archive: Archive,
   number: number
@@ -91,7 +114,10 @@ export const readSingleObject = Effect.fnUntraced(function* (
   return yield* objectError(archive, name, `was replaced by a copy of object ${object.success.number}`)
 })
 
-/** Reads the single object, or else its copy in a merged one. To read changes in their order, use replay/LogReader.ts. */
+/**
+ * Reads a log object from its own file, or else from the merged object that contains it. To read many objects in order,
+ * use replay/LogReader.ts.
+ */
 export const readLogObject = (archive: Archive, number: number): Effect.Effect<LogObject, BackupError | ArchiveError> =>
   Effect.catchIf(
     readSingleObject(archive, number),

@@ -1,4 +1,7 @@
-/** The command `backup`: checks its place, keeps the versions of one timestamp, and writes a base. */
+/**
+ * The command `backup`: checks the destination, keeps GC from deleting the versions of one timestamp, and writes the
+ * data at that timestamp.
+ */
 import type { Archive } from "@reefkv/archive/internal"
 import { makeDirectory } from "@reefkv/disk"
 import { Effect, Stream } from "effect"
@@ -27,7 +30,7 @@ export interface BackupOptions {
   readonly folder: string
   readonly since: string | undefined
   readonly access?: Access | undefined
-  /** Ranges at the same time. */
+  /** The number of ranges that are backed up concurrently. */
   readonly jobs: number
   /** How long the stores keep old versions afterwards, so that the next backup reads only what has changed since. */
   readonly keepHours: number
@@ -41,7 +44,10 @@ const hasObject = (archive: Archive, prefix: string, isMeant: (name: string) => 
     Effect.map(({ _tag }) => _tag === "Some")
   )
 
-/** Returns the plan of an interrupted backup. A folder stays locked until the scope closes. */
+/**
+ * Checks that the destination is empty or holds an interrupted backup, and returns that backup's plan. A local folder
+ * is locked until the scope closes.
+ */
 const takePlace = Effect.fnUntraced(function* (archive: Archive, folder: string) {
   if (isFolder(folder)) yield* onFile(folder, async () => makeDirectory(folder))
   if (yield* hasObject(archive, manifestName, (name) => name === manifestName)) {
@@ -52,7 +58,8 @@ const takePlace = Effect.fnUntraced(function* (archive: Archive, folder: string)
     return yield* new BackupError({ message: `${folder} is not empty: name a new folder` })
   }
   if (isFolder(folder)) yield* lockFolder(folder)
-  // This only frees space, and the right to list uploads is often missing.
+  // Delete the unfinished uploads of the interrupted backup. A failure is only logged, because this merely frees space,
+  // and the permission to list uploads is often missing.
   if (begun !== undefined) {
     yield* Effect.catch(archive.removeUnfinished("", 0), ({ message }) =>
       Effect.logWarning(`the unfinished files of the interrupted backup were not deleted: ${message}`)
@@ -110,7 +117,9 @@ const run = Effect.fnUntraced(function* <E, R>(
   }
 })
 
-/** `openEndpoint` runs after the folder has been checked. */
+/**
+ * Runs a manual backup. `openEndpoint` connects to the database, and runs only after the destination has been checked.
+ */
 export const backUp = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, options: BackupOptions) =>
   Effect.gen(function* () {
     const folder = yield* manualLocation(options.folder)

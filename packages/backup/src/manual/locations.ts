@@ -1,4 +1,7 @@
-/** Where a manual backup is, a folder or `s3://bucket/prefix`, and how it names the backup that it builds on. */
+/**
+ * Handles the location of a manual backup, which is a folder or `s3://bucket/prefix`, and the reference from an
+ * incremental backup to its predecessor.
+ */
 import { isAbsolute, posix, relative, resolve } from "node:path"
 import { ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
@@ -6,10 +9,16 @@ import { readBase } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { absoluteLocation, isFolder, parseLocation } from "../common/location.ts"
 
-/** The keys and the access to S3. They apply to all backups of a chain. What is absent comes from the environment. */
+/**
+ * The encryption keys and the settings for S3. They apply to all backups of a chain. Omitted values are taken from the
+ * environment.
+ */
 export type Access = Omit<ArchiveOptions, "location">
 
-/** A restore and a verification do not know yet which kind of backup they will find, so they use this wider rule too. */
+/**
+ * Parses a location by the rules for manual backups, which accept more than the rules for continuous backups. Restores
+ * and verifications use it too, because they do not know yet which kind of backup they will find.
+ */
 export const manualLocation = (text: string) => Effect.fromResult(parseLocation(text, "manual"))
 
 const bucketAndPath = (location: string) => {
@@ -17,7 +26,10 @@ const bucketAndPath = (location: string) => {
   return { bucket, path: posix.join("/", path) }
 }
 
-/** A relative path if there is one, so that both backups can be moved together. */
+/**
+ * Returns how the backup at `from` refers to the backup at `location`. The reference is a relative path if possible, so
+ * that both backups can be moved together.
+ */
 export const nameFrom = (from: string, location: string): string => {
   if (isFolder(location)) return isFolder(from) ? relative(resolve(from), resolve(location)) : resolve(location)
   const [own, other] = [bucketAndPath(from), bucketAndPath(location)]
@@ -35,13 +47,16 @@ export const locationFrom = (from: string, name: string): string => {
 export const openLocation = (location: string, access: Access | undefined) =>
   openArchive({ ...access, location }, process.env)
 
-/** The backup at the location, and those that it builds on. */
+/** Reads the manifests of the backup at the location, and of the earlier backups that it builds on. */
 export const readBackup = (location: string, access: Access | undefined) =>
   Effect.flatMap(openLocation(absoluteLocation(location), access), (archive) =>
     readBase(archive, (from, name) => openLocation(locationFrom(from.name, name), access))
   )
 
-/** Reports the errors of the archive as those of the backup. A server that does not answer is `unavailable`; a full disk is not. */
+/**
+ * Converts the ArchiveErrors of `work` to BackupErrors. A server that does not answer gets the reason `unavailable`,
+ * but a problem with a local folder, such as a full disk, does not.
+ */
 export const withErrorsAt = <A, E, R>(location: string, work: Effect.Effect<A, E, R>) =>
   Effect.mapError(work, (error) => {
     if (!(error instanceof ArchiveError)) return error as Exclude<E, ArchiveError>

@@ -1,6 +1,7 @@
 /**
- * Keeps two backups on one machine out of the same folder. The second one would take the first for an interrupted backup, and both
- * would write the same files. The lock is a file with the host name and the process id, so that of a killed process does not count.
+ * Keeps two backups on one machine out of the same folder. The second backup would mistake the first for an interrupted
+ * backup, and both would write the same files. The lock is a file with the host name and the process id, so the stale
+ * lock of a killed process can be recognized.
  */
 
 import { closeSync, openSync, writeFileSync } from "node:fs"
@@ -23,7 +24,7 @@ const isRunning = (pid: number): boolean => {
   }
 }
 
-/** Until the scope closes. */
+/** Locks the folder until the scope closes. */
 export const lockFolder = (folder: string) => {
   const path = join(folder, lockName)
   const create = onFile(path, async () => {
@@ -39,7 +40,7 @@ export const lockFolder = (folder: string) => {
     if (error.errno !== "EEXIST") return yield* error
     const [host, id] = (yield* onFile(path, () => readFile(path, "utf8"))).split(" ")
     const pid = Number(id)
-    // In a container, each start can have the same process id.
+    // A lock with this process's own id is stale, because in a container each start can get the same process id.
     if (host === hostname() && pid !== process.pid && isRunning(pid)) {
       return yield* new BackupError({
         message: `process ${pid} is writing a backup into ${folder}. If that process is not a backup, delete ${path}`

@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 
-/** An operation on a file, with the path in its error. */
+/** Runs an operation on a local file, and turns its failure into a BackupError that names the path. */
 export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A, BackupError> =>
   Effect.tryPromise({
     try: use,

@@ -1,4 +1,4 @@
-/** Reads a manual backup through, and those that it builds on. */
+/** Verifies a manual backup and the earlier backups that it builds on, by reading all their files. */
 
 import { Effect } from "effect"
 import { dateOfBackup } from "../base/Manifest.ts"
@@ -6,7 +6,7 @@ import { damageError, findDamagedFiles } from "../base/readBase.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
 
-/** Fails with the names of the files that are damaged or missing. */
+/** Verifies the backup at `location`. Fails with the names of the files that are damaged or missing. */
 export const verifyManual = (location: string, access: Access | undefined, progress: ShownProgress) =>
   withErrorsAt(
     location,

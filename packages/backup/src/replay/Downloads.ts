@@ -1,17 +1,20 @@
-/** Lets a restore download each object once, although it checks all objects before it writes the first key. */
+/**
+ * A cache of downloaded objects. A restore reads each object twice, because it verifies all objects before it writes
+ * the first key. With the cache it downloads each object only once.
+ */
 import { isAbsolute } from "node:path"
 import { type Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { messageOf } from "../common/BackupError.ts"
 import { type Kept, Spool } from "./Spool.ts"
 
-/** Each kept piece takes a little memory. */
+/** The maximum number of cached pieces. Each piece takes a little memory, even if its bytes are in a file. */
 const piecesMax = 200_000
 
 export interface Downloads {
-  /** The same archive, but an object that was read to its end is not requested again. */
+  /** Wraps an archive with the cache. An object that was once read to its end is not downloaded again. */
   readonly of: (archive: Archive) => Archive
-  /** Call it when the further objects are read for the last time. */
+  /** Stops adding objects to the cache. Call it when the remaining objects will be read only once more. */
   readonly stopKeeping: () => void
 }
 
@@ -36,7 +39,7 @@ export const openDownloads = Effect.gen(function* () {
   )
   let piecesLeft = piecesMax
   const of = (archive: Archive): Archive => {
-    // A folder is as quick to read as a copy.
+    // Do not cache a local folder, which is as fast to read as the cache.
     if (owners.has(archive) || isAbsolute(archive.name)) return archive
     const objects = new Map<string, ReadonlyArray<Kept>>()
     const read: Archive["read"] = Effect.fnUntraced(function* (name) {
@@ -70,7 +73,7 @@ export const openDownloads = Effect.gen(function* () {
   return downloads
 })
 
-/** Returns the downloads to which the archive belongs already, or new ones. */
+/** Returns the cache that already wraps the archive, or else a new cache. */
 export const downloadsOf = Effect.fnUntraced(function* (archive: Archive) {
   return owners.get(archive) ?? (yield* openDownloads)
 })

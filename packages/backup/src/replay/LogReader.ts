@@ -1,6 +1,7 @@
 /**
- * Reads the objects of a log in order, several at a time, and checks that each one continues the one before. It takes an object
- * from a merged object if it can, and otherwise reads the single one. A writer may merge the log meanwhile.
+ * Reads the objects of a log in order with read-ahead, and checks that each object continues its predecessor. An object
+ * is taken from a merged object if possible, and otherwise from its own file. A writer may merge the log while it is
+ * being read.
  */
 
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
@@ -12,24 +13,32 @@ import { encodedBytesOf, type LogHead, type LogObject } from "../log/LogObject.t
 import { listMerged, mergedName, type NumberRange, readMerged } from "../log/mergedObjects.ts"
 import { checkSuccessor, logName, readSingleObject } from "../log/readLog.ts"
 
-/** A quiet database writes many small objects, and then the latency of a request decides the speed. */
+/**
+ * The maximum number of objects that are downloaded ahead. Read-ahead matters because a quiet database writes many
+ * small objects, for which the latency of a request limits the speed.
+ */
 const objectsAheadMax = 16
-/** After large objects, only so many bytes of further ones are expected at a time. */
+/** Limits the read-ahead to about this many bytes, estimated from the size of the last object. */
 const bytesAheadMax = 16 * 1024 * 1024
-/** One page of an S3 list. After these merged objects a single one is missing, and the reader lists again. */
+/**
+ * The maximum number of merged objects that are listed at once, which is one page of an S3 listing. Beyond them the
+ * reader finds a single object missing, and lists again.
+ */
 const listedMax = 1_000
 
 export type ReadError = ArchiveError | BackupError
 
-/** Each run gives the next object. After a failure, the next run continues with the following number. */
+/**
+ * Each run of this effect returns the next object. After a failure, the next run continues with the following number.
+ */
 export type NextObject = Effect.Effect<LogObject, ReadError>
 
 export interface ReaderOptions {
-  /** The object before the first one, if the caller has it. */
+  /** The object that precedes the first object to read, if the caller has it. */
   readonly after?: LogHead | undefined
   /** Objects that need no second download: see `Timeline.known`. */
   readonly known?: ReadonlyArray<LogObject> | undefined
-  /** Called once for each merged object that cannot be read, also if other objects replace it. */
+  /** Called once for each merged object that cannot be read, even if its contents are available from other objects. */
   readonly onDamage?: ((problem: string, range: NumberRange) => void) | undefined
 }
 
@@ -81,7 +90,7 @@ class LogReader {
     return object
   })
 
-  /** Consecutive objects, one of which has this number. */
+  /** Loads the single or merged object that contains `number`, and returns its consecutive log objects. */
   private readonly load = Effect.fnUntraced({ self: this }, function* (number: number, before: LogHead | undefined) {
     if (this.merged === undefined) yield* this.list(number)
     for (;;) {
@@ -97,8 +106,8 @@ class LogReader {
       }
       const object = Result.getOrUndefined(found)?.[0]
       if (object !== undefined && (object.run === before?.run || object.sha256 === this.last.sha256)) return [object]
-      // The object may have been merged since the last list. A stale writer can then have left the first object of its run under
-      // the free name (writer/mergeBlock.ts).
+      // List again before trusting this object, because it may have been merged since the last listing. A stale writer
+      // can then have created the first object of its run under the freed name (writer/mergeBlock.ts).
       yield* this.list(number)
       if (this.placeOf(number).isMerged) continue
       const lost = this.merged?.find(({ first }) => first <= number)
@@ -154,7 +163,7 @@ class LogReader {
   })
 }
 
-/** Reads from the number `first` up to `last`. The caller must not ask for more. */
+/** Opens a reader for the objects from the number `first` up to `last`. The caller must not read beyond `last`. */
 export const openLogReader = (
   archive: Archive,
   first: number,

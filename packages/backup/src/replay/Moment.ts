@@ -9,7 +9,10 @@ export type Moment = number | bigint
 const examples =
   'Write a time such as "2026-03-01T14:30:00Z", "2026-03-01 15:30" (local time), "yesterday 15:30" or "10 minutes ago"'
 
-/** The timestamps of all dates since 1982 have at least 18 digits. Unix seconds, milliseconds and microseconds have fewer. */
+/**
+ * Matches a database timestamp. The timestamps of all dates since 1982 have at least 18 digits, whereas Unix seconds,
+ * milliseconds and microseconds have fewer.
+ */
 const timestampSyntax = /^\d{18,19}$/
 const clockSyntax = String.raw`(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?`
 const zoneSyntax = String.raw`z|utc|[+-]\d\d(?::?\d\d)?`
@@ -44,7 +47,7 @@ const midnightOf = (day: string, zone: Zone, nowMs: number): number | undefined 
     return (Math.floor((nowMs + zone(nowMs)) / unitMs.d) - (day === "today" ? 0 : 1)) * unitMs.d
   }
   const ms = Date.parse(`${day}T00:00:00Z`)
-  // `Date.parse` turns 30 February into a day of March.
+  // Check that the date survives a round trip, because `Date.parse` turns 30 February into a day of March.
   return Number.isNaN(ms) || !timeText(ms).startsWith(day) ? undefined : ms
 }
 
@@ -90,6 +93,9 @@ const parse = (text: string, nowMs: number, local: Zone): Result.Result<Moment, 
   return Result.fail(`is not a time. ${examples}`)
 }
 
-/** Fails with a message for the user. A time that could mean two moments is refused. */
+/**
+ * Parses a moment as a user has written it. A failure is a message for the user. A time that could mean two moments is
+ * refused.
+ */
 export const parseMoment = (text: string, nowMs: number, local = localZone): Result.Result<Moment, string> =>
   Result.mapError(parse(text.trim().toLowerCase().replace(/\s+/g, " "), nowMs, local), (why) => `${shown(text)} ${why}`)

@@ -17,13 +17,19 @@ import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
 import { restoreMarkName } from "../endpoint/restoreMark.ts"
 
-/** The name of the fence begins with that of the journal, so that one request reads both. */
+/**
+ * Returns the names of the restore's records. The fence's name begins with the journal's name, so that one prefix
+ * listing reads both.
+ */
 const namesOf = (endpoint: BackupEndpoint) => {
   const journalName = restoreMarkName(endpoint)
   return { journalName, fenceName: `${journalName}r`, followsName: `${journalName}-follows` }
 }
 
-/** Earlier releases recognise a manual backup by this field, and count its first restored files in it. */
+/**
+ * The progress of a manual backup's restore in the format of earlier releases. They recognise such a restore by this
+ * field, and count in it how many leading files are restored.
+ */
 const Manual = Schema.Struct({ sha256: Schema.String, files: Schema.Int, items: Schema.Int })
 
 const Journal = Schema.Struct({
@@ -34,25 +40,40 @@ const Journal = Schema.Struct({
   log: Schema.String,
   base: Schema.BigIntFromString,
   target: Schema.BigIntFromString,
-  /** The timestamp of the raw keys. If it is absent, they are those of the base. */
+  /** The timestamp of the raw keys that are restored. If it is absent, the raw keys come from the base itself. */
   rawAt: Schema.optionalKey(Schema.BigIntFromString),
-  /** Where the log ended when the target was chosen. A later end must not suggest that a later time was restored. */
+  /**
+   * Where the log ended when the target timestamp was chosen. It is saved because the log may grow, and reporting its
+   * later end would suggest that a later time was restored.
+   */
   completeUntil: Schema.optionalKey(Schema.BigIntFromString),
-  /** The time as the user gave it, if any. "10 minutes ago" means a later moment when the command is repeated. */
+  /**
+   * The time as the user wrote it, if any. The text is saved to recognise a repeated command, because "10 minutes ago"
+   * means a later moment each time.
+   */
   asked: Schema.optionalKey(Schema.String),
-  /** The restore was started by `restoreIfEmpty`. */
+  /** True if the restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,
-  /** handover/followRestore.ts runs the restore. `connect` may read only the names of records, so a record of its own says this too. */
+  /**
+   * True if handover/followRestore.ts runs the restore. A separate record says this too, because `connect` may be
+   * allowed to read only the names of records.
+   */
   follows: Schema.optionalKey(Schema.Boolean),
-  /** The commit timestamp of all keys, if a loader has written all of them. */
+  /** The commit timestamp of all keys, if the restore writes them with a bulk loader. */
   loadedAt: Schema.optional(Schema.BigIntFromString),
-  /** The damage that the restore has gone around. */
+  /** Describes the damaged objects that the restore has bypassed. */
   avoided: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The restored files of the base, as ranges `[first, end)` of their positions in the manifest. */
   files: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int])),
-  /** The keys of those files that no log changes: all of a manual backup, and otherwise those that are not transactional. */
+  /**
+   * The number of keys in the restored files that the log cannot change: all keys of a manual backup, and the
+   * non-transactional keys of a continuous backup.
+   */
   otherKeys: Schema.Int,
-  /** It is present when the base is complete. All objects of the log before `next` are applied, and all changes up to `after`. */
+  /**
+   * The position in the log, which is present once the base is restored. All log objects before `next` have been
+   * applied, and all changes up to the timestamp `after`.
+   */
   replay: Schema.optionalKey(
     Schema.Struct({
       next: Schema.Int,
@@ -81,14 +102,17 @@ export const manualJournal = (from: string, manual: typeof Manual.Type): Journal
 })
 
 export interface FoundJournal {
-  /** The source of an unfinished restore of any kind. It is undefined if there is none. */
+  /** The source of the target's unfinished restore, of any kind. Undefined if there is no unfinished restore. */
   readonly from: string | undefined
-  /** It is undefined also if the unfinished restore has a record that this release cannot read. */
+  /** The journal of that restore. Undefined if there is no such restore, or if this release cannot read its record. */
   readonly journal: Journal | undefined
   readonly fence: string
 }
 
-/** Returns undefined if the target keeps no records, as earlier releases. */
+/**
+ * Reads the journal and the fence. Returns undefined if the target cannot keep records, because it runs an earlier
+ * release.
+ */
 export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { fenceName, journalName } = namesOf(endpoint)
   const all = yield* Effect.catchIf(endpoint.records.list(journalName), isUnimplemented, () => Effect.undefined)
@@ -126,12 +150,15 @@ export interface OpenJournal {
   readonly change: (changed: (journal: Journal) => Journal) => Effect.Effect<void, KvError>
   /** Fails if another attempt has taken the restore over. */
   readonly checkFence: Effect.Effect<void, KvError>
-  /** True once `checkFence` has failed for that reason. */
+  /** True once `checkFence` has found that another attempt has taken the restore over. */
   readonly isTakenOver: () => boolean
   readonly remove: Effect.Effect<void, KvError>
 }
 
-/** Begins a restore, or takes over the one that was found. It fails if another attempt has done so since `findJournal`. */
+/**
+ * Begins a restore, or takes over the unfinished restore in `found`. Fails if another attempt has set the fence since
+ * `findJournal`.
+ */
 export const openJournal = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   found: FoundJournal,
@@ -168,7 +195,7 @@ export const openJournal = Effect.fnUntraced(function* (
       ),
     checkFence,
     isTakenOver: () => isTakenOver,
-    // The fence changes too, so that a delayed request of this attempt cannot bring the journal back.
+    // Change the fence too, so that a delayed request of this attempt cannot recreate the journal.
     remove: Effect.andThen(
       records.update({
         onlyIf: fence,
@@ -180,7 +207,10 @@ export const openJournal = Effect.fnUntraced(function* (
   }
 })
 
-/** For a target that keeps no records. The caller saves the progress in a file. */
+/**
+ * Makes a journal that exists only in memory, for a target that cannot keep records. The caller saves the progress in a
+ * file.
+ */
 export const journalInMemory = (first: Journal): OpenJournal => {
   let current = first
   const change: OpenJournal["change"] = (changed) =>

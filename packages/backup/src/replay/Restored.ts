@@ -14,9 +14,9 @@ export interface Restored {
   readonly keys: number
   /** The target has exactly the transactions that had committed at this timestamp. */
   readonly timestamp: bigint
-  /** The archive is known to have all transactions from that timestamp up to this one. */
+  /** The archive is known to have all transactions from `timestamp` up to this timestamp. */
   readonly completeUntil: bigint
-  /** Each text names a missing or damaged object that the restore went around. */
+  /** Each text names a missing or damaged object that the restore bypassed. */
   readonly damaged: ReadonlyArray<string>
   /** The timestamp of the base, and the number of changes that were applied to it. */
   readonly baseTimestamp: bigint
@@ -27,12 +27,12 @@ export interface Restored {
   readonly dates: { readonly at: number; readonly rawKeysAt: number; readonly completeUntil: number }
   /** Each text names data that is not restored. */
   readonly leftOut: ReadonlyArray<string>
-  /** Sentences about that data, and about the data that is not as of `timestamp`. */
+  /** Notes for the user about the data that was left out, and about data that is not as of `timestamp`. */
   readonly notes: ReadonlyArray<string>
 }
 
 interface Outcome extends Pick<Restored, "completeUntil" | "keys" | "changes" | "leftOut"> {
-  /** An object of the log after `completeUntil` is missing. */
+  /** True if a log object after `completeUntil` is missing. */
   readonly lacksLaterObject: boolean
 }
 
@@ -51,7 +51,7 @@ export const restoredOf = (
   }
   const { files } = manifest
   const { end, timestamp: baseTimestamp } = base
-  // A base without raw keys needs the note too, because raw keys may have been written after it.
+  // Add the note about raw keys even if the base has none, because raw keys may have been written after the base.
   const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
   const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
   const asOfBase = `${what} are as of ${timeText(dates.rawKeysAt)}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
@@ -88,7 +88,7 @@ export const restoredOf = (
   }
 }
 
-/** One line, and then a line for each note. */
+/** Describes the result in one line, followed by a line for each note. */
 export const describeRestored = ({
   dates,
   from,

@@ -1,4 +1,7 @@
-/** The part of an archive that one restore reads: a base, and the log up to a timestamp. Its errors name the times that are left. */
+/**
+ * The part of an archive that one restore reads: a base backup, and the log up to a timestamp. Errors about damage list
+ * the times that can still be restored.
+ */
 import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -25,11 +28,14 @@ import { skipDamage } from "./skipDamage.ts"
 export interface Source extends RestorePlan {
   readonly archive: Archive
   readonly timeline: Timeline
-  /** The damage because of which the restore uses this base. */
+  /** Describes the damaged objects that made the restore choose this base instead of another. */
   readonly avoided?: ReadonlyArray<string>
   /** Called for each damaged object of the log that the restore can do without. */
   readonly onAvoided?: (problem: string) => void
-  /** The timestamp of the raw keys, which another base may have. The default is this base's last copy before the target. */
+  /**
+   * The timestamp of the raw keys to restore, which may belong to another base. The default is this base's last raw
+   * copy before the target.
+   */
   readonly rawAt?: bigint | undefined
 }
 
@@ -37,7 +43,7 @@ export interface Source extends RestorePlan {
 export class DamagedSource extends BackupError {
   /** What is wrong with the object, without advice. */
   readonly problem: string
-  /** Its number, if it belongs to the log. */
+  /** The number of the damaged object, if it is a log object. */
   readonly object: number | undefined
   readonly damage: Damage
 
@@ -72,7 +78,10 @@ export const deletedText = (timeline: Timeline): string =>
     restorableText(restorableOf(timeline))
   )
 
-/** A writer may be at work, so the timeline is read again: retention can be the reason why an object is missing. */
+/**
+ * Turns the error of an unreadable object into a `DeletedSource` or a `DamagedSource`. The timeline is read again to
+ * decide that, because the retention of a running writer may have deleted the object.
+ */
 const explained = ({ archive, base }: Source, damage: Damage) =>
   Effect.fnUntraced(function* (error: ReadError): Effect.fn.Return<never, ReadError> {
     if (!isDamage(error) && error.reason !== "wrong-key") return yield* error
@@ -87,7 +96,7 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
 const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>
   Effect.catch(read, explained(source, { bases: [source.base.timestamp], objects: [] }))
 
-/** Fails unless the manifest is the one that the log has announced. */
+/** Reads the manifest of a base. Fails unless its checksum matches the base's entry in the log's catalog. */
 export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, entry: BaseEntry) {
   const base = yield* readBase(within(archive, basePrefix(entry.timestamp)))
   if (base[0].sha256 === entry.sha256) return base
@@ -99,7 +108,10 @@ export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, 
 
 export const rawAtOf = ({ base, rawAt, target }: Source): bigint => rawAt ?? rawTimestampOf(base, target)
 
-/** The files of all kinds that the log does not have. `own` is the source's base, if the caller has read it. */
+/**
+ * Returns the files of the source's raw keys and etcd keys, which the log does not cover. `own` is the source's base,
+ * if the caller has already read it.
+ */
 export const readRawKeys = Effect.fnUntraced(function* (source: Source, own?: Base) {
   const { archive, base, timeline } = source
   const rawAt = rawAtOf(source)
@@ -115,7 +127,10 @@ export const readRawKeys = Effect.fnUntraced(function* (source: Source, own?: Ba
 const filesAt = (folder: string, [{ manifest }]: Base) =>
   manifest.files.map((file) => ({ ...file, name: folder + file.name }))
 
-/** The base with the source's raw keys. Its files of transactions come first, so they have the same positions with any raw keys. */
+/**
+ * Returns the source's base combined with the source's raw keys. The files of transactional keys come first, so their
+ * positions in the list do not depend on which raw keys are chosen.
+ */
 export const baseOf = Effect.fnUntraced(
   function* (source: Source) {
     const own = yield* readAnnouncedBase(source.archive, source.base)
@@ -134,13 +149,16 @@ export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) 
 export interface Visited {
   /** The changes of one object that the restore applies, in the order of their commits. */
   readonly changes: ReadonlyArray<LogChange>
-  /** The number of that object. */
+  /** The number of the log object that contains `changes`. */
   readonly number: number
   /** The number of the next object. It is undefined if this object reaches the target. */
   readonly next: number | undefined
 }
 
-/** Calls `visit` for each object from `first` on, until one of them reaches the target. It leaves out the changes up to `after`. */
+/**
+ * Calls `visit` for each log object from `first` on, until an object reaches the target timestamp. Changes at or before
+ * the timestamp `after` are left out.
+ */
 export const walkLog = Effect.fnUntraced(function* <E>(
   source: Source,
   first: number,

@@ -1,6 +1,7 @@
 /**
- * Keeps downloaded bytes until a restore ends: the first ones in memory, and the rest in a temporary file. The file has no name,
- * so a killed process leaves nothing. It is encrypted with a key that only this process has, because the archive may be encrypted.
+ * Keeps downloaded bytes until a restore ends: the first 8 MiB in memory, and the rest in a temporary file. The file is
+ * unlinked at once, so a killed process leaves nothing behind. It is encrypted with a key that only this process has,
+ * because the archive may be encrypted.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto"
 import { closeSync, openSync, readSync, statfsSync, unlinkSync, writeFileSync } from "node:fs"
@@ -8,9 +9,12 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 const memoryBytesMax = 8 * 1024 * 1024
-/** The restored database may be on the same disk, and is several times as large as a compressed archive. */
+/**
+ * The share of the free disk space that the temporary file may use. It is small because the restored database may be on
+ * the same disk, and is several times as large as a compressed archive.
+ */
 const freeShareMax = 0.1
-/** `TMPFS_MAGIC` of Linux. A file there takes memory. */
+/** `TMPFS_MAGIC` of Linux. Nothing is written to a tmpfs, because a file there takes memory. */
 const tmpfsType = 0x0102_1994
 const cipherName = "aes-256-gcm"
 
@@ -43,7 +47,7 @@ export class Spool {
   private file: SpoolFile | undefined
   private hasFailed = false
 
-  /** Returns undefined if there is no room. */
+  /** Stores the bytes, and returns a function that reads them back. Returns undefined if there is no space left. */
   keep(bytes: Uint8Array): Kept | undefined {
     if (this.memoryBytes + bytes.length <= memoryBytesMax) return this.keepInMemory(new Uint8Array(bytes))
     if (this.hasFailed) return undefined

@@ -26,11 +26,11 @@ import type { OnProgress } from "./RestoreProgress.ts"
 import { deletedText, type Source, sentences } from "./Source.ts"
 
 export interface ReplayOptions {
-  /** By default, the newest state is restored. */
+  /** The moment to restore. By default, the newest state is restored. */
   readonly at?: Moment | undefined
   /** The text from which `at` was parsed. A restore that was started with the same text is continued. */
   readonly asked?: string | undefined
-  /** The number of writes at the same time. */
+  /** The number of concurrent writes. */
   readonly jobs?: number | undefined
   readonly onProgress?: OnProgress
 }
@@ -38,13 +38,20 @@ export interface ReplayOptions {
 export const hasObject = (archive: Archive, prefix: string) =>
   Effect.map(withArchiveRetries(Stream.runHead(archive.list(prefix, { limit: 1 }))), Option.isSome)
 
-/** It reads and does not list, so that a manual backup can be restored with the right to read alone. */
+/**
+ * True if the archive has a manifest. This reads the object instead of listing it, so that a manual backup can be
+ * restored with only the permission to read.
+ */
 export const isManualBackup = (archive: Archive) =>
   Effect.map(withArchiveRetries(Effect.scoped(archive.read(manifestName))), (content) => content !== undefined)
 
-/** Returns undefined only if the archive has answered that it holds no backup. */
+/**
+ * Finds the timeline of a continuous backup. Returns undefined only if the archive has answered that it holds no such
+ * backup.
+ */
 export const findLog = Effect.fnUntraced(function* (archive: Archive) {
-  // A writer creates its log before its first base, so this order is right also while one starts.
+  // Look for bases before the log. A writer creates its log before its first base, so in this order a starting writer
+  // never looks like bases without a log.
   const hasBase = yield* hasObject(archive, basesPrefix)
   const found = yield* findTimeline(archive)
   if (found !== undefined || !hasBase) return found
@@ -58,13 +65,17 @@ export const requireLog = Effect.fnUntraced(function* (archive: Archive) {
   return found ?? (yield* new BackupError({ message: `${archive.name} holds no continuous backup` }))
 })
 
-/** Damage at the end of the log hides the newest state, so the user must then choose an earlier time. */
+/**
+ * Chooses the base and the target timestamp for a new restore. If the end of the log is damaged, the newest state is
+ * unknown, so this fails unless the user has chosen an earlier time.
+ */
 export const newSource = Effect.fnUntraced(function* (
   archive: Archive,
   { damage, timeline }: FoundTimeline,
   at: Moment | undefined
 ): Effect.fn.Return<Source, BackupError> {
-  // An idle database writes nothing, so the end of an intact log is also the state of each later time, as far as anything is known.
+  // For a past time after the end of an intact log, restore the newest state. An idle database writes no log objects,
+  // so that is the best known state for such a time.
   const atMs = typeof at === "bigint" ? dateOf(timeline.last, at) : (at ?? 0)
   const { to } = timeline.last
   const isAfterEnd =
@@ -85,7 +96,10 @@ export const newSource = Effect.fnUntraced(function* (
   return { archive, timeline, ...plan.success }
 })
 
-/** Fails with the reason if the target's unfinished restore is not the one that is asked for, or cannot be continued. */
+/**
+ * Returns the source with which the target's unfinished restore continues. Fails with the reason if the caller asks for
+ * a different restore, or if the restore cannot be continued.
+ */
 export const resumedSource = Effect.fnUntraced(function* (
   archive: Archive,
   { damage, timeline }: FoundTimeline,
@@ -106,11 +120,13 @@ export const resumedSource = Effect.fnUntraced(function* (
   const isSameDate = typeof at === "number" && meaningsOf(timeline, at).includes(physicalMsOf(journal.target))
   const isSame =
     at === journal.target || at === targetMs || isSameDate || (asked !== undefined && asked === journal.asked)
-  // A program that starts must get the time that its operator chose. An operator who names no time means the newest state.
+  // Refuse to continue a restore to another time than the caller wants. Without a time, a user means the newest state,
+  // but an automatic restore at a program's start accepts the time that a user chose earlier.
   if (at === undefined ? journal.asked !== undefined && !isAutomatic : !isSame) {
     return yield* refuse(`${has} to the time ${timeText(targetMs)}`, `Finish it with that time, or ${orNew}`)
   }
-  // An automatic restore has no moment of its own: it must not miss what the archive has gained since it began.
+  // An automatic restore continues to the archive's newest state rather than to its original target, so that it does
+  // not miss the changes since it began.
   const wantsNewest = at === undefined && journal.asked === undefined && (journal.isAutomatic || isAutomatic)
   if (!wantsNewest) return { archive, timeline, base, target: journal.target }
   if (damage !== undefined) return yield* refuse(damage)

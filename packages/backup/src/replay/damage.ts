@@ -1,4 +1,4 @@
-/** What is left of an archive that has missing or damaged objects. */
+/** Computes which times an archive with missing or damaged objects can still restore. */
 
 import { physicalMsOf } from "@reefkv/wire"
 import { datesOf } from "../log/calendar.ts"
@@ -7,11 +7,14 @@ import { endOf, type Interval, type Timeline } from "../log/Timeline.ts"
 export interface Damage {
   /** The timestamps of the bases that cannot be read. */
   readonly bases: ReadonlyArray<bigint>
-  /** The objects of the log that cannot be read, in ascending order. The log is complete up to `after` before each. */
+  /**
+   * The log objects that cannot be read, in ascending order. For each, `after` is the timestamp up to which the objects
+   * before it reach.
+   */
   readonly objects: ReadonlyArray<{ readonly number: number; readonly after: bigint }>
 }
 
-/** The times that an intact base and the intact log after it reach. */
+/** Returns the times that can be restored from an intact base and the intact log objects after it. */
 export const restorableDespite = (timeline: Timeline, { bases, objects }: Damage): ReadonlyArray<Interval> => {
   const intervals: Array<Interval> = []
   for (const base of timeline.bases) {
@@ -21,7 +24,8 @@ export const restorableDespite = (timeline: Timeline, { bases, objects }: Damage
     const from = physicalMsOf(base.timestamp)
     const until = Math.min(
       physicalMsOf(end),
-      // A time includes all commits of its millisecond.
+      // End one millisecond before the first lost timestamp, because restoring a time needs all commits of its
+      // millisecond.
       damaged === undefined || damaged.after >= end ? Number.POSITIVE_INFINITY : physicalMsOf(damaged.after + 1n) - 1
     )
     if (until < from) continue

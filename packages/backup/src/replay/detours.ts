@@ -1,10 +1,11 @@
 /**
- * Finds another way to the same transactions if a restore meets a missing or damaged object:
+ * Finds another way to restore the same transactions if a restore meets a missing or damaged object. It can use:
  *
- * - an older base, whose log reaches the time without a gap;
- * - a newer base, if the log shows that nothing changed between the time and that base.
+ * - an older base, if its log reaches the target time without a gap;
+ * - a newer base, if the log shows that nothing changed between the target time and that base.
  *
- * The raw keys are chosen apart from the transactions: they are the newest intact ones before the time, in whichever base.
+ * The raw keys are chosen independently of the transactions: the restore takes the newest intact copy before the target
+ * time, from any base.
  */
 import { Effect, Result } from "effect"
 import { rawTimestampsOf } from "../base/rawCopies.ts"
@@ -15,7 +16,9 @@ import { endOf } from "../log/Timeline.ts"
 import { openLogReader } from "./LogReader.ts"
 import { DamagedSource, rawAtOf, readRawKeys, type Source, sentences } from "./Source.ts"
 
-/** True if intact objects cover the time from the target up to `newer`, and have no change in it. */
+/**
+ * True if intact log objects cover the time from the target up to the base `newer`, and contain no change in that time.
+ */
 const isQuietUntil = Effect.fnUntraced(function* ({ archive, base, target, timeline }: Source, newer: BaseEntry) {
   if (endOf(timeline, base) < newer.timestamp) return false
   const next = yield* openLogReader(archive, base.firstLog, timeline.last)
@@ -32,7 +35,7 @@ const isQuietUntil = Effect.fnUntraced(function* ({ archive, base, target, timel
   return false
 }, Effect.scoped)
 
-/** Returns undefined if the source's raw keys are intact. */
+/** Returns what is wrong with the source's raw keys, or undefined if they are intact. */
 const problemOfRawKeys = (source: Source) =>
   readRawKeys(source).pipe(
     Effect.flatMap(({ keys }) => findDamagedFiles(neededFiles(keys))),
@@ -44,8 +47,8 @@ const problemOfRawKeys = (source: Source) =>
   )
 
 /**
- * Runs `attempt` with one source after another, until one is not damaged. If all are, the error names all their damage.
- * With `keepsBase`, only the raw keys are exchanged.
+ * Runs `attempt` with one source after another, until a source is not damaged. If all sources are damaged, the error
+ * names all the damage. With `keepsBase`, only other copies of the raw keys are tried, and no other base.
  */
 export const aroundDamage = Effect.fnUntraced(function* <A, E>(
   first: Source,

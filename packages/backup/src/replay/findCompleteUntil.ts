@@ -1,4 +1,7 @@
-/** Finds how far the log goes on after the time of a restore. It lists the later objects, because reading them could take hours. */
+/**
+ * Finds how far the log is complete after the target time of a restore. It only lists the later objects, because
+ * reading them could take hours.
+ */
 import { Effect } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { findMissing } from "../log/readLog.ts"
@@ -6,7 +9,10 @@ import { endOf } from "../log/Timeline.ts"
 import type { Source } from "./Source.ts"
 import { readIfIntact } from "./skipDamage.ts"
 
-/** The end of the base's log, or the timestamp before the first missing object after the target. It is never below the target. */
+/**
+ * Returns the timestamp that the log reaches before its first missing object after the target, or the end of the base's
+ * log if no object is missing. The result is never below the target.
+ */
 export const findCompleteUntil = Effect.fnUntraced(function* ({ archive, base, target, timeline }: Source) {
   const end = endOf(timeline, base)
   const last = timeline.last.number
@@ -14,7 +20,7 @@ export const findCompleteUntil = Effect.fnUntraced(function* ({ archive, base, t
     const missing: number = yield* withArchiveRetries(findMissing(archive, first, last))
     if (missing > last) break
     first = missing + 1
-    // The restore itself decides whether it can do without an object before its target.
+    // Ignore a missing object before the target. The restore itself decides whether it can do without that object.
     const after = yield* readIfIntact(archive, first)
     if (after !== undefined && after.from < target) continue
     const reached = (yield* readIfIntact(archive, missing - 1))?.to ?? target

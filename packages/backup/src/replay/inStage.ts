@@ -1,4 +1,4 @@
-/** Runs a restore in the hidden database of a new directory, which then appears whole. */
+/** Runs a restore into a hidden staging database, and publishes it as the new directory only when it is complete. */
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { openLoader, type Stage } from "@reefkv/client/internal/embedded"
 import { Effect, Result } from "effect"
@@ -11,10 +11,16 @@ import { type FoundJournal, findJournal } from "./RestoreJournal.ts"
 
 export interface StagedRestore<Plan, A, E> {
   readonly begin: Effect.Effect<Plan, BackupError>
-  /** Fails if the unfinished restore is another one, which is then discarded. No program has seen its data. */
+  /**
+   * Plans the continuation of an unfinished restore in the staging database. Fails if that is a different restore. Its
+   * data is then discarded, which is safe because no program has seen it.
+   */
   readonly resume: (target: BackupEndpoint, found: FoundJournal) => Effect.Effect<Plan, BackupError>
   readonly run: (plan: Plan, target: BackupEndpoint, found: FoundJournal) => Effect.Effect<A, E>
-  /** Gets the closed database's limit of timestamps. If a store starts with that limit, nothing was committed in between. */
+  /**
+   * Called after a bulk load with the persisted timestamp limit of the closed database. If a store later starts with
+   * the same limit, nothing was committed in between.
+   */
   readonly onLoaded?: ((limitMs: number) => void) | undefined
 }
 
@@ -23,7 +29,10 @@ const openStore = Effect.fnUntraced(function* (directory: string) {
   return yield* embeddedEndpoint(clients, clients.embedded)
 })
 
-/** This also creates the database, or recovers it after a crash. */
+/**
+ * Checks whether the staging database is new, or has a restore that can be resumed. Opening it also creates it, or
+ * recovers it after a crash.
+ */
 const inspect = Effect.fnUntraced(function* <Plan>(path: string, resume: StagedRestore<Plan, never, never>["resume"]) {
   const endpoint = yield* openStore(path)
   const found = yield* findJournal(endpoint)
@@ -42,10 +51,12 @@ export const inStage = Effect.fnUntraced(function* <Plan, A, E>(
   { begin, onLoaded, resume, run }: StagedRestore<Plan, A, E>
 ) {
   const { isNew, resumed } = yield* inspect(stage.path, resume)
-  // The plan comes first, so that a wrong time does not destroy the work of an earlier attempt.
+  // Make the plan before clearing the staging database, so that a wrong time does not destroy the work of an earlier
+  // attempt.
   const plan = resumed?.plan ?? (yield* begin)
   if (resumed === undefined && !isNew) yield* Effect.andThen(stage.clear, Effect.scoped(openStore(stage.path)))
-  // An earlier release has written transactions, whose versions and locks a loader would not replace.
+  // Do not use the bulk loader to resume a restore that an earlier release began with transactions. The loader would
+  // not replace their versions and locks.
   const hasTransactions = resumed !== undefined && resumed.loadedAt === undefined
   const { loader, restored } = yield* Effect.gen(function* () {
     const loader = hasTransactions ? undefined : yield* openLoader(stage.path, resumed?.loadedAt)

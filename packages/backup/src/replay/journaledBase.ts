@@ -7,7 +7,10 @@ import type { KindData } from "../endpoint/clusterData.ts"
 import { sharedCheck } from "../endpoint/smallTransactions.ts"
 import { type Journal, type OpenJournal, withPosition } from "./RestoreJournal.ts"
 
-/** Each write checks the fence of the journal. A loader needs none, because it holds the lock of its directory. */
+/**
+ * Wraps the endpoint so that each write checks the journal's fence first. A bulk loader needs no such check, because it
+ * holds the lock of its directory.
+ */
 export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEndpoint => {
   const { data, loader } = endpoint
   if (loader !== undefined) return endpoint
@@ -19,7 +22,10 @@ export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEn
   return { ...endpoint, data: { ...data, kindsFor: (kinds) => data.kindsFor(kinds).map(withFence) } }
 }
 
-/** A user may have emptied the target after an interruption, and the finished parts are then gone. */
+/**
+ * Returns the journal, unless the target is empty. A user may have emptied the target after an interruption, and the
+ * parts that the journal lists as finished are then gone.
+ */
 export const stillValid = Effect.fnUntraced(function* (target: BackupEndpoint, journal: Journal | undefined) {
   return journal && (target.loader !== undefined || (yield* firstKeyOf(target)) !== undefined) ? journal : undefined
 })
@@ -30,7 +36,10 @@ interface Options {
   readonly onPart?: RestoreJournal["add"] | undefined
 }
 
-/** Writes the files that the journal does not have yet. Returns what was left out. */
+/**
+ * Restores the files that the journal does not list as finished. Returns the descriptions of the data that was left
+ * out.
+ */
 export const restoreRestOfBase = Effect.fnUntraced(function* (
   base: Base,
   endpoint: BackupEndpoint,
@@ -38,7 +47,7 @@ export const restoreRestOfBase = Effect.fnUntraced(function* (
   { jobs, onPart, progress }: Options
 ) {
   const { files, manual } = journal.current()
-  // The engine may have keys of a base that has turned out to be damaged.
+  // Clear the engine before the first file, because it may hold keys of another base that turned out to be damaged.
   if (endpoint.loader !== undefined && files.length === 0) yield* endpoint.loader.clear
   const all = base[0].manifest.files
   const positions = new Map(all.map(({ name }, position) => [name, position]))

@@ -1,4 +1,4 @@
-/** Tells the archive of a continuous backup from a manual backup, so that users name either one with the same command. */
+/** Distinguishes the archive of a continuous backup from a manual backup, so that the same command can restore both. */
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { absoluteLocation } from "../common/location.ts"
@@ -8,7 +8,10 @@ import { type Access, manualLocation, openLocation, withErrorsAt } from "../manu
 import { hasObject, isManualBackup } from "./chooseSource.ts"
 import type { Moment } from "./Moment.ts"
 
-/** Returns undefined if the location has no continuous backup. That is an error if the user has asked for a time. */
+/**
+ * Opens the archive if the location holds a continuous backup, and otherwise returns undefined. If the user has asked
+ * for a time, a location without a continuous backup is an error.
+ */
 export const openContinuous = (location: string, access: Access | undefined, at?: Moment) =>
   withErrorsAt(
     location,

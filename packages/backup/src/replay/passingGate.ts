@@ -2,6 +2,9 @@
 import { CallerId, RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
 import { Effect } from "effect"
 
-/** The connections that `connect` opens are served also while the gate is closed. */
+/**
+ * Marks the connections that `connect` opens as belonging to the restore, so that the scheduler serves them while it
+ * refuses other clients.
+ */
 export const passingGate = <A, E, R>(connect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.provideService(connect, CallerId, RESTORE_CALLER_ID)

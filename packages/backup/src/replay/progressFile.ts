@@ -1,6 +1,7 @@
 /**
- * The progress of a manual backup's restore as a file: for `--progress-dir`, and for a target that keeps no records. It has JSON
- * lines: the plan, then a line for each finished part. A line that was cut by a crash does not count.
+ * Saves the progress of a manual backup's restore in a local file. It is used with `--progress-dir`, and for a target
+ * that cannot keep records. The file has JSON lines: the plan, then a line for each finished part. A line that a crash
+ * has truncated is ignored.
  */
 import { constants, open, readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
@@ -11,7 +12,7 @@ import type { RestoredPart } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { onFile } from "../manual/onFile.ts"
 
-/** The checksum of the manifest, and where its keys are restored to. */
+/** Identifies a restore by the checksum of the backup's manifest, and by the keyspace into which it is restored. */
 const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })
 type Plan = typeof Plan.Type
 const planIn = Schema.decodeUnknownOption(Schema.fromJsonString(Plan))
@@ -26,7 +27,7 @@ const withAdvice = Effect.mapError(
     })
 )
 
-/** The finished parts of an earlier start; undefined if there was none with this plan. */
+/** Returns the parts that an earlier run has finished, or undefined if there was no earlier run with this plan. */
 export const readJournalFile = Effect.fnUntraced(function* (path: string, { backup, keyspace }: Plan) {
   const text = yield* onFile(path, () => readFile(path, "utf8")).pipe(
     Effect.catchIf(
@@ -40,7 +41,10 @@ export const readJournalFile = Effect.fnUntraced(function* (path: string, { back
   return isSame ? rest.flatMap((line) => Option.toArray(partIn(line))) : undefined
 })
 
-/** Without `done` a new file replaces any other, or a link. */
+/**
+ * Opens the progress file for appending. If `done` is undefined, a new file is created, which replaces any existing
+ * file or link at the path.
+ */
 export const openJournalFile = Effect.fnUntraced(function* (
   path: string,
   plan: Plan,
@@ -63,7 +67,7 @@ export const openJournalFile = Effect.fnUntraced(function* (
       await file.appendFile(`${line}\n`)
       await promisify(syncDataLater)(file.fd)
     }).pipe(Effect.uninterruptible, (write) => mutex.withPermit(write))
-  // The last line of an earlier start may have been cut.
+  // When resuming, write an empty line first, because the last line of the earlier run may be truncated.
   yield* withAdvice(writeLine(done === undefined ? JSON.stringify(plan) : ""))
   return {
     add: (part: RestoredPart) => writeLine(JSON.stringify(part)),

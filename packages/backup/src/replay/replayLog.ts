@@ -13,13 +13,16 @@ import type { OpenJournal } from "./RestoreJournal.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
 import { type Source, type Visited, walkLog } from "./Source.ts"
 
-/** The collected changes are views that keep their objects in memory, so these bounds count overwritten changes too. */
+/**
+ * The limits for the changes that are collected before a write. Overwritten changes count too, because the collected
+ * changes are views that keep their whole log objects in memory.
+ */
 const collectedBytesMax = 8 * 1024 * 1024
 const collectedObjectsMax = 1_000
 
 const textOf = (key: Uint8Array): string => Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")
 
-/** Sorted keys let each transaction touch few regions. */
+/** Splits the changes into batches. They are sorted by key first, so that each transaction touches few regions. */
 const batchesOf = (changes: Iterable<LogChange>): ReadonlyArray<ReadonlyArray<Item>> => {
   const batches: Array<ReadonlyArray<Item>> = []
   const batch = new Batch()
@@ -32,13 +35,19 @@ const batchesOf = (changes: Iterable<LogChange>): ReadonlyArray<ReadonlyArray<It
 }
 
 interface ReplayLogOptions {
-  /** The damage that the restore has gone around so far. The journal keeps it, because a later attempt begins after it. */
+  /**
+   * The damaged objects that the restore has bypassed so far. The journal saves them, because a later attempt resumes
+   * after them and would not see them again.
+   */
   readonly damaged: ReadonlySet<string>
   readonly jobs: number
   readonly onProgress?: OnProgress
 }
 
-/** Returns the number of changes since the base, including those of earlier attempts. */
+/**
+ * Applies the log from the journal's position up to the source's target. Returns the number of changes since the base,
+ * including the changes that earlier attempts applied.
+ */
 export const replayLog = Effect.fnUntraced(function* (
   source: Source,
   data: KindData,
@@ -58,7 +67,7 @@ export const replayLog = Effect.fnUntraced(function* (
     objects = 0
     return Effect.forEach(batches, (items) => data.write(items), { concurrency: jobs, discard: true })
   })
-  // Retention may have deleted the objects before the base's first one.
+  // Start no earlier than the base's first log object, because retention may have deleted the objects before it.
   let last = Math.max(start.next, source.base.firstLog)
   const visit = ({ changes, next, number }: Visited) => {
     last = number
@@ -77,7 +86,8 @@ export const replayLog = Effect.fnUntraced(function* (
   yield* walkLog(source, last, { name: "log", onProgress }, visit, start.after)
   yield* flush
   if (journal.current().follows) {
-    // The last object can end with the first part of a later transaction, so the next round begins with it.
+    // Let the next round of a following restore read the last object again, because that object can end with the first
+    // part of a later transaction.
     const { target } = source
     yield* journal.change((so) => ({ ...so, target, replay: { ...start, next: last, after: target, changes: count } }))
   }
