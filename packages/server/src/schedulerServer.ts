@@ -27,7 +27,7 @@ export interface SchedulerServerOptions extends PdServerOptions {
 /** The PD port: `address`, `advertiseAddress`, `clusterId`. */
 export class SchedulerServer extends Context.Service<SchedulerServer, PdServer>()("@reefkv/server/SchedulerServer") {}
 
-/** Only the port, for a scheduler that is already running. */
+/** A layer that opens only the port, for a scheduler that is already running. */
 export const layerPort = (
   options: PdServerOptions,
   events?: ProcessEvents
@@ -49,7 +49,10 @@ export const layer = (
     })
   )
 
-/** As `layer`, but it opens the files itself, after all checks. So a refused start changes no byte of them. */
+/**
+ * Like `layer`, but opens the files itself, and only after all checks have passed. A refused start therefore changes no
+ * byte of the files.
+ */
 export const layerInDirectory = (
   options: SchedulerServerOptions,
   factory: EngineFactory,
@@ -61,7 +64,7 @@ export const layerInDirectory = (
       yield* Effect.tapError(admitScheduler(peek, options.scheduler), ({ reason }) =>
         reason === "refused" ? refuseMemberDirectory(peek) : Effect.void
       )
-      // The server binds its port only when the scheduler runs, so this checks that the port is free.
+      // Bind the port briefly to check that it is free. The server itself binds it only after the files are open.
       yield* listen({ host: options.host, port: options.port })
       return Layer.provide(layer(options), layerServerFiles(factory, files))
     }).pipe(Effect.scoped)

@@ -1,4 +1,7 @@
-/** Opens the files of a store or a scheduler for a server, in which a stalled sync must not hold up the event loop. */
+/**
+ * Opens the files of a store or a scheduler with non-blocking syncs, so that a stalled disk does not block the server's
+ * event loop.
+ */
 import { accessSync, constants } from "node:fs"
 import { dirname } from "node:path"
 import type { Engine, EngineError, EngineFactory, RaftLog, StoreFiles } from "@reefkv/engine"

@@ -1,7 +1,7 @@
 /**
- * Timestamps outside of the Tso stream: GetMinTS, and the external timestamp at which TiDB servers read if a user sets it.
- * TiDB asks for the external one in every `SHOW VARIABLES`; 0 means that it was never set.
- * Source: pd `server/grpc_service.go`, `server/server.go` SetExternalTS.
+ * Timestamp methods besides the Tso stream: GetMinTS, and the external timestamp, at which TiDB servers read if a user
+ * sets it. TiDB asks for the external timestamp in every `SHOW VARIABLES`; 0 means that it was never set. Source: pd
+ * `server/grpc_service.go`, `server/server.go` SetExternalTS.
  */
 
 import type { Binding } from "@reefkv/grpc"
@@ -10,19 +10,20 @@ import { pdpb, services } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
-/** Decimal text. */
+/** The key of the record that holds the external timestamp, as decimal text. */
 const RECORD_KEY = "external-timestamp"
 
 export const timestampBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { methods } = services.PD
   const { scheduler } = pd
-  // One at a time: a change compares with the stored timestamp before its write.
+  // Serializes SetExternalTimestamp calls, because each call checks the stored timestamp before it writes.
   const oneAtATime = Semaphore.makeUnsafe(1)
   const external = Effect.map(scheduler.getRecord(RECORD_KEY), (record) =>
     record === undefined ? 0n : BigInt(new TextDecoder().decode(record))
   )
   return [
-    // With one allocator, the smallest of all newest timestamps is a new one.
+    // GetMinTS is the minimum of the current timestamps of all allocators. There is only one allocator, so it is simply
+    // a new timestamp.
     pdUnary(pd, methods.GetMinTS, () =>
       Effect.map(scheduler.tso(1), ({ logical, physical }) => ({ timestamp: { physical, logical, suffixBits: 0 } }))
     ),

@@ -40,7 +40,7 @@ const batchSize = (waiting: ReadonlyArray<pdpb.TsoRequest>): number => {
   return size
 }
 
-/** Allocates the timestamps of `requests` requests, mostly at once. */
+/** Allocates `total` timestamps for a batch of `requests` requests. The allocation is usually synchronous. */
 const allocate = (pd: PdContext, total: number, requests: number): Effect.Effect<Timestamp, SchedulerError> => {
   const { counts, scheduler } = pd
   const timestamp = scheduler.tsoUnsafe(total)

@@ -1,4 +1,4 @@
-/** Counts the unsent responses of one HTTP connection in the process's memory for replies. */
+/** Charges the unsent responses of one HTTP connection to the process's memory budget for replies. */
 import type { ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import { kernelQueueOf } from "@reefkv/grpc/internal"
@@ -13,13 +13,16 @@ export class HttpReplies {
   private readonly socket: Socket
   private readonly client: ReplyClient
   private readonly accounts = new Set<ReplyAccount>()
-  /** Shared by the responses, because a pipelined one waits for those before it. */
+  /**
+   * Counts the write progress of the connection. All its responses share the counter, because a pipelined response
+   * cannot progress until the earlier responses are sent.
+   */
   private progress = 0
 
   constructor(socket: Socket, client: ReplyClient) {
     this.socket = socket
     this.client = client
-    // A response that waits behind another one may never emit `close`.
+    // Close all accounts with the socket, because a pipelined response that is still queued may never emit `close`.
     socket.on("close", () => {
       for (const account of this.accounts) account.close()
     })

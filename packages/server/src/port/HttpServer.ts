@@ -1,16 +1,17 @@
 /**
  * An HTTP/1.1 server for accepted sockets; handlers are Effects. It is made for small JSON and text messages. A body
- * above `HTTP_BODY_BYTES_MAX` gets status 413. A request that does not arrive within `HTTP_REQUEST_DEADLINE_MS` gets
- * 408, and one that is not answered in that time 503. Idle connections are closed. Closing the scope interrupts the
- * handlers and closes the connections.
+ * above `HTTP_BODY_BYTES_MAX` gets status 413. A request gets 408 if it does not arrive within
+ * `HTTP_REQUEST_DEADLINE_MS`, and 503 if it is not answered in that time. Idle connections are closed. Closing the
+ * scope interrupts the handlers and closes the connections.
  *
- * A response can be a stream that stays open. If its client reads too slowly, the connection is closed, and the client has to
- * connect again.
+ * A response can be a stream that stays open. If its client reads too slowly, the connection is closed, and the client
+ * has to connect again.
  *
- * Unsent responses count against the process's memory for replies. A large answer to a GET is discarded if there is no memory for it,
- * and the handler runs again when there is.
+ * Unsent responses count against the process's memory budget for replies. A large response to a GET is discarded if it
+ * exceeds the budget, and the handler runs again when memory is available.
  *
- * An unknown client, or a web page under an unknown host name, is refused before its body is received, and its connection is closed.
+ * An unknown client, or a web page under an unknown host name, is refused before its body is received, and its
+ * connection is closed.
  */
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
 import type { Socket } from "node:net"
@@ -35,28 +36,38 @@ import { parseTarget } from "./requestTarget.ts"
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024
 const HTTP_REQUEST_DEADLINE_MS = 60_000
 /**
- * A stream is closed if its client has left more than this unread when the next text is written, besides the longest text so far:
- * a slow connection needs time for the first one, which can have the state of a large cluster.
+ * A stream is closed if, at the next write, its client has left more than this many bytes unread. The size of the
+ * longest write so far is allowed in addition, because a slow connection needs time for the first message, which can
+ * hold the state of a large cluster.
  */
 export const HTTP_STREAM_UNREAD_BYTES_MAX = 4 * 1024 * 1024
 /** A connection without a complete request head is closed after this time, even if it sends a byte now and then. */
 const HTTP_IDLE_MS = 120_000
-/** Where clients can be refused, a connection without a certificate is closed if it has no accepted request by then. */
+/**
+ * On a port with access rules, a connection without a certificate is closed unless it sends an accepted request within
+ * this time.
+ */
 const HTTP_GREETING_MS = 10_000
-/** The most bytes of bodies of incomplete requests, of all connections together. Above it, requests with a body get status 503. */
+/**
+ * The most bytes that all connections together may buffer for incomplete request bodies. Beyond this, requests with a
+ * body get status 503.
+ */
 const HTTP_HELD_BYTES_MAX = 64 * 1024 * 1024
-/** A connection with more requests whose responses are not sent is closed: its client does not read them. */
+/**
+ * The most requests of one connection whose responses are not yet sent. A connection that exceeds this is closed,
+ * because its client does not read the responses.
+ */
 const HTTP_PIPELINED_MAX = 16
 
 export interface HttpServerOptions {
-  /** Why the client of a request is not accepted; undefined: it is. */
+  /** Returns why the client of a request is not accepted, or undefined if it is accepted. */
   readonly refusalOf?: ((caller: Caller) => string | undefined) | undefined
-  /** The host names under which web pages may use the port, besides that of the machine. */
+  /** The host names under which web pages may use the port, besides the machine's host name. */
   readonly hostNames?: ReadonlyArray<string>
   readonly idleMs?: number
   readonly greetingMs?: number
   readonly heldBytesMax?: number
-  /** Default: that of the process. */
+  /** The memory budget for replies. Default: the process's shared budget. */
   readonly replies?: ReplyMemory
 }
 
@@ -68,23 +79,26 @@ export interface HttpRequest {
   /** The path as it was sent. */
   readonly fullPath: string
   readonly query: URLSearchParams
-  /** The query as it was sent, for values that are bytes. */
+  /** The query as it was sent, for parameters that hold arbitrary bytes. */
   readonly queryText: string
   /** The names are in lower case. */
   readonly headers: IncomingHttpHeaders
   readonly body: Uint8Array
-  /** See certificateNameOf. */
+  /** Returns the common name in the client's certificate; see `certificateNameOf`. */
   readonly certificateName: () => string | undefined
 }
 export interface HttpStream {
   write(text: string): void
-  /** The client may connect again. */
+  /** Ends the stream. The client may reconnect. */
   end(): void
 }
 export interface HttpResponse {
   readonly status: number
   readonly contentType: string
-  /** A function opens a stream. It returns what to call when the connection is closed. */
+  /**
+   * The content, or a function that starts a stream. That function returns a cleanup callback, which is called when the
+   * connection closes.
+   */
   readonly body: string | Uint8Array | ((stream: HttpStream) => () => void)
   readonly headers?: { readonly [name: string]: string }
 }
@@ -128,7 +142,7 @@ const answer = (
   if (writeHead(response, reply, extra) && typeof reply.body !== "function") response.end(reply.body)
 }
 
-/** As `answer`, for a response that may be large or a stream. */
+/** Like `answer`, but writes a large body or a stream with backpressure. */
 const answerPaced = (response: ServerResponse, reply: HttpResponse, writer: PacedWriter): void => {
   if (!writeHead(response, reply, {})) return
   const { body } = reply
@@ -143,14 +157,14 @@ const answerPaced = (response: ServerResponse, reply: HttpResponse, writer: Pace
 const bytesOf = (body: string | Uint8Array): number =>
   typeof body === "string" ? Buffer.byteLength(body) : body.length
 
-/** Returns true if the body must follow. */
+/** Writes the status and the headers. Returns true if the caller must still write the body. */
 const writeHead = (
   response: ServerResponse,
   reply: HttpResponse,
   extra: { readonly [name: string]: string }
 ): boolean => {
   if (response.headersSent || response.destroyed) return false
-  // RFC 9110, 8.6: these have no content, and a length of 0 would be wrong for 304.
+  // RFC 9110, 8.6: 204 and 304 have no body. Send no Content-Length, because a length of 0 would be wrong for 304.
   if (reply.status === 204 || reply.status === 304) {
     response.writeHead(reply.status, { ...reply.headers, ...extra })
     response.end()
@@ -163,7 +177,10 @@ const writeHead = (
   return false
 }
 
-/** Returns a response for which memory is reserved. Only a GET can be repeated, so other responses do not wait. */
+/**
+ * Runs the handler, and reserves memory for its response. If memory is short, a GET waits and runs again. Other methods
+ * cannot be repeated, so their responses are returned without a reservation.
+ */
 const reserved = (handler: HttpHandler, request: HttpRequest, reservation: Reservation): Effect.Effect<HttpResponse> =>
   Effect.flatMap(handler(request), (reply) =>
     request.method !== "GET" || typeof reply.body === "function" || reservation.take(bytesOf(reply.body))
@@ -243,7 +260,7 @@ const read = (
     chunks.length = 0
   }
   response.on("close", release)
-  // A response that waits behind another one of its connection may never emit `close`.
+  // Release here too, because a pipelined response that is still queued may never emit `close`.
   incoming.on("close", release)
   incoming.on("data", (chunk: Uint8Array) => {
     if (isOver) return
@@ -282,7 +299,7 @@ export const makeHttpServer = Effect.fnUntraced(function* (
   }: HttpServerOptions = {}
 ): Effect.fn.Return<HttpServer, never, Scope.Scope> {
   const run = yield* FiberSet.makeRuntime<never, HttpResponse, never>()
-  /** With the function that waits for the next request. */
+  /** The open connections, each with the function that restarts its idle timer. */
   const sockets = new Map<Socket, () => void>()
   const idleTimers = new WeakMap<Socket, NodeJS.Timeout>()
   const unanswered = new WeakMap<Socket, number>()
@@ -316,7 +333,8 @@ export const makeHttpServer = Effect.fnUntraced(function* (
       ? unknownHostText(incoming.headers.host)
       : refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
     if (refusal !== undefined) {
-      // The connection's timer is not stopped, so it closes the connection of a client that does not read this.
+      // The connection's idle timer keeps running, so the connection is closed even if the client never reads this
+      // response.
       answer(response, json(refusal, 403), { connection: "close" })
       incoming.resume()
       return

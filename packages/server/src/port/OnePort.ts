@@ -4,9 +4,10 @@
  *
  * A connection is undecided until its first bytes are compared with the HTTP/2 preface. Then it is passed to the gRPC
  * server or to the HTTP server, together with the bytes received so far. If it is neither protocol, it gets status 400
- * and is closed. A connection that sends nothing is closed after a timeout. Closing the scope stops listening and
- * closes undecided connections. Decided ones belong to their servers, which were created before the port and so close
- * after it, when open calls are answered.
+ * and is closed. A connection that sends nothing is closed after a timeout.
+ *
+ * Closing the scope stops listening and closes undecided connections. The other connections belong to their servers.
+ * The servers were created before the port, so they close after it, once their open calls are answered.
  */
 import { createServer, type Server, type Socket } from "node:net"
 import { DescriptorRoom } from "@reefkv/disk/internal"
@@ -25,24 +26,27 @@ const HTTP_METHOD_BYTES_MAX = 16
 export const FIRST_BYTES_DEADLINE_MS = 10_000
 /** The most open connections of both protocols; above it a new one is closed at once. */
 export const CONNECTIONS_MAX = 16_384
-/** A port that refuses connections says so in the log this often. */
+/** The shortest interval between two log warnings about refused connections. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000
 
-/** The status shows it for this long after the last refusal. */
+/** How long the status reports refused connections after the last refusal. */
 const REFUSAL_NOTICE_MS = 15_000
 
 const REFUSAL =
   "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: "
 const refusal = (text: string): string => `${REFUSAL}${Buffer.byteLength(text)}\r\n\r\n${text}`
 
-/** A connection without a handler is closed. So a caller that only checks or reserves the port passes no handlers. */
+/**
+ * The options of `listen`. A connection whose protocol has no handler is closed, so a caller that only checks or
+ * reserves the port passes no handlers.
+ */
 export interface PortOptions {
   readonly host: string
   /** 0 lets the system choose. */
   readonly port: number
   /** Takes over a connection that speaks HTTP/2, with all bytes received so far. The server must close it. */
   readonly onGrpc?: (socket: Socket) => void
-  /** The same for a connection that speaks HTTP/1.1. */
+  /** Like `onGrpc`, for a connection that speaks HTTP/1.1. */
   readonly onHttp?: (socket: Socket) => void
   readonly firstBytesDeadlineMs?: number
   readonly connectionsMax?: number
@@ -56,7 +60,7 @@ export interface PortCounters {
   refused: number
   /** Too few bytes arrived before the timeout. */
   silent: number
-  /** No TLS on a port with TLS, or no valid certificate. */
+  /** The client did not use TLS although the port requires it, or had no valid certificate. */
   insecure: number
   /** `connectionsMax` connections were open, or the process had few file descriptors left. */
   overflow: number
@@ -106,14 +110,14 @@ export const formatAddress = (host: string, port: number): string =>
 
 export const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::" || host === ""
 
-/** The address at which this machine reaches a port. A wildcard is no address to connect to. */
+/** The address at which this machine can connect to a port. A wildcard host is replaced by 127.0.0.1. */
 export const reachable = (host: string, port: number): string =>
   formatAddress(isWildcard(host) ? "127.0.0.1" : host, port)
 
 const listenErrorOf = (error: NodeJS.ErrnoException, { host, port }: PortOptions): ListenError =>
   listenError(formatAddress(host, port), error, `${host} is not an address of this machine`)
 
-/** `end` sends the text first; `destroy` then closes the socket even if the client does not. */
+/** Sends a 400 response with `text`, and then closes the socket even if the client keeps its side open. */
 const refuseWith = (socket: Socket, text: string): void => {
   socket.end(refusal(text), () => socket.destroy())
 }
@@ -209,7 +213,7 @@ const open = (
     // allowHalfOpen: an HTTP/1.1 client may end its side and still wait for the response.
     const server = createServer({ noDelay: true, allowHalfOpen: true })
     server.on("connection", (socket) => {
-      // After a reset by the client `close` follows and does the cleanup.
+      // Ignore errors such as a reset by the client: the `close` event follows, and does the cleanup.
       socket.on("error", () => {})
       const isFull = connections >= (options.connectionsMax ?? CONNECTIONS_MAX)
       if (isFull || !room.admits(socket)) {

@@ -19,7 +19,7 @@ export class HttpRefusal {
 
 export type RouteHandler = (
   request: HttpRequest,
-  /** The decoded `:name` parts of the path. One that is not UTF-8 stays encoded. */
+  /** The decoded `:name` parts of the path. A part that is not valid UTF-8 stays percent-encoded. */
   params: { readonly [name: string]: string }
 ) => Effect.Effect<HttpResponse, HttpRefusal | SchedulerError>
 
@@ -87,7 +87,10 @@ const statusOf = (error: SchedulerError): number => {
   }
 }
 
-/** `refusal` makes the response for an error. PD's is the message as a JSON string. */
+/**
+ * Builds a handler from a table of routes. `refusal` builds the response for an error. The default is PD's format, the
+ * message as a JSON string.
+ */
 export const routesHandler = (
   routes: ReadonlyArray<Route>,
   refusal: (message: string, status: number) => HttpResponse = json
@@ -116,7 +119,10 @@ export const routesHandler = (
   }
 }
 
-/** The response for a method that is not among the `methods` of a path: OPTIONS gets their list, any other status 405 with it. */
+/**
+ * Answers a request whose method is not among the `methods` of its path. OPTIONS gets status 204, and any other method
+ * gets 405. Both responses list the allowed methods in `Allow`.
+ */
 export const otherMethod = (
   { method, path }: HttpRequest,
   methods: ReadonlyArray<string>,

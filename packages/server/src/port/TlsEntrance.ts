@@ -1,9 +1,9 @@
 /**
- * The way into a port with TLS. A connection is entering from its first byte to the end of the handshake, and must be
- * done within one deadline. A client that speaks plain HTTP gets an answer that says so. With a CA, clients need a
- * certificate that it has signed.
+ * Performs the TLS handshake for the connections of a port. A connection counts as "entering" until its handshake is
+ * complete, which must happen within one deadline. A client that speaks plain HTTP gets a response that says that the
+ * port needs TLS. If a CA is configured, clients need a certificate that the CA has signed.
  *
- * Each handshake uses the certificates of that moment; see Tls.ts.
+ * Each handshake uses the certificates that are current at that moment; see Tls.ts.
  */
 import { constants } from "node:crypto"
 import type { Socket } from "node:net"
@@ -13,35 +13,44 @@ import type { Certificates, Tls } from "@reefkv/grpc"
 /** The type of a record that begins a handshake. No other protocol of these ports begins with this byte. */
 const HANDSHAKE = 0x16
 /**
- * In order of preference. Clients of gRPC offer only h2, and grpc-go demands that it is selected. Browsers and curl
- * offer both, and the HTTP server here speaks HTTP/1.1.
+ * The ALPN protocols, in order of preference. gRPC clients offer only h2, and grpc-go demands that h2 is selected.
+ * Browsers and curl offer both protocols, and must get HTTP/1.1, which is what the HTTP server speaks.
  */
 const PROTOCOLS = ["http/1.1", "h2"]
-/** The same as that of the gRPC server for plain connections, which cannot reach the socket below TLS. */
+/**
+ * The TCP keep-alive time, the same as the gRPC server sets on plain connections. It is set here because that server
+ * cannot reach the TCP socket underneath TLS.
+ */
 const TCP_KEEPALIVE_MS = 60_000
 
 export interface TlsEntranceOptions {
   readonly tls: Tls
   readonly deadlineMs: number
-  /** Clients without a certificate may connect too: they have tokens. */
+  /** Allows clients without a certificate to connect, because they may authenticate with a token. */
   readonly isCertificateOptional: boolean
   readonly onSecure: (socket: TLSSocket) => void
-  /** `plain`: the client does not use TLS. The callee ends the connection. */
+  /**
+   * Called if the handshake fails or times out; `plain` means that the client does not use TLS. The callback must close
+   * the connection.
+   */
   readonly onFailed: (socket: Socket, reason: "plain" | "handshake" | "silent") => void
 }
 
 export interface TlsEntrance {
   enter(socket: Socket): void
-  /** Ends the connections that are entering. */
+  /** Closes the connections whose handshake is not complete. */
   close(): void
 }
 
-/** Unique among the open connections of a port, and the same above and below TLS. */
+/**
+ * Identifies a connection by its remote address. The name is unique among the open connections of a port, and equal for
+ * the TLS socket and its TCP socket.
+ */
 const nameOf = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort}`
 
 /**
- * Renegotiation is refused, because Node verifies only the certificate of the first handshake. In a second one a client could
- * send a self-signed certificate with the name of a store.
+ * Returns the TLS options. Renegotiation is refused, because Node verifies only the certificate of the first handshake.
+ * In a second handshake, a client could send a self-signed certificate with the name of a store.
  */
 const contextOptions = ({ ca, cert, key }: Certificates): SecureContextOptions => ({
   ca,
@@ -70,14 +79,16 @@ export const makeTlsEntrance = ({
   })
   server.on("secureConnection", (secured) => {
     entering.get(nameOf(secured))?.leave()
-    // After a reset by the client `close` follows and does the cleanup.
+    // Ignore errors such as a reset by the client: the `close` event follows, and does the cleanup.
     secured.on("error", () => {})
-    // The runtime has checked this already. A mistake here would open the port to all clients.
+    // The runtime has already checked the certificate. Check again, because a mistake here would open the port to all
+    // clients.
     if (needsCertificate && !secured.authorized) onFailed(secured, "handshake")
     else onSecure(secured)
   })
   server.on("tlsClientError", (_error, secured) => {
-    // The socket below has to be closed too. If it is already, it has no name any more.
+    // Close the underlying TCP socket too. If it is already closed, it has no remote address, and the lookup finds
+    // nothing.
     entering.get(nameOf(secured))?.socket.destroy()
     secured.destroy()
   })
@@ -108,7 +119,7 @@ export const makeTlsEntrance = ({
         socket.pause()
         socket.unshift(first)
         handshake(socket)
-        // Bun's server needs this call; Node's has begun to read by then.
+        // Bun's TLS server needs the socket to be resumed. Node's server has already begun to read by then.
         setImmediate(() => socket.resume())
       }
       const deadline = setTimeout(() => {
@@ -118,7 +129,7 @@ export const makeTlsEntrance = ({
       socket.setKeepAlive(true, TCP_KEEPALIVE_MS)
       socket.on("data", onFirst)
       socket.once("end", () => {
-        // Without this a client that ends its side before the handshake would stay.
+        // Close the socket of a client that half-closes before the handshake, because it would otherwise stay open.
         if (isEntering()) socket.destroy()
       })
       socket.once("close", () => {

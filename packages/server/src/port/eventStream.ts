@@ -1,6 +1,6 @@
 /**
- * Server-sent events over HTTP/1.1. A client that connects again sends the id of its last message, and the stream goes on
- * behind it. Lines without content keep proxies from closing an idle stream.
+ * Server-sent events over HTTP/1.1. A client that reconnects sends the id of its last message, and the stream resumes
+ * after that message. Periodic empty comment lines (pings) keep proxies from closing an idle stream.
  */
 import type { HttpRequest, HttpResponse, HttpStream } from "./HttpServer.ts"
 
@@ -10,7 +10,7 @@ export const SILENT_MS_MAX = 40_000
 
 export interface EventMessage {
   readonly id: string | number
-  /** One line. */
+  /** The payload, which must not contain a line break. */
   readonly data: string
 }
 
@@ -22,11 +22,11 @@ export const lastEventId = (request: HttpRequest): string | undefined => {
   return typeof id === "string" && id !== "" ? id : undefined
 }
 
-/** `open` sends messages until the function that it returns is called. */
+/** Builds a streaming response. `open` starts sending messages, and returns a function that stops it. */
 export const eventStream = (open: (stream: HttpStream) => () => void): HttpResponse => ({
   status: 200,
   contentType: "text/event-stream",
-  // The connection has no limit for idle time any more, so it is not used again after the stream.
+  // The connection's idle timer is stopped during the stream, so close the connection afterwards instead of reusing it.
   headers: { "cache-control": "no-store", "x-accel-buffering": "no", connection: "close" },
   body: (stream) => {
     const ping = setInterval(() => stream.write(":\n\n"), PING_MS)

@@ -5,7 +5,8 @@ export const makeGate = (waitingMax: number) => {
   const waiting = new Map<Socket, (chunk: Buffer) => void>()
   let serve: ((socket: Socket) => void) | undefined
   const keep = (socket: Socket): void => {
-    // The port resumes the socket. Without a listener its first bytes would be lost.
+    // The port resumes the socket, so its first bytes would be lost without a listener. This listener pauses the socket
+    // again and puts the bytes back.
     const putBack = (chunk: Buffer): void => void socket.pause().unshift(chunk)
     waiting.set(socket, putBack)
     socket.on("data", putBack).once("close", () => waiting.delete(socket))

@@ -4,7 +4,10 @@ import { get as getSecurely, Agent as SecureAgent } from "node:https"
 import type { Tls } from "@reefkv/grpc"
 import { followRequest } from "@reefkv/grpc/internal"
 
-/** Like the global agents, which however use `http_proxy` if `NODE_USE_ENV_PROXY` is set. */
+/**
+ * Options for private HTTP agents that behave like the global agents. The global agents are avoided because they use
+ * `http_proxy` if `NODE_USE_ENV_PROXY` is set.
+ */
 const agentOptions = { keepAlive: true, timeout: 5_000 }
 const agent = new Agent(agentOptions)
 const secureAgent = new SecureAgent(agentOptions)

@@ -1,12 +1,12 @@
-/** As guardBindings, for requests over HTTP/1.1. */
+/** Refuses HTTP/1.1 requests that a client may not make, as `guardBindings` does for gRPC calls. */
 import { Effect } from "effect"
 import type { Level } from "../access/Client.ts"
 import type { PortAccess } from "../access/PortAccess.ts"
 import { callerOf, type HttpHandler, type HttpRequest, type HttpResponse, json } from "./HttpServer.ts"
 
 /**
- * What monitoring needs, and what a client needs besides gRPC. It shows no keys. All other paths are for administrators: many
- * show keys, and some values.
+ * The paths that every accepted client may read. Monitoring and client libraries need them, and they reveal no keys.
+ * All other paths require an administrator, because many of them reveal keys, and some reveal values.
  */
 const openPaths: ReadonlySet<string> = new Set([
   "/ready",
@@ -24,7 +24,10 @@ const openPaths: ReadonlySet<string> = new Set([
   "/pd/api/v1/status"
 ])
 
-/** One keyspace by its name. `LoadKeyspace` of gRPC gives the same to any client. */
+/**
+ * The path of a single keyspace. Every client may read it, because gRPC's `LoadKeyspace` gives the same information to
+ * every client.
+ */
 const keyspacePath = /^\/pd\/api\/v2\/keyspaces\/[^/]+$/
 
 const levelOf = ({ method, path }: HttpRequest): Level =>
@@ -44,7 +47,7 @@ export const guardHttp = ({ clients }: PortAccess, handler: HttpHandler): HttpHa
     return Effect.map(handler(request), (response) => {
       const { body } = response
       if (typeof body !== "function") return response
-      // A stream stays open: it ends when its client may not have it any more.
+      // Check the rights again before each write of a stream, and end the stream once the client has lost them.
       return {
         ...response,
         body: (stream) =>

@@ -1,4 +1,4 @@
-/** Reads a stream of server-sent events, as those of a store or of the scheduler. */
+/** Reads a stream of server-sent events, such as the events of a store or of the scheduler. */
 import { Security } from "@reefkv/grpc"
 import { Effect } from "effect"
 import { SILENT_MS_MAX } from "./eventStream.ts"

@@ -1,15 +1,18 @@
 /**
- * Reads the target of a request. `URL` cannot: it removes segments such as `%2E` from a path, and decodes a query as UTF-8. Keys
- * in a target are bytes of any value.
+ * Parses the target of an HTTP request. Keys in a target can be arbitrary bytes, so the `URL` class is unsuitable: it
+ * removes segments such as `%2E` from a path, and decodes a query as UTF-8.
  */
 
 export interface RequestTarget {
-  /** Both are still percent-encoded. */
+  /** `path` and `queryText` are still percent-encoded. */
   readonly path: string
   readonly queryText: string
 }
 
-/** Undefined if it is neither a path, nor a URL, nor the `*` of OPTIONS (RFC 9112, 3.2). */
+/**
+ * Splits a target into path and query. Returns undefined unless the target is a path, a URL, or the `*` of OPTIONS (RFC
+ * 9112, 3.2).
+ */
 export const parseTarget = (target: string): RequestTarget | undefined => {
   if (target === "*") return { path: target, queryText: "" }
   const [, origin, path = "", queryText = ""] = /^(https?:\/\/[^/?#]*)?([^?#]*)(?:\?([^#]*))?/i.exec(target) ?? []
@@ -17,7 +20,10 @@ export const parseTarget = (target: string): RequestTarget | undefined => {
   return path.startsWith("/") ? { path, queryText } : undefined
 }
 
-/** The bytes of a percent-encoded text in which `+` is a space, as Go's `url.QueryUnescape`. Undefined: a `%` lacks its digits. */
+/**
+ * Decodes percent-encoded text to bytes, with `+` as a space, like Go's `url.QueryUnescape`. Returns undefined if a `%`
+ * is not followed by two hex digits.
+ */
 export const unescapedBytes = (text: string): Uint8Array | undefined => {
   if (/%(?![0-9a-f]{2})/i.test(text)) return undefined
   const decoded = text.replace(/\+|%(..)/g, (_, digits?: string) =>

@@ -1,4 +1,7 @@
-/** Keeps a new store out of a cluster of TiKV's stores. PD and the schedulers of 0.10 and earlier would accept it. */
+/**
+ * Prevents a new ReefKV store from joining a cluster of TiKV stores. The store checks this itself, because PD and the
+ * schedulers of 0.10 and earlier would accept it.
+ */
 
 import { retryUnavailable, type SchedulerClientService, type SchedulerError } from "@reefkv/core"
 import { schedulerError } from "@reefkv/scheduler"
@@ -12,7 +15,7 @@ const checkKind = (scheduler: SchedulerClientService, store: metapb.Store): Effe
     return refusal === undefined ? Effect.void : Effect.fail(schedulerError("refused", refusal))
   })
 
-/** The check for a store that has no id yet. It waits for the scheduler. */
+/** Checks a store that has no id yet. Retries until the scheduler answers. */
 export const checkNewStoreKind = Effect.fnUntraced(function* (scheduler: SchedulerClientService, store: metapb.Store) {
   if (yield* scheduler.isBootstrapped) yield* checkKind(scheduler, store)
 }, retryUnavailable)
@@ -22,7 +25,8 @@ export const withKindCheck = (scheduler: SchedulerClientService): SchedulerClien
   ...scheduler,
   putStore: Effect.fnUntraced(function* (store: metapb.Store) {
     const { isProbe = false, starts = 0 } = store.run ?? {}
-    // PD takes a probe for a registration. Our scheduler, which `servesDual` identifies, does not.
+    // PD would treat a probe as a real registration, so a probe needs the check too. ReefKV's scheduler, which is
+    // recognised by `servesDual`, does not register a probing store.
     const mayJoin = isProbe ? !(yield* scheduler.servesDual ?? Effect.succeed(false)) : starts === 0
     if (mayJoin) yield* checkKind(scheduler, store)
     return yield* scheduler.putStore(store)

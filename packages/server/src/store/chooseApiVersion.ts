@@ -1,4 +1,7 @@
-/** The API version of a store: the one that it was given, else that of its directory, else that of its cluster, else dual. */
+/**
+ * Chooses the API version of a store. In order of precedence, it is the configured version, the version of the store's
+ * directory, the version of the cluster, or dual.
+ */
 
 import {
   BootstrapError,
@@ -12,14 +15,20 @@ import { makeGrpcChannel } from "@reefkv/grpc"
 import { type ApiVersion, apiVersions, metapb, services, versionInRefusal, versionQuestion } from "@reefkv/wire"
 import { Effect, Schedule } from "effect"
 
-/** How long one of the cluster's stores may take to answer, if none has told the scheduler its version. They may be starting too. */
+/**
+ * How long to keep asking the cluster's stores for their version, if no store has reported a version to the scheduler.
+ * The time is long because those stores may be starting too.
+ */
 const askStoresMs = 30_000
 const answerMsMax = 3_000
 const askAgainMs = 250
 
 const refuse = (message: string) => new BootstrapError({ reason: "otherApiVersion", message })
 
-/** The store's start refuses a given version that is not the directory's. */
+/**
+ * Returns the version to use. A configured version that differs from the directory's is returned too; the store refuses
+ * it later, when it starts.
+ */
 export const apiVersionOf = Effect.fnUntraced(function* (
   engine: EngineService,
   scheduler: SchedulerClientService,
@@ -46,7 +55,7 @@ const forNewDirectory = Effect.fnUntraced(function* (
   const stores = yield* retryUnavailable(scheduler.getAllStores)
   const served = namedBy(stores)
   if (given === undefined) return served ?? (yield* askStores(scheduler))
-  // Stores that name no version are older than dual.
+  // Stores that report no version run a release that predates API version dual.
   if (served === undefined ? given !== "DUAL" || stores.length === 0 : served === given) return given
   return yield* refuse(
     `the cluster has ${served === undefined ? "another API version" : `API version ${served}`}, and this store was given ${given}: leave out --storage.api-version`
@@ -63,7 +72,10 @@ const ask = Effect.fnUntraced(function* ({ address }: metapb.Store) {
   return version ?? (yield* Effect.fail("no version"))
 }, Effect.scoped)
 
-/** For stores and schedulers of older releases, and for a recovered scheduler at which no store has registered yet. */
+/**
+ * Asks the stores directly for their API version. This is needed if the stores or the scheduler run an older release,
+ * or if no store has registered yet with a recovered scheduler.
+ */
 const askStores = (scheduler: SchedulerClientService): Effect.Effect<ApiVersion, BootstrapError> =>
   Effect.gen(function* () {
     const stores = yield* scheduler.getAllStores

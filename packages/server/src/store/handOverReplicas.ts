@@ -1,18 +1,27 @@
-/** The first step of an extra store's stop: it keeps serving while the scheduler moves its replicas to the permanent stores. */
+/**
+ * The first step of stopping an extra (non-permanent) store: the store keeps serving while the scheduler moves its
+ * replicas to the permanent stores.
+ */
 import { retryUnavailable, type SchedulerClientService } from "@reefkv/core"
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 
 const askEveryMs = 200
 /**
- * When the whole cluster stops, no scheduler answers. But a scheduler that is busy or being elected is silent too, so only a store
- * without replicas gives up after this time.
+ * How long a store without replicas waits for the scheduler's response. No scheduler responds when the whole cluster is
+ * stopping. A store that still has replicas keeps waiting, because the scheduler may only be busy or in an election.
  */
 const answerMsMax = 2_000
-/** The rest of the time for a graceful stop is left for the leaders and the accepted requests. */
+/**
+ * The share of the graceful-stop time that moving the replicas may take. The rest is left for transferring leaders and
+ * finishing accepted requests.
+ */
 const shareOfStop = 0.75
 
-/** The store's heartbeats must already say that it is stopping. Replicas that stay are replaced after the stop. */
+/**
+ * Waits while the scheduler moves the store's replicas away. The store's heartbeats must already say that it is
+ * stopping. Replicas that have not moved in time are replaced after the stop.
+ */
 export const handOverReplicas = (
   scheduler: SchedulerClientService,
   storeId: StoreId,

@@ -1,9 +1,9 @@
 /**
- * Reports this store's waits to the store that finds deadlocks: see deadlockService.ts.
+ * Reports this store's lock waits to the store that detects deadlocks: see deadlockService.ts.
  *
- * States: idle (nothing to report yet) → connecting (the scheduler is asked for the leader of the first region) → open →
- * pausing (backoff after a failure) → idle. A new stream begins with all waits of that moment, so a lost stream or another
- * leader loses none. The number of lock waits bounds the reports.
+ * States: idle (nothing to report yet) → connecting (the scheduler is asked for the leader of the first region) → open
+ * → pausing (backoff after a failure) → idle. A new stream begins by sending all current waits, so no wait is lost when
+ * a stream breaks or the leader changes. The number of lock waits bounds the reports.
  */
 import type { SchedulerClientService } from "@reefkv/core"
 import type { GrpcChannel, GrpcError, RequestStream } from "@reefkv/grpc"
@@ -26,7 +26,10 @@ interface Report {
   readonly onDeadlock: (deadlock: kvrpcpb.Deadlock) => void
 }
 
-/** While there are waits, the scheduler is asked at this interval whether another store has to get them. */
+/**
+ * While there are lock waits, the scheduler is asked at this interval whether the first region has a new leader, which
+ * must then get the reports.
+ */
 const askLeaderMs = 1_000
 
 const { DeadlockRequest, DeadlockRequestType } = deadlock
@@ -62,7 +65,10 @@ export const makeDeadlockLink = Effect.fnUntraced(function* (
     )
   }
 
-  /** A store that is cut off or frozen does not end the stream when it loses the first region. */
+  /**
+   * Polls the scheduler until another store leads the first region. Waiting for the stream's end is not enough, because
+   * a partitioned or frozen store does not end the stream when it loses the leadership.
+   */
   const untilReplaced = Effect.fnUntraced(function* (storeId: StoreId) {
     for (;;) {
       yield* Effect.sleep(askLeaderMs)
@@ -82,7 +88,7 @@ export const makeDeadlockLink = Effect.fnUntraced(function* (
       Effect.sync(() => {
         const call = channel.bidi(services.Deadlock.methods.Detect, {
           message: onResponse,
-          // Some reports may not have been sent. It does no harm to send the others again.
+          // Reports were skipped while the stream was full. Send all reports again, because duplicates do no harm.
           writable: sendAll,
           ended: (error) => {
             Deferred.doneUnsafe(ended, Effect.succeed(error))
@@ -125,7 +131,7 @@ export const makeDeadlockLink = Effect.fnUntraced(function* (
       return () => {
         for (const report of mine) {
           const id = idOf(report.entry)
-          // The same request may have arrived twice.
+          // Skip a report that a duplicate of the same request has replaced.
           if (reports.get(id) !== report) continue
           reports.delete(id)
           send(DeadlockRequestType.CleanUpWaitFor, report.entry)

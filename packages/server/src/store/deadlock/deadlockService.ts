@@ -1,18 +1,20 @@
 /**
- * `deadlock.Deadlock`: finds deadlocks between transactions that wait on different stores. All stores report their waits to
- * one store, the leader of the first region. It answers only if a wait closes a circle. Source: tikv
- * `src/server/lock_manager/deadlock.rs`.
+ * `deadlock.Deadlock`: detects deadlocks between transactions that wait on different stores. All stores report their
+ * lock waits to one store, the leader of the first region. That store responds only if a wait closes a cycle. Source:
+ * tikv `src/server/lock_manager/deadlock.rs`.
  *
- * The answer is advice, and may be late: a transaction is then rolled back and run again without need.
+ * The response may be based on outdated waits. A transaction is then rolled back and retried unnecessarily.
  */
 import type { RouterService } from "@reefkv/core"
 import { type Binding, bidi, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import { lockWaitMsMax, WaitGraph } from "@reefkv/storage"
 import { deadlock, EMPTY, services } from "@reefkv/wire"
 
-/** Waits end after `lockWaitMsMax` at the latest, and are then reported again. */
+/**
+ * How long a report is kept. A lock wait ends after `lockWaitMsMax` at the latest, and a retried wait is reported anew.
+ */
 const reportLifeMs = 2 * lockWaitMsMax
-/** Far more than clients have waits at a time. The oldest are dropped first. */
+/** The most reports that are kept, far more than clients have concurrent lock waits. The oldest are dropped first. */
 const reportsMax = 100_000
 
 const { DeadlockRequestType, DeadlockResponse } = deadlock
@@ -64,11 +66,11 @@ export const deadlockBinding = ({ monotonicMs, router }: DeadlockServiceParts): 
 }
 
 class ReportedWaits {
-  /** In the order of their reports. */
+  /** The waits by `idOf`, in the order in which they were reported. */
   private readonly reports = new Map<string, { readonly entry: deadlock.WaitForEntry; readonly endsMs: number }>()
   private readonly graph = new WaitGraph()
 
-  /** The deadlock, if `entry` closes a circle; then it is not kept. */
+  /** Records a wait. If the wait would close a cycle, returns the deadlock instead of recording the wait. */
   add(entry: deadlock.WaitForEntry, nowMs: number): ReturnType<WaitGraph["deadlockOf"]> {
     this.remove(entry)
     for (const { endsMs, entry: oldest } of this.reports.values()) {
@@ -91,5 +93,5 @@ class ReportedWaits {
   }
 }
 
-/** A transaction can wait for another one on several keys. */
+/** Identifies a wait. The id includes the key, because one transaction can wait for another on several keys. */
 export const idOf = ({ keyHash, txn, waitForTxn }: deadlock.WaitForEntry): string => `${txn} ${waitForTxn} ${keyHash}`

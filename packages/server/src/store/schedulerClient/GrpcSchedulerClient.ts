@@ -19,7 +19,8 @@ export const make = ({
   makePdConnection({
     endpoints,
     connect: (address) => makeGrpcChannel(address, channelOptions),
-    // The operator has chosen this address for the store; the advertised one may be meant for clients.
+    // Keep using the configured address of a single scheduler. The operator has chosen it for the store, whereas the
+    // advertised address may be meant for clients.
     staysWithSoleMember: true
   }).pipe(Effect.flatMap((connection) => schedulerClientOver(connection)))
 

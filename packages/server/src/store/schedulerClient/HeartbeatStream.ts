@@ -1,11 +1,13 @@
 /**
- * The region heartbeat stream of one store: sends heartbeats and receives operator steps. When the stream ends or another
- * member leads, a new one is opened.
+ * The region heartbeat stream of one store: sends heartbeats and receives operator steps. A new stream is opened when
+ * the stream ends or the scheduler group has a new leader.
  *
  * States: closed (until the first heartbeat or subscriber) → connecting → open → connecting … → over, when the scope
  * closes. While the transport is full or not connected, only the latest heartbeat of each region waits, so the number
- * of regions limits the queue. Heartbeats that are lost with a stream are not sent again; the store sends a new one at
- * its next interval, or at once in a group (`onReopened`).
+ * of regions limits the queue.
+ *
+ * Heartbeats that are lost with a stream are not resent. The store sends new heartbeats at its next interval, or at
+ * once if the scheduler is a group (`onReopened`).
  */
 
 import type { GrpcError, RequestStream } from "@reefkv/grpc"
@@ -16,13 +18,16 @@ import { Clock, Deferred, Duration, Effect, Latch, Queue, Schedule, type Scope, 
 /** The most unread steps of one subscriber. Above it the oldest are dropped; the scheduler sends steps again. */
 const STEPS_UNREAD_MAX = 1_024
 
-/** The pause between two streams is this part of the timeout of a call: 100 ms of 3 s. */
+/** The pause between two streams, as a fraction of the call timeout: 100 ms of 3 s. */
 const PAUSE_SHARE = 1 / 30
 
 export interface HeartbeatStream {
-  /** Returns at once. */
+  /** Sends or queues a heartbeat, without waiting. */
   send(heartbeat: pdpb.RegionHeartbeatRequest): void
-  /** Sets the function that is called for each stream after the first one, if the scheduler has or had several members. */
+  /**
+   * Sets the callback for every reopening of the stream. It is called only if the scheduler group has, or once had,
+   * several members.
+   */
   onReopened(listener: () => void): void
   readonly steps: Stream.Stream<pdpb.RegionHeartbeatResponse>
   /** The numbers of waiting heartbeats, opened streams, rejected heartbeats and subscribers; for tests and metrics. */
@@ -39,9 +44,10 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
 ): Effect.fn.Return<HeartbeatStream, never, Scope.Scope> {
   const { attemptMs } = connection.times
   const pauseMs = attemptMs * PAUSE_SHARE
-  /** After streams that did not work the pause doubles, up to the timeout of a call, each ± 20 %. */
+  /** The reconnect backoff. The pause doubles after each failed stream, up to the call timeout, with ± 20 % jitter. */
   const reconnect = Schedule.min([Schedule.exponential(pauseMs, 2), Schedule.spaced(attemptMs)]).pipe(
-    // Clients learn the new leaders of regions from the scheduler that wins the election.
+    // Do not back off in a group. A newly elected scheduler needs the heartbeats soon, because clients learn the
+    // regions' leaders from it.
     Schedule.modifyDelay(({ duration }) =>
       Effect.succeed(connection.hasSeveral() ? Duration.millis(pauseMs) : duration)
     ),
@@ -56,7 +62,10 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
   let hasRoom = false
   let opened = 0
   let refused = 0
-  /** A group that has just shrunk to one member may have a new leader too. */
+  /**
+   * Whether the group has ever had several members. A group that has just shrunk to one member may have a new leader
+   * too.
+   */
   let hadSeveral = false
   let onReopened = (): void => {}
 
@@ -69,7 +78,7 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
     }
   }
   const onResponse = (response: pdpb.RegionHeartbeatResponse): void => {
-    // The scheduler has newer information about the region; the next heartbeat will be up to date.
+    // An error means that the heartbeat was stale. Only count it, because the next heartbeat will be up to date.
     if (response.header?.error !== undefined) refused++
     else for (const queue of subscribers) Queue.offerUnsafe(queue, response)
   }

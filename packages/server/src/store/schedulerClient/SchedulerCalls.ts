@@ -1,9 +1,9 @@
 /**
  * A store's calls to the leader of the schedulers, with their errors as SchedulerError.
  *
- * If the leader fails and a search finds another one, the call is sent there. Otherwise it fails as `unavailable`, and the
- * store asks again later. A call that must not run twice is sent again only if the first member has refused it: after a
- * lost connection it is unknown whether it was processed.
+ * If the leader fails and a new leader is found, the call is sent to the new leader. Otherwise the call fails as
+ * `unavailable`, and the store retries later. A call that must not run twice is resent only if the first member has
+ * explicitly refused it, because after a lost connection it is unknown whether the call was processed.
  */
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import {
@@ -32,7 +32,10 @@ interface WithHeader {
 
 export interface SchedulerCalls {
   readonly leader: Effect.Effect<PdLeader, SchedulerError>
-  /** `repeatable` is false if a second run would have a different effect than the first. `mayWait`: see PutStore. */
+  /**
+   * Calls a unary method. Set `repeatable` to false if a second run would have a different effect than the first.
+   * `mayWait` doubles the timeout, for PutStore, whose response the scheduler may delay.
+   */
   call<Request, Response extends WithHeader>(
     method: Method<Request, Response>,
     make: (header: pdpb.RequestHeader) => Request,
@@ -40,7 +43,10 @@ export interface SchedulerCalls {
   ): Effect.Effect<Response, SchedulerError>
 }
 
-/** UNKNOWN is the status of a member that has failed in its handler, or of a proxy before it. */
+/**
+ * Whether the error means that the scheduler gave no real answer, so that a retry may help. That includes UNKNOWN,
+ * which comes from a member whose handler has failed, or from a proxy in front of the member.
+ */
 const isUnanswered = (error: GrpcError): boolean => isTransient(error) || error.code === GrpcCode.unknown
 
 export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => {
@@ -67,7 +73,8 @@ export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => 
     )
   const leaderFor = (name: string): Effect.Effect<PdLeader, SchedulerError> =>
     Effect.catch(connection.leader(), (error: NoLeader) => {
-      // Such as a certificate that is not accepted, or the port of another program: asking again does not help.
+      // Do not retry if all addresses failed and one failed permanently, as with a rejected certificate or the port of
+      // another program.
       const errors = error.reports.flatMap((report) => (report.type === "failed" ? report.error : []))
       const refusal = errors.length === error.reports.length ? errors.find((one) => !isUnanswered(one)) : undefined
       if (refusal !== undefined) return Effect.fail(schedulerError("refused", refusal.message))
