@@ -1,4 +1,4 @@
-/** What the processes of the applications share: waiting, chance, and the outcome of a call. */
+/** Helpers for the processes of the applications: sleeping, random choices, and classifying the outcome of a call. */
 import { type Database, KvError } from "reefkv"
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
@@ -11,7 +11,9 @@ export const below = (end: number): number => between(0, end - 1)
 
 export const oneOf = <A>(all: ReadonlyArray<A>): A => all[below(all.length)]!
 
-/** The time of the database. The low 18 bits of a timestamp are a counter. */
+/**
+ * Returns the database's time in milliseconds. The low 18 bits of a timestamp are a logical counter, and are dropped.
+ */
 export const timeOf = async (reader: { timestamp(): Promise<bigint> }): Promise<number> =>
   Number((await reader.timestamp()) >> 18n)
 
@@ -38,7 +40,7 @@ export const outcomeOf = async <A>(call: () => Promise<A>): Promise<Outcome<A>> 
   }
 }
 
-/** Repeats a call that does no harm if it is applied twice, until it succeeds. */
+/** Retries a call until it succeeds. The call must be idempotent. */
 export const untilDone = async <A>(call: () => Promise<A>): Promise<A> => {
   for (;;) {
     const outcome = await outcomeOf(call)

@@ -1,8 +1,9 @@
 /**
- * Three processes add to counters, alone and in transactions. Addition number n adds 16 to the power of n, so the hexadecimal
- * digits of a total show which additions it contains, and how often.
+ * Three processes add to counters, both directly and in transactions. Addition number n adds 16 to the power of n, so
+ * the hexadecimal digits of a total show which additions it contains, and how often.
  *
- * `left` and `right` are changed together. `window` has a TTL, so it begins again at 0 several times in a run.
+ * The counters `left` and `right` are always changed in one transaction. The counter `window` has a TTL, so it restarts
+ * at 0 several times in a run.
  */
 import type { Database, DatabaseTransaction } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -52,7 +53,7 @@ class CounterHistory {
     const answered = calls.flatMap(({ total, ...call }) => {
       if (total === undefined) return []
       const parts = additions.filter(({ amount }) => contains(total, amount))
-      // The first of these additions has created the counter, at some moment of its call.
+      // The earliest of the additions in `parts` created the counter, at some moment during its call.
       const createdFromMs = Math.min(...parts.map(({ startMs }) => startMs))
       const createdUntilMs = Math.min(...parts.map(({ endMs }) => endMs))
       return [{ ...call, total, createdFromMs, createdUntilMs, shown: `the total 0x${total.toString(16)} of ${name}` }]
@@ -97,7 +98,7 @@ export const counters: Application = {
         return total
       })
     const addToPair = async (tx: DatabaseTransaction, amount: bigint): Promise<bigint> => {
-      // Both orders occur, so transactions deadlock.
+      // Vary the order of the two counters, so that transactions sometimes deadlock.
       const [first, second] = chance(0.8) ? ["left", "right"] : ["right", "left"]
       const total = await tx.add([first], amount)
       await tx.add([second], amount)
@@ -130,7 +131,8 @@ export const counters: Application = {
       return async (db: Database): Promise<void> => {
         while (done++ < stepsPerProcess) {
           const step = oneOf(steps(db))
-          // Additions of one process that arrive together are written together.
+          // Sometimes run a step three times concurrently, because a process batches concurrent additions into one
+          // write.
           await Promise.all(Array.from({ length: oneOf([1, 1, 3]) }, step))
           await sleep(between(0, 300))
         }

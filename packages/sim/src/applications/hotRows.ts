@@ -1,4 +1,7 @@
-/** Three processes append to two rows of a collection with `groupCommit`. Each call counts as a transaction for the strict checker. */
+/**
+ * Three processes append to two rows of a collection with `groupCommit`. Each call is recorded as one transaction, and
+ * the history is checked for strict serializability.
+ */
 import { collection, type Database, unchecked } from "reefkv"
 import { findAnomaly, type Step, type TransactionRecord } from "../checkers/isolation.ts"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -30,7 +33,7 @@ export const hotRows: Application = {
       history.push({ name: `read ${called}`, called, returned: position++, outcome: "committed", steps })
       return values
     }
-    /** `open` has the values of this process whose calls have not ended. */
+    /** Appends a value to a row. `open` holds the values that this process is still appending. */
     const append = async (db: Database, key: string, value: string, open: Set<string>): Promise<void> => {
       const steps: Array<Step> = [{ type: "append", key, value }]
       const call = { name: value, called: position++, steps }

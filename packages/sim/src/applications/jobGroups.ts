@@ -1,8 +1,9 @@
 /**
- * The promises of groups, as handlers see them.
+ * Checks the guarantees of a queue's message groups from the viewpoint of job handlers. There are two queues:
  *
- *    ordered   slow transactions of several senders overlap, and each group must start in the order of their commits
- *    limited   handlers go on after `done`, `postpone`, a timeout or a stop, and the workers lower the limit meanwhile
+ * - `ordered`: slow transactions of several senders overlap. The messages of each group must start in commit order.
+ * - `limited`: handlers keep running after `done`, `postpone`, a timeout or a stop, while the workers lower the
+ *   concurrency limit of groups. The limit must hold.
  */
 import { type Consumer, type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -19,18 +20,18 @@ const drainMsMax = 180_000
 
 interface Sent {
   readonly group: string
-  /** By the database's clock, before its transaction began. */
+  /** The database's time just before the sending transaction began. */
   readonly sentMs: number
-  /** The messages of its group whose commit was known before its own began. */
+  /** The messages of the same group that were known to be committed before this message's commit began. */
   earlier: ReadonlyArray<Sent>
   sent: Happened
   hasStartedInOrder: boolean
   runs: number
-  /** A handler has returned without a postpone, or has called `done`. */
+  /** True once a handler has called `done`, or has returned without postponing the message. */
   mayBeDeleted: boolean
 }
 
-/** A time in which a handler has certainly run, and its process has not lost the lease. */
+/** An interval during which a handler was certainly running and its process still held the job's lease. */
 interface Stretch {
   readonly group: string
   readonly limit: number
@@ -44,7 +45,10 @@ class History {
   private readonly stretches: Array<Stretch> = []
   private readonly run: ApplicationRun
   private readonly leaseMs: number
-  /** How long a lease certainly lasts. Without faults every renewal succeeds, so those runs check renewals with a short lease. */
+  /**
+   * How long a lease is guaranteed to last. This is unlimited in runs without faults, where every renewal must succeed.
+   * Those runs use a short lease to test the renewals.
+   */
   private readonly certainMs: number
 
   constructor(run: ApplicationRun, hasFaults: boolean) {
@@ -72,7 +76,8 @@ class History {
   consumeOrdered(db: Database): Consumer {
     const handle = ({ attempt, value }: Job<number>): Promise<void> => {
       const one = this.get(value)
-      // A later attempt shows that the message was taken in the right order, by a process that has died.
+      // Check the order only on the first attempt. A later attempt means that a process took the message earlier and
+      // then died.
       if (attempt === 1 && !one.hasStartedInOrder) {
         const ahead = this.messages.findIndex((other) => other.hasStartedInOrder && other.earlier.includes(one))
         this.run.assert(ahead < 0, `message ${ahead} has started before ${value}, which was committed earlier`)
@@ -112,7 +117,7 @@ class History {
     }
     for (const { fromMs, group, limit, takenAfterMs } of this.stretches) {
       const running = this.stretches.filter((one) => one.group === group && one.fromMs <= fromMs && fromMs < one.toMs)
-      // A consumer with the higher limit may have added handlers after this one was taken.
+      // Do not count handlers that a consumer with the higher limit may have started after this job was taken.
       const { length } = running.filter((one) => one.limit <= limit || one.fromMs < takenAfterMs)
       this.run.assert(
         length <= limit,

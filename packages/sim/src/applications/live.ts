@@ -1,11 +1,11 @@
 /**
- * Live queries and watches in processes that are paused, cut off and killed, while others write. The checker repeats
- * each query on a plain snapshot:
+ * Runs live queries and watches in processes that are paused, cut off and killed, while other processes write. The
+ * checker repeats each query on a plain snapshot, and verifies:
  *
- * - Each result equals the query at the timestamp of its run, and differs from the result before it.
- * - These timestamps rise.
- * - After the last write and the last expiry, the last result of each loop is current.
- * - Watches of one collection in one process, which share their feed, get the same changes as a watch that is alone.
+ * - Each result equals the query's result at the timestamp at which it ran, and differs from the previous result.
+ * - The timestamps of a live query's results increase.
+ * - After the last write and the last expiry, the last result of each live query is current.
+ * - Watches that share a feed (those of one collection in one process) get the same changes as a single watch.
  */
 import { isDeepStrictEqual } from "node:util"
 import { collection, type Database, type DatabaseSnapshot, type RowChange, unchecked } from "reefkv"
@@ -22,9 +22,12 @@ const players = 8
 const teamCount = 3
 const writesPerProcess = 14
 const ttlMsMax = 2_000
-/** After the last write, a loop has this long to catch up with the data. It covers a pause of its process. */
+/** How long a live query may take to become current after the last write. This allows for a pause of its process. */
 const catchUpMsMax = 120_000
-/** The same in a run without faults. It is too short for the deletion of expired rows to hide a missed expiry. */
+/**
+ * The catch-up limit in a run without faults. It is short, so that the deletion of expired rows cannot hide an expiry
+ * that a live query missed.
+ */
 const calmCatchUpMsMax = 3_000
 
 const below = (bound: number): number => Math.floor(Math.random() * bound)
@@ -37,7 +40,9 @@ const queries: Readonly<Record<string, Query>> = {
   count: (q) => q.in(scores).count({ from: [players / 2] }),
   row: (q) => q.in(scores).get(0),
   counter: (q) => q.total(["games"]),
-  /** Its read set changes from run to run, and writes arrive during its pause. */
+  /**
+   * A query whose read set changes from run to run. The query `slow` below sleeps, so that writes arrive while it runs.
+   */
   join: async (q) => {
     const [best] = await q.in(scores).listBy("points", { reverse: true, limit: 1 }).toArray()
     return best && [best[0], await q.in(teams).get(best[1].team)]
@@ -72,7 +77,7 @@ interface Result {
   readonly value: unknown
 }
 
-/** What one loop has received. */
+/** A live query, and the results that the loop over it has received. */
 interface Loop {
   readonly name: string
   readonly query: Query
@@ -105,7 +110,10 @@ interface Watched {
   readonly changes: Array<ScoreChange>
 }
 
-/** A watch that starts late either resumes at the first timestamp of its process, or takes a new one. */
+/**
+ * Collects the changes of one watch, which may start after a delay. The watch starts either from its process's initial
+ * timestamp or from a fresh timestamp.
+ */
 const watch = async (db: Database, watched: Watched, signal: AbortSignal): Promise<void> => {
   const pauseMsMax = Math.random() < 0.3 ? 300 : 0
   const isResumed = Math.random() < 0.5
@@ -127,7 +135,7 @@ export const live: Application = {
     let busyWriters = 2
 
     const writer = async (db: Database, { start }: { readonly start: number }): Promise<void> => {
-      // A writer that starts again has less to do, so that it ends under any faults.
+      // A restarted writer makes fewer writes, so that it finishes however often it is killed.
       for (let left = Math.floor(writesPerProcess / start); left > 0; left--) {
         await write(db)
         await sleep(below(200))

@@ -1,8 +1,10 @@
 /**
- * Three processes compete for two locks. Each holder works in short steps, and looks at its signal before each step.
+ * Three processes compete for two locks. Each holder works in short steps, and checks its lease's abort signal before
+ * each step.
  *
- * Each lease must have a greater token than all that began before it. Once a later lease has begun, the signal of the earlier
- * holder must be aborted. Only a process that was paused may learn of that later, within the time of one lease.
+ * Each lease must have a greater token than all leases that began before it. Once a later lease has begun, the signal
+ * of the earlier holder must be aborted. The signal of a process that was paused may be late, by at most one lease
+ * duration.
  */
 import type { Database, Lease } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -10,7 +12,10 @@ import { between, chance, oneOf, outcomeOf, rollBack, sleep } from "./calls.ts"
 
 const acquisitionsPerProcess = 8
 const stepMs = 25
-/** The clock of the database advances in steps, and its speed can differ a little from that of a process. */
+/**
+ * How long two holders may overlap. The database's clock advances in steps, and its speed can differ slightly from that
+ * of a process's clock.
+ */
 const overlapMsMax = 150
 
 interface Lock {
@@ -19,7 +24,7 @@ interface Lock {
   newest: bigint
 }
 
-/** Notices that the process was paused, by a timer that rings late. */
+/** Detects that the process was paused, by noticing that a timer fired late. */
 class PauseWatch {
   private lastMs = performance.now()
   private hasSeenPause = false
@@ -78,12 +83,13 @@ export const locks: Application = {
           await sleep(between(0, 300))
         }
       }
-      // Two calls of one process wait for each other without the store.
+      // Run two loops per process, because calls within one process wait for each other locally, without using the
+      // store.
       return (db: Database) => Promise.all([loop(db), loop(db)])
     }
     return {
       processes: { ada: holder(), bob: holder(), eve: holder() },
-      // No lock stays held after its holder has died.
+      // Check that each lock can still be acquired, so that none stays held after its holder has died.
       check: async (db) => {
         for (const { name, newest } of [hot, cold]) {
           const token = await db.lock([name], { ttl: "10s", wait: "15s" }, (lease) => lease.token)

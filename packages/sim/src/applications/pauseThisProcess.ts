@@ -1,7 +1,10 @@
-/** For a workload that aims a pause at a lease which the faults of `simulate` do not know. */
+/**
+ * Lets a workload pause a process at a chosen moment, to outlast a lease that the random faults of `simulate` do not
+ * target.
+ */
 import { Driver, Incarnation } from "reefkv/internal"
 
-/** The calling process stands still for `ms` as soon as its current step has ended. */
+/** Pauses the calling process for `ms`, starting when its current step has ended. */
 export const pauseThisProcess = (ms: number): void => {
   const driver = Driver.active
   const process = driver?.current

@@ -1,9 +1,9 @@
 /**
- * Remembers every write of a run outside the database, and checks what reads return. Each write has its own number,
- * which it stores in its rows, so a row names the write that made it.
+ * Records every write of a run outside the database, and checks the results of reads against that record. Each write
+ * has a unique number and stores the number in its rows, so a row identifies the write that produced it.
  *
- * A write without an answer stays possible for ever, because it may commit later. Once a read has shown it, it counts
- * as acknowledged.
+ * A write that got no answer may still commit at any later time. Once a read has returned its rows, the write counts as
+ * acknowledged.
  */
 import { isDeepStrictEqual } from "node:util"
 import type { ApplicationRun } from "../Application.ts"
@@ -18,20 +18,20 @@ export interface Expiry {
 const never = Number.POSITIVE_INFINITY
 export const noExpiry: Readonly<Expiry> = { earliestMs: never, latestMs: never }
 
-/** One atomic change. Its `start` and `end` are moments of `Ledger.now`. */
+/** One atomic change. `start` and `end` are values of the logical clock `Ledger.now`. */
 export interface Write {
   readonly number: number
   readonly call: string
   /** The new rows by their keys. Undefined stands for a deletion. */
   readonly rows: ReadonlyMap<number, Item | undefined>
   readonly expiry: Expiry
-  /** The write whose row an `update` has changed. */
+  /** If this write is an `update`, the earlier write that produced the row being updated. */
   readonly base: Write | undefined
   readonly start: number
   /** The write was committed before this moment. */
   end: number
   isRefused: boolean
-  /** The committed updates of its rows, by their keys. */
+  /** The committed `update` calls that changed this write's rows, by row key. */
   readonly updates: Map<number, Write>
 }
 
@@ -55,12 +55,15 @@ export class Ledger {
     this.run = run
   }
 
-  /** Returns a number that is greater than all earlier ones. All processes run in one thread, so this is their real order. */
+  /**
+   * A logical clock: each call returns a greater number. All processes run in one thread, so the numbers reflect the
+   * real order of events.
+   */
   now(): number {
     return ++this.moment
   }
 
-  /** Call it before the write is sent. The returned write has the rows with its number. */
+  /** Records a write before it is sent. The rows of the returned write contain the write's number. */
   begin(
     call: string,
     changes: Iterable<readonly [key: number, item: Omit<Item, "write"> | undefined]>,
@@ -95,7 +98,7 @@ export class Ledger {
     write.isRefused = true
   }
 
-  /** Returns the write that made this row, and checks that the row has all that was written. */
+  /** Returns the write that produced this row, and checks that the row equals what was written. */
   writeOf(key: number, item: Item): Write {
     const write = this.writes[item.write]
     const written = write?.rows.get(key)
@@ -106,7 +109,10 @@ export class Ledger {
     return write
   }
 
-  /** A snapshot must contain each write that was committed before it began, and all rows of each write that it shows. */
+  /**
+   * Checks the result of a read. Its snapshot must contain every write that was committed before the read began. If the
+   * snapshot shows one row of a write, it must contain that write's other rows too.
+   */
   check({ atMs, rows, start }: Reading): void {
     const shown = new Map(Array.from(rows, ([key, item]) => [key, item && this.writeOf(key, item)]))
     const seen = new Set(shown.values())

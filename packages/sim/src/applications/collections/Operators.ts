@@ -1,4 +1,4 @@
-/** The processes that change the indexes or the version of the collection while the others write. */
+/** The processes that change the collection's indexes or version while other processes write rows. */
 import type { Database } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { below, chance, sleep } from "../calls.ts"
@@ -19,7 +19,9 @@ export class Operators {
   private running = 0
   private pauses = 0
 
-  /** `leaseMs` is the lease of a shape, which is about the length of one step of a change. */
+  /**
+   * `leaseMs` is how long a process may use a cached shape (schema). One step of a schema change takes about that long.
+   */
   constructor(run: ApplicationRun, traffic: Traffic, leaseMs: number) {
     this.run = run
     this.traffic = traffic
@@ -30,7 +32,10 @@ export class Operators {
     return this.running === 0
   }
 
-  /** Returns a process that makes these changes one after another. After a kill, it repeats the one that was interrupted. */
+  /**
+   * Returns a process that makes these changes one after another. After a kill, the process repeats the interrupted
+   * change.
+   */
   add(changes: ReadonlyArray<Change>): (db: Database) => Promise<void> {
     let done = 0
     this.running++
@@ -45,7 +50,10 @@ export class Operators {
     }
   }
 
-  /** The pause is so long that another operator can take the lock and finish a change of its own. */
+  /**
+   * Sometimes pauses the calling process, for so long that another operator can take the lock and finish its own
+   * change.
+   */
   private maybePause(): void {
     if (this.running < 2 || this.pauses >= pausesMax || !chance(0.4)) return
     this.pauses++

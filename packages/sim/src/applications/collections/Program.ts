@@ -5,7 +5,7 @@ export const collectionName = "items"
 
 /** A row, whichever version has written or read it. */
 export interface Item {
-  /** The number of its write in the `Ledger`. */
+  /** The number of the write that produced this row, as recorded in the `Ledger`. */
   readonly write: number
   readonly email: string
   readonly team: string
@@ -13,7 +13,10 @@ export interface Item {
   readonly plan: string
 }
 
-/** A row in the form of one version. The older version of `migrations` says `mail`, and does not know `plan`. */
+/**
+ * A row in the format of one program version. In the workload `migrations`, the older version uses `mail` instead of
+ * `email`, and has no `plan`.
+ */
 export interface Value {
   readonly write: number
   readonly email?: string | undefined
@@ -32,11 +35,14 @@ export interface Program {
   readonly definition: Definition
   /** The rows have the keys from 0 to `keys - 1`. */
   readonly keys: number
-  /** Chooses an address for this row. */
+  /** Chooses an email address for the row with this key. */
   readonly emailFor: (key: number) => string
   /** The share of the new rows that get a TTL. */
   readonly expiring: number
-  /** The older version of `migrations` has this member. It says whether `other-shape` can be a right answer by now. */
+  /**
+   * Set only for the older program version in the workload `migrations`. `mayBeLockedOut` returns true once calls may
+   * legitimately fail with `other-shape`.
+   */
   readonly older?: { readonly mayBeLockedOut: () => boolean }
 }
 

@@ -1,4 +1,7 @@
-/** What the processes of the three workloads have in common: they write and audit until the run is over. */
+/**
+ * The load that the workloads `rows`, `indexes` and `migrations` share: processes write and audit the collection until
+ * the run is over.
+ */
 import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/format"
 import { CollectionError, type Database } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
@@ -9,10 +12,13 @@ import { collectionName, type Program } from "./Program.ts"
 import { Writer } from "./Writer.ts"
 
 const repeatAfterMs = 200
-/** A run lasts at least until the processes have made so many calls together. */
+/** The minimum number of calls in a run, summed over all processes. */
 const callsMin = 100
 
-/** With regions that begin at these keys, a row, its entries and the shape are committed in different regions. */
+/**
+ * The keys at which regions are split, so that a row, its index entries and the collection's shape (schema) lie in
+ * different regions.
+ */
 const splitKeys = [
   ...[2, 5].map((key) => join(rowsOf(collectionName), packKey([key]))),
   ...["email", "tags[]", "team"].map((field) => indexOf(collectionName, field)),
@@ -21,14 +27,17 @@ const splitKeys = [
 ]
 
 export class Traffic {
-  /** Some runs have none, because a transaction in one region commits in another way. */
+  /**
+   * The keys at which this run splits regions. Empty in some runs, because a transaction within one region uses a
+   * different commit path.
+   */
   readonly splitKeys: ReadonlyArray<Uint8Array>
   private calls = 0
   private readonly run: ApplicationRun
   private readonly ledger: Ledger
   private readonly verify: (audited: Audited) => void
 
-  /** `verify` checks the workload's own promise in each audit. */
+  /** `verify` is called after each audit, to check the workload's own invariant. */
   constructor(run: ApplicationRun, verify: (audited: Audited) => void = () => {}) {
     this.run = run
     this.ledger = new Ledger(run)
@@ -44,7 +53,7 @@ export class Traffic {
     return new Writer(this.run, this.ledger, db, program)
   }
 
-  /** Writes the first rows, and with them the shape. */
+  /** Writes the initial rows, which also stores the collection's shape. */
   async seed(db: Database, program: Program): Promise<void> {
     const writer = this.writer(db, program)
     await db.indexed(program.definition)
@@ -73,7 +82,7 @@ export class Traffic {
     }
   }
 
-  /** Repeats a call after each fault, as the manual says for the calls that change a schema. */
+  /** Retries a call after each fault, as the manual recommends for calls that change a schema. */
   async repeat<A>(call: () => Promise<A>): Promise<A> {
     for (;;) {
       try {

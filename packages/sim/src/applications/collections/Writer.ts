@@ -25,7 +25,7 @@ export class Writer {
     this.program = program
   }
 
-  /** Rejects only if a fault keeps the write from beginning, or with an error that the manual does not allow. */
+  /** Makes one random write. Rejects only on a fault, or on an error that the manual does not allow. */
   writeSomething(): Promise<void> {
     const key = below(this.program.keys)
     const calls = [
@@ -49,7 +49,8 @@ export class Writer {
     const write = this.ledger.begin(call, this.newItems(keys), expiry)
     const rows = this.rowsOf(write)
     await this.record(call, [write], () => {
-      // In a program's transaction an insert reads its keys, instead of presuming that they are absent.
+      // Sometimes insert inside an explicit transaction, which takes a different path: there an insert reads its keys
+      // instead of presuming that they are absent.
       if (call === "insert" && below(2) === 0)
         return this.db.transaction((tx) => tx.in(this.program.definition).insert(...rows[0]!, options))
       return call === "put" || call === "insert"
@@ -78,7 +79,10 @@ export class Writer {
     return this.record("clear", writes, () => this.table.clear({ from: [from], to: [to] }))
   }
 
-  /** Each run of the function is a write of its own, and only the last one may commit. */
+  /**
+   * Updates a row. The update callback can run several times. Each run is recorded as a separate write, and only the
+   * last run may commit.
+   */
   private update(key: number): Promise<void> {
     const { ledger, program } = this
     const { email, plan, tags, team } = this.newItem(key)
@@ -101,7 +105,10 @@ export class Writer {
     })
   }
 
-  /** Deletes one row and writes the others. Some transactions throw at their end. */
+  /**
+   * In one transaction, deletes the row of the first key and writes the rows of the remaining keys. Some transactions
+   * throw at the end to roll back.
+   */
   private transact([gone = 0, ...keys]: ReadonlyArray<number>): Promise<void> {
     const write = this.ledger.begin("transaction", [[gone, undefined], ...this.newItems(keys)])
     const isAbandoned = below(4) === 0

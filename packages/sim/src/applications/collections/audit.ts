@@ -33,7 +33,7 @@ export const audit = async (run: ApplicationRun, ledger: Ledger, db: Database, p
   return { ...stored, rows }
 }
 
-/** The keys of the rows whose address an earlier row has too. */
+/** Returns the keys of the rows whose email address also occurs in an earlier row. */
 export const duplicatesIn = (rows: Rows): ReadonlyArray<number> =>
   rows.filter(([, { email }], at) => rows.findIndex(([, one]) => one.email === email) < at).map(([key]) => key)
 

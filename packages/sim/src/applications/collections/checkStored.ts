@@ -36,8 +36,9 @@ const allEntries = tuplesWith(packKey([collectionName, 1n]))
 const describeEntry = (entry: Uint8Array): string => describeKey(unpackKey(entry, []).slice(2))
 
 /**
- * Every entry must belong to a row that has its value, also while its index is filled or removed. A filled index must
- * have every entry of every row that has not expired. So two rows cannot share a value of a unique index.
+ * Checks the index entries at a timestamp. Every entry must belong to a row that has the entry's value, even while its
+ * index is being filled or removed. A filled index must have every entry of every unexpired row. Together these rules
+ * imply that two rows cannot share a value of a unique index.
  */
 export const checkStored = async (run: ApplicationRun, db: Database, timestamp: bigint): Promise<Stored> => {
   const snapshot = db.raw.snapshot({ timestamp })

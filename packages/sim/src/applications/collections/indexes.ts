@@ -1,6 +1,7 @@
 /**
- * Two operators add and drop indexes, and change their kind, while versions of the program with other indexes write
- * and search. So an operator that is killed or paused has a successor that goes on with other work.
+ * Two operator processes add and drop indexes, and switch them between unique and non-unique. Meanwhile program
+ * versions with different indexes write and search. When one operator is killed or paused in the middle of a change,
+ * the other operator can take over with a different change.
  */
 import { CollectionError, collection, type Database, unchecked } from "reefkv"
 import type { Application } from "../Application.ts"
@@ -32,7 +33,10 @@ export const indexes: Application = {
     const full = programWith(["email"], ["team", "tags[]"])
     const traffic = new Traffic(run)
 
-    /** Returns false if duplicates have made the unique index fail. They are deleted then, as the manual says. */
+    /**
+     * Adds the program's indexes. If a unique index fails because of duplicates, deletes the duplicate rows as the
+     * manual advises, and returns false.
+     */
     const add = async (db: Database, program: Program): Promise<boolean> => {
       try {
         await db.indexed(program.definition)

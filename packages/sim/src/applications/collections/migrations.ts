@@ -28,8 +28,8 @@ export const migrations: Application = {
     const older: Program = {
       definition: collection(collectionName, { key: [Number], value: olderValue, unique: ["mail"], index: ["team"] }),
       keys,
-      // The manual allows the older version to write duplicates of the new form during an upgrade, so each version
-      // has its own addresses.
+      // Each version uses its own email addresses. The manual allows the older version to create duplicates of values
+      // that the newer version wrote during an upgrade.
       emailFor: () => `${below(2 * keys)}@older.org`,
       expiring,
       older: { mayBeLockedOut: () => hasUpgraded }
@@ -49,7 +49,7 @@ export const migrations: Application = {
         migrations: [migration]
       }),
       keys,
-      // Two processes often want the same address within one lease.
+      // Often reuse the last address, so that two processes compete for one address within one lease of the shape.
       emailFor: () => {
         if (chance(0.6)) lastEmail = `${below(4 * keys)}@newer.org`
         return lastEmail
@@ -73,7 +73,8 @@ export const migrations: Application = {
     const operators = new Operators(run, traffic, leaseMs)
     const work = (program: Program) => (db: Database) =>
       traffic.work(db, program, leaseMs / 4, () => operators.haveEnded)
-    // A count relies on an index for a whole lease. A search for rows would notice a new shape, so this process makes none.
+    // This process only counts rows. A count trusts its cached shape, and thus an index, for a whole lease. The process
+    // never searches for rows, because a search would notice the new shape early.
     const counter = async (db: Database): Promise<void> => {
       while (!operators.haveEnded) {
         const [indexed, all] = await traffic.repeat(() => {

@@ -6,7 +6,7 @@ import { collectionName, type Program, type Value } from "./Program.ts"
 import { Traffic } from "./Traffic.ts"
 import { ttlsMs } from "./Writer.ts"
 
-/** A process looks for expired rows at least every 45 s. */
+/** The time within which expired rows must be deleted. A process looks for expired rows at least every 45 s. */
 const deletedWithinMs = 60_000
 
 export const rows: Application = {
@@ -15,7 +15,7 @@ export const rows: Application = {
   plan: (run) => {
     const { rng } = run
     const keys = rng.pick([4, 10, 24])
-    // Without an index, a put does not read the row that it replaces.
+    // Some runs have no index, because a put then takes a different path: it does not read the row that it replaces.
     const isIndexed = rng.chance(0.8)
     const program: Program = {
       definition: collection(collectionName, {

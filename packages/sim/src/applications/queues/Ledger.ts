@@ -1,4 +1,7 @@
-/** What the workload `queues` knows about each message. It is outside the database, and no kill erases it. */
+/**
+ * What the workload `queues` knows about each message. This record is kept outside the database and survives the kill
+ * of any process.
+ */
 import { collection, type DeadLetter, type QueueCounts, queue, unchecked } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import type { Happened } from "../calls.ts"
@@ -26,13 +29,13 @@ export type Behaviour =
 export interface Entry {
   readonly number: number
   behaviour: Behaviour
-  /** The id that the sender chose, or the one that `send` returned. */
+  /** The message's id: either chosen by the sender, or returned by `send`. */
   id: string | undefined
   /** Messages that were sent with the same id and `keepId`, including this one. */
   twins: ReadonlyArray<Entry>
   /** The message is not due before this time of the database. */
   dueMs: number
-  /** It is due long after the end of the run. */
+  /** True if the message is only due long after the end of the run. */
   isParked: boolean
   isInOutbox: boolean
   sent: Happened
@@ -107,7 +110,7 @@ export class Ledger {
     )
   }
 
-  /** Call it when all messages that are due have ended. */
+  /** Checks the final state of the queue against the ledger. Call this after all due messages have been processed. */
   check(state: FinalState): void {
     const { entries } = this
     const { counts, letters } = state

@@ -18,7 +18,10 @@ const anyBehaviour = (): Behaviour =>
     "postpones"
   ])
 
-/** Such a message waits under another key while it is due, so each call must find it there too. */
+/**
+ * Picks a random priority or group for a message. Either option stores a due message under a different key, where each
+ * call must also find it.
+ */
 const anyLane = (): SendOptions =>
   oneOf<SendOptions>([
     {},
@@ -57,7 +60,9 @@ export class Sender {
     ])()
   }
 
-  /** Resends or discards each dead letter. Only one process may do this, so that the ledger knows which call has worked. */
+  /**
+   * Resends or discards each dead letter. Only one process may do this, so that the ledger knows which call succeeded.
+   */
   async handleDeadLetters(): Promise<void> {
     const { jobs, ledger } = this
     const listed = await outcomeOf(() => Array.fromAsync(jobs.dead()))
@@ -107,7 +112,7 @@ export class Sender {
     entry.sent = outcome.happened
   }
 
-  /** The cancel comes at about the time at which a consumer takes the message. */
+  /** Sends a message, and tries to cancel it at about the time when a consumer takes it. */
   private async sendAndCancel(): Promise<void> {
     const { db, jobs, ledger } = this
     const delayMs = oneOf([0, 200, 600])
@@ -125,7 +130,7 @@ export class Sender {
     if (isRefused) this.run.assert((await nowOf(db)) >= dueMs, `cancel has not found the delayed ${nameOf(entry)}`)
   }
 
-  /** The second message is dropped if the first one still waits. */
+  /** Sends two messages with the same id. The second message must be dropped if the first is still waiting. */
   private async sendDuplicate(): Promise<void> {
     const { db, ledger } = this
     const dueMs = (await nowOf(db)) + 500
@@ -139,7 +144,10 @@ export class Sender {
     this.run.count("duplicatesDropped")
   }
 
-  /** As a webhook does: the same id arrives several times, also at once and after its message is done. */
+  /**
+   * Imitates a webhook that is delivered several times: sends the same id twice concurrently, and again later when its
+   * message may be done.
+   */
   private async sendUntilAcknowledged(): Promise<void> {
     const id = this.newId()
     const twins: Array<Entry> = []
@@ -157,7 +165,9 @@ export class Sender {
     this.run.count("keptIds")
   }
 
-  /** An id without `keepId` is free as soon as its message is done or cancelled. */
+  /**
+   * Reuses the id of a finished message. An id without `keepId` is free as soon as its message is done or cancelled.
+   */
   private async useIdAgain(): Promise<void> {
     const { ledger } = this
     const free = ledger.gone.find(
@@ -171,7 +181,10 @@ export class Sender {
     this.run.count("idsUsedAgain")
   }
 
-  /** The leases tell, because a job can go on after its lease and after `job.done`. */
+  /**
+   * Checks that no group exceeds its concurrency limit. It counts stored leases rather than running handlers, because a
+   * handler can keep running after its lease has ended and after `job.done`.
+   */
   async checkGroups(): Promise<void> {
     const outcome = await outcomeOf(async () => {
       const snapshot = this.db.snapshot()

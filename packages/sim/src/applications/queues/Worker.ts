@@ -1,4 +1,7 @@
-/** A consumer whose jobs behave as the ledger says, and check that they may run. */
+/**
+ * A consumer whose job handler behaves as the ledger prescribes for each message. The handler also checks that the
+ * message is allowed to run.
+ */
 import { type Consumer, type Database, type Job, UnrecoverableError } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { between, chance, nowOf, sleep } from "../calls.ts"
@@ -25,7 +28,8 @@ export class Worker {
       lease: `${leaseMs}ms`,
       ...(chance(0.5) ? { retry: "50ms" } : { backoff: (attempt) => `${attempt * 40}ms`, jitter: 0.5 }),
       stopTimeout: "100ms",
-      // Only a job without a time limit can still commit after a long pause.
+      // Half of the consumers have no timeout, because only a job without a timeout can still commit after a long
+      // pause.
       ...(chance(0.5) ? { timeout: `${timeoutMs}ms` as const } : {})
     })
   }
@@ -94,7 +98,7 @@ export class Worker {
     if (behaviour === "gives up") throw new UnrecoverableError("the job gives up", { cause: "a reason" })
     if (behaviour === "returns") return
     if (behaviour === "always fails" || (behaviour === "fails once" && runs === 1)) throw new Error("the job fails")
-    // Both outlast the lease. A job that hangs also outlasts its time limit, and then tries to commit.
+    // Both kinds of job outlast the lease. A job that hangs also outlasts its timeout, and then tries to commit.
     if (behaviour === "works long" && runs === 1) await sleep(leaseMs + between(0, 500))
     if (behaviour === "hangs once" && runs === 1) await sleep(timeoutMs + between(0, 200))
     await db.transaction(async (tx) => {
