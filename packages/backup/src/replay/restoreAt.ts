@@ -1,10 +1,14 @@
 /**
  * Restores a continuous archive to one moment, into an empty cluster or embedded store:
  *
- *   check the base and the log ─▶ journal ─▶ raise the timestamps ─▶ base ─▶ log ─▶ mark for the writer ─▶ remove the journal
+ * 1. Check the base and the log.
+ * 2. Raise the target's timestamps, and open the journal.
+ * 3. Restore the base, and apply the log.
+ * 4. Leave a mark for the writer that may continue the archive, and remove the journal.
  *
- * The journal is written before the first key and removed after the last one, so a part of the data never looks like the whole.
- * No program sees the target of a loader, so its objects are checked only while they are written.
+ * The journal is written before the first key and removed after the last key, so partly restored data never looks
+ * complete. A bulk load skips step 1 and checks the objects while it writes them, because no program can see its target
+ * yet.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
@@ -31,10 +35,13 @@ import { replayLog } from "./replayLog.ts"
 import { baseOf, checkBaseOf, explainInBase, rawAtOf, type Source, toBackupError, walkLog } from "./Source.ts"
 
 export const jobsDefault = 4
-/** A result names at most so many damaged objects. */
+/** The maximum number of damaged objects that a result names. */
 const problemsMax = 100
 
-/** The log does not say whether a put has added a key, so the keys are counted at the end. */
+/**
+ * Counts the transactional keys in the target. The count cannot be derived from the log, which does not say whether a
+ * put added a key or overwrote it.
+ */
 const countKeys = Effect.fnUntraced(function* ({ data, loader }: BackupEndpoint, txn: KindData) {
   if (loader !== undefined) return yield* loader.countTxnKeys
   const { chunks } = yield* readRange(txn, everything, yield* data.heldTimestamp(everything), undefined)
@@ -54,22 +61,26 @@ export interface SourceOptions extends ReplayOptions {
 
 const rawAtIn = ({ base, rawAt }: Journal): bigint => rawAt ?? base
 
-/** An interrupted restore goes on with other raw keys than those that it has begun to write. It applies the log again. */
+/**
+ * Deletes the restored raw keys, when a resumed restore must use another copy of them than it began with. The journal
+ * is reset so that the log is applied again.
+ */
 const dropRawKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, journal: OpenJournal, txnFiles: number) {
-  // The journal keeps its `rawAt` until the keys are gone, so an interrupted deletion is repeated.
+  // Leave the old `rawAt` in the journal until the keys are deleted, so that an interrupted deletion is repeated.
   yield* journal.change(({ replay: _, ...so }) => ({
     ...so,
     files: so.files.flatMap(([first, end]) => (first < txnFiles ? [[first, Math.min(end, txnFiles)] as const] : [])),
     otherKeys: 0
   }))
-  // With API version V1, a raw scan would return the rows of the transactions, and such a target has no raw keys beside them.
+  // Delete nothing in a transactional target with API version V1. It has no raw keys, and a raw scan would return the
+  // rows of the transactions.
   if (data.form.apiVersion === "V1" && txnFiles > 0) return
   for (const raw of [...data.kindsFor(["raw"]), ...data.families]) {
     yield* writeAll(raw, changes(raw.pages(everything, 0n), Effect.undefined), () => {})
   }
 })
 
-/** Reads all objects that the restore still needs. */
+/** Reads and verifies the objects that the restore still needs, and checks that the target can store their keys. */
 const check = Effect.fnUntraced(function* (
   source: Source,
   target: BackupEndpoint,
@@ -92,7 +103,10 @@ const check = Effect.fnUntraced(function* (
   return { source, base }
 })
 
-/** Call it after the last write. `hasTime`: the user has chosen the time. */
+/**
+ * Completes a restore: marks the start of the history, leaves a mark for the backup's writer, and removes the journal.
+ * Call it after the last write. `hasTime` is true if the user has chosen the time.
+ */
 export const endRestore = Effect.fnUntraced(function* (
   { target, timeline }: Source,
   endpoint: BackupEndpoint,
@@ -124,7 +138,8 @@ const write = Effect.fnUntraced(function* (
   const presentEnd = yield* findCompleteUntil(source)
   const completeUntil = recordedEnd !== undefined && recordedEnd < presentEnd ? recordedEnd : presentEnd
   const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
-  // The source's later timestamps count too: users may have kept lease tokens and revisions of the time that is undone.
+  // Raise the timestamps above the end of the log, not just above the restored time. Users may have kept lease tokens
+  // and revisions from the time that the restore undoes.
   yield* target.raiseTimestamps(timeline.last.to)
   const journal = yield* openJournal(target, found, {
     log: timeline.last.log,
@@ -159,13 +174,16 @@ const write = Effect.fnUntraced(function* (
   const txnKeys = applied === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
   if (damaged.size > 0) {
     yield* journal.checkFence
-    // If the database continues the archive, its writer then begins with a new base (writer/BaseSchedule.ts).
+    // Record the damage, so that the writer begins with a new base if this database continues the archive
+    // (writer/BaseSchedule.ts).
     yield* endpoint.records.set(`log/${timeline.last.log}/damaged-base`, String(timeline.bases.at(-1)?.timestamp))
   }
   options.onWritten?.()
-  // No client can open the target of a loader, and `restoreIfEmpty` ends before its program gets the database.
+  // No other client can have written in two cases: the target of a bulk load cannot be opened, and `restoreIfEmpty`
+  // ends before its program gets the database.
   const isExclusive = target.loader !== undefined || isAutomatic
-  // Nothing has counted the writes during and after an interrupted attempt.
+  // A resumed restore cannot rule out other writes, because nothing counted them during and after the interrupted
+  // attempt.
   const isOnlyWriter = () => isExclusive || (found.from === undefined && target.isOnlyWriter?.() === true)
   yield* endRestore(source, endpoint, journal, journal.current().asked !== undefined, isOnlyWriter)
   const { otherKeys, replay } = journal.current()
@@ -178,7 +196,10 @@ const write = Effect.fnUntraced(function* (
   })
 })
 
-/** The caller has made sure that the target is empty, or that the source continues its unfinished restore. */
+/**
+ * Restores a source into the target. The caller must have made sure that the target is empty, or that the source
+ * continues the target's unfinished restore.
+ */
 export const restoreSource = Effect.fnUntraced(function* (
   given: Source,
   target: BackupEndpoint,
@@ -198,7 +219,8 @@ export const restoreSource = Effect.fnUntraced(function* (
     downloads.stopKeeping()
     const load = Effect.fnUntraced(function* (source: Source) {
       const base = yield* baseOf(source)
-      // An attempt with another source may have replaced the journal and the keys. A loader cannot delete only the raw keys.
+      // Read the journal again, because an attempt with another source may have replaced it and the keys. Resume only
+      // if both the base and the raw keys match, because a loader cannot delete just the raw keys.
       const now = yield* findJournal(target)
       const { journal } = now
       const isOwn = journal?.base === source.base.timestamp && rawAtIn(journal) === rawAtOf(source)
@@ -207,13 +229,16 @@ export const restoreSource = Effect.fnUntraced(function* (
     return yield* aroundDamage(first, load)
   }
   const checking = (source: Source) => check(source, target, progress, options)
-  // A target that has keys of one base cannot continue with another.
+  // A resumed restore must keep its base, because the target already has keys from that base.
   const checked = yield* aroundDamage(first, checking, { keepsBase: progress !== undefined })
   downloads.stopKeeping()
   return yield* write(checked, target, found, progress, options)
 }, Effect.scoped)
 
-/** After an interruption, the same call continues the restore, to the same moment. */
+/**
+ * Restores a continuous archive into an empty target. After an interruption, the same call resumes the restore, to the
+ * same moment.
+ */
 export const restoreAt = Effect.fnUntraced(
   function* (given: Archive, endpoint: BackupEndpoint, options: ReplayOptions = {}) {
     const archive = yield* downloadedOnce(given)

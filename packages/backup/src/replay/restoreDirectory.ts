@@ -17,13 +17,19 @@ import { restoreAt, restoreSource, type SourceOptions } from "./restoreAt.ts"
 import { asAutomatic, findLogUnlessEmpty, type IfEmptyOptions, isNew, restoreIfEmpty } from "./restoreIfEmpty.ts"
 import { toBackupError } from "./Source.ts"
 
-/** The store shares its thread with the restore. */
+/** The default number of concurrent writes. It is low because the store shares its thread with the restore. */
 const jobsDefault = 2
 const waitingForLock = waiting("another process is restoring this directory")
-/** The owner of a shared directory may be ending, and another process then answers. */
+/**
+ * How often the check whether a restore is needed is retried. It can fail while the process that owns a shared
+ * directory exits, after which another process answers.
+ */
 const checkRepeatsMax = 2
 
-/** Returns undefined if another process has given the directory a database meanwhile. */
+/**
+ * Restores into a staging database, and publishes it as the directory. Returns undefined if another process has created
+ * a database in the directory meanwhile.
+ */
 const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: Archive, given: SourceOptions) {
   const options = { ...given, jobs: given.jobs ?? jobsDefault }
   const stage = yield* openStage(directory, () => given.onProgress?.(waitingForLock))
@@ -37,18 +43,21 @@ const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: A
   })
 }, Effect.scoped)
 
-/** A directory that has a database is restored in place, and only if that database is empty. */
+/**
+ * Restores a continuous archive into a directory. If the directory already has a database, that database must be empty,
+ * and is restored in place.
+ */
 export const restoreDirectory = Effect.fnUntraced(
   function* (given: Archive, path: string, options: ReplayOptions = {}) {
     const archive = yield* downloadedOnce(given)
     const directory = resolve(path)
     if (yield* hasDatabase(directory)) {
       const clients = yield* makeToolClient(directory)
-      // The directory belongs to other programs, so their writes are assumed.
+      // Assume that there were other writes, because other programs can have the directory open.
       const target = { ...(yield* embeddedEndpoint(clients, clients.embedded)), isOnlyWriter: undefined }
       return yield* restoreAt(archive, target, options)
     }
-    // A wrong archive or time must leave nothing behind.
+    // Validate the archive and the time first, so that a mistake leaves no staging directory behind.
     if (!hasStage(directory)) yield* newSource(archive, yield* requireLog(archive), options.at)
     return (yield* restoreStaged(directory, archive, options)) ?? (yield* finishedFirst(directory))
   },
@@ -56,8 +65,9 @@ export const restoreDirectory = Effect.fnUntraced(
 )
 
 /**
- * Call it before the store opens. It returns undefined if the directory has a database, or if the archive is empty. In the first
- * case the archive is not contacted. Any number of processes may call it at once: one restores, and the others wait.
+ * Restores the archive into a directory that has no database. Call it before the store opens. Returns undefined if the
+ * directory has a database, without contacting the archive, or if the archive is empty. Any number of processes may
+ * call it at once: one restores, and the others wait.
  */
 export const restoreDirectoryIfEmpty = Effect.fnUntraced(
   function* (path: string, given: Archive, options: IfEmptyOptions = {}) {
@@ -70,7 +80,8 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
           log ? newSource(archive, log, undefined) : Effect.undefined
         )
       )
-      // Another process may have found the archive empty, created the database, and begun to write the archive.
+      // Check the directory again: another process may have found the archive empty, created the database, and begun to
+      // write the archive.
       if (yield* hasDatabase(directory)) return undefined
       if (Result.isFailure(source)) return yield* source.failure
       if (source.success === undefined) return undefined
@@ -81,18 +92,23 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
     asAutomatic(Effect.scoped(restore), options)
 )
 
-/** The journal is read last: it exists before the first key of a restore, and until after the last one. */
+/**
+ * True if the database is new, or has an unfinished automatic restore. The restore's journal is read after the keys,
+ * because it exists from before the first key until after the last key.
+ */
 const needsRestore = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const wasNew = yield* isNew(endpoint)
   const mark = yield* readRestoreMark(endpoint)
-  // A restore that a user has begun is that user's to continue, and `open` warns of it.
+  // Do not continue a restore that a user has begun. That is left to the user, and `open` warns about it.
   return mark === undefined ? wasNew : mark.isAutomatic === true
 })
 
 /**
- * Call it after the store of a directory has opened, before the program gets it. It restores a database that exists but is new,
- * such as one that a build step has only opened. Other processes may have that database open, so it is filled in place. Its
- * journal makes `open` refuse it until the restore is complete. One process restores, and the others that call this wait.
+ * Restores the archive into a database that exists but is new, such as a database that a build step has only opened.
+ * Call it after the directory's store has opened, and before the program gets the database.
+ *
+ * The database is filled in place, because other processes may have it open. The restore's journal makes `open` refuse
+ * the database until the restore is complete. If several processes call this, one restores and the others wait.
  */
 export const restoreOpenIfEmpty = Effect.fnUntraced(function* (
   directory: string,

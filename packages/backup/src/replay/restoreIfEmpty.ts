@@ -18,12 +18,16 @@ import { DeletedSource, toBackupError } from "./Source.ts"
 export type IfEmptyOptions = Pick<SourceOptions, "jobs" | "onLoaded" | "onProgress" | "onWritten">
 
 const firstBasePollMs = 1_000
-/** A restore that always takes longer than a base is kept would never end. */
+/**
+ * How often a restore starts again after retention has deleted its base. Without a limit, a restore that takes longer
+ * than bases are kept would never end.
+ */
 const restartsMax = 5
 
 /**
- * Returns undefined only if the archive has answered that it is empty, or if it was abandoned before its first base (log/firstBase.ts).
- * Every doubt is an error, never an empty database.
+ * Finds the archive's log. Returns undefined only if the archive has answered that it is empty, or if it was abandoned
+ * before its first base (log/firstBase.ts). In any doubtful case this fails, rather than letting the database start
+ * empty.
  */
 export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive, { onProgress }: IfEmptyOptions) {
   for (let waitedMs = 0; ; waitedMs += firstBasePollMs) {
@@ -51,14 +55,18 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive,
   }
 })
 
-/** A target that has ever written to an archive is not new, because its user may have deleted all keys on purpose. */
+/**
+ * True if the target has no keys and has never written to an archive. An empty target that has written to an archive is
+ * not new, because its user may have deleted all keys on purpose.
+ */
 export const isNew = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   return !(yield* hasMarks(endpoint)) && (yield* firstKeyOf(endpoint)) === undefined
 })
 
 /**
- * A program that is starting waits for the restore, so its progress also says when the archive is silent. If retention deletes the
- * base, `restore` runs again. A new directory then discards its keys, and any other target refuses if it has got some.
+ * Wraps a restore for which a starting program waits. The progress callback is also told when the archive does not
+ * answer. If retention deletes the base, `restore` runs again: a new directory then discards its keys, and any other
+ * target fails if it has already received keys.
  */
 export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: IfEmptyOptions = {}) =>
   Effect.mapError(
@@ -69,7 +77,10 @@ export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: 
     toBackupError
   )
 
-/** Returns undefined if the target is not new, or if the archive is empty. In the first case the archive is not contacted. */
+/**
+ * Restores the archive into a new target, or resumes an automatic restore. Returns undefined if the target is not new,
+ * without contacting the archive, or if the archive is empty.
+ */
 export const restoreIfEmpty = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive, given: IfEmptyOptions = {}) {
     const options = { ...given, isAutomatic: true }
@@ -85,7 +96,8 @@ export const restoreIfEmpty = Effect.fnUntraced(
     }
     if (!(yield* isNew(endpoint))) return undefined
     const reading = yield* Effect.result(findLogUnlessEmpty(archive, given))
-    // Another process of a shared directory may have found the archive empty, and begun to write it.
+    // Check the target again: another process of a shared directory may have found the archive empty, and begun to
+    // write it.
     if (!(yield* isNew(endpoint))) return undefined
     const log = yield* Effect.fromResult(reading)
     return log && (yield* restoreSource(yield* newSource(archive, log, undefined), endpoint, found, options))

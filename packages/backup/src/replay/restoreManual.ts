@@ -37,7 +37,10 @@ export interface RestoreOptions {
   readonly folder: string
   readonly access?: Access | undefined
   readonly jobs: number
-  /** A folder for a file of the progress. A target that keeps no records needs one, and then the default is the backup's folder. */
+  /**
+   * The folder for a progress file. A target that cannot keep records needs such a file, and uses the backup's folder
+   * by default.
+   */
   readonly progressDir?: string | undefined
   readonly progressOf: (label: string, step: "check-base" | "base") => ShownProgress
 }
@@ -63,7 +66,10 @@ const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<
   return { ...journal, files, otherKeys }
 }
 
-/** Returns undefined if the target keeps no records. A directory whose owner is of an earlier release lists none, and refuses new ones. */
+/**
+ * Opens the journal, or returns undefined if the target cannot keep records. That includes a directory whose owning
+ * process runs an earlier release, which lists no records and refuses to write them.
+ */
 const openIfKept = (target: BackupEndpoint, found: FoundJournal | undefined, first: Journal) =>
   found === undefined
     ? Effect.undefined
@@ -87,9 +93,11 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   const plan = { backup: sha256, keyspace: target.data.form.keyspace?.name ?? "" }
   const hasKeys = target.loader === undefined && (yield* firstKeyOf(target)) !== undefined
   const isOfOther = found?.from !== undefined && own === undefined
-  // Earlier releases have written the file for every backup in a folder.
+  // Look for a progress file even without `progressDir`, because earlier releases wrote it for every restore from a
+  // folder.
   const inFile = path !== undefined && hasKeys && !isOfOther ? yield* readJournalFile(path, plan) : undefined
-  // Another restore that has written nothing can be replaced.
+  // A target with keys is accepted only to resume this restore. Without keys, another unfinished restore is simply
+  // replaced.
   if (hasKeys && recorded === undefined && inFile === undefined) {
     yield* found?.from === undefined ? refuseUnlessEmpty(target) : halfRestored(target, { from: found.from })
   }
@@ -99,7 +107,8 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   const begun = recorded ?? manualJournal(archive.name, { sha256, files: 0, items: 0 })
   const first = withParts({ ...begun, from: archive.name }, base, inFile ?? [])
   const openFile = path === undefined ? Effect.undefined : openJournalFile(path, plan, inFile)
-  // The file of an attempt whose target was emptied must be replaced, or the next attempt would trust it.
+  // Also open a progress file that merely exists. If it is left from an attempt whose target was emptied, it must be
+  // replaced, or the next attempt would trust it.
   const usesFile = options.progressDir !== undefined || (path !== undefined && existsSync(path))
   const named = usesFile ? yield* openFile : undefined
   const kept = yield* openIfKept(target, found, first)
@@ -129,11 +138,14 @@ const withChecked = Effect.fnUntraced(function* <A, E, R>(
   )
 })
 
-/** `openEndpoint` runs after the files have been checked. */
+/** Restores a manual backup. `openEndpoint` connects to the target, and runs only after the files have been checked. */
 export const restore = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, given: RestoreOptions) =>
   withChecked(given, (base, options) => Effect.flatMap(openEndpoint, (target) => fill(base, target, options)))
 
-/** A directory that has a database is restored in place, and only if that database is empty. */
+/**
+ * Restores a manual backup into a directory. If the directory already has a database, that database must be empty, and
+ * is restored in place.
+ */
 export const restoreManualDirectory = (path: string, given: RestoreOptions, onWait: () => void) =>
   withChecked(
     given,

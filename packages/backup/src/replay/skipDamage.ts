@@ -1,4 +1,7 @@
-/** A restore can do without damaged objects of the log if their neighbours prove that they had no change after its base. */
+/**
+ * Lets a restore skip damaged log objects, if the intact objects around them prove that they contained no change after
+ * the restore's base.
+ */
 import type { Archive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
@@ -19,7 +22,7 @@ interface Reading {
 
 interface Failure {
   readonly number: number
-  /** The object before, if the reader has returned it. */
+  /** The preceding log object, if the reader has returned it. */
   readonly before: LogHead | undefined
   readonly error: ReadError
 }
@@ -28,22 +31,31 @@ const ifIntact = (read: NextObject) => Effect.catchIf(read, isDamage, () => Effe
 export const readIfIntact = (archive: Archive, number: number) =>
   ifIntact(withArchiveRetries(readLogObject(archive, number)))
 
-/** True if the objects between these two had no changes. */
+/**
+ * True if the log objects between `before` and `after` contained no changes, judged by the running total `logBytes`.
+ */
 export const isEmptyBetween = (before: Pick<LogHead, "log" | "logBytes">, after: LogObject): boolean =>
   before.log === after.log &&
   before.logBytes === after.changes.reduce((bytes, change) => bytes - encodedBytesOf(change), after.logBytes)
 
 /**
- * Stands in for an earlier object that is gone, as the one before the first base is after retention. `baseLogBytes` would prove
- * nothing: a writer that is killed can leave that of a base which it has not announced.
+ * Returns a substitute for the object before the damage, when that object is gone, as it is before the first base after
+ * retention. The substitute has the total of an empty log. `baseLogBytes` cannot be used instead, because a killed
+ * writer can leave it at the value for a base that was never added to the catalog.
  */
 export const startOfLog = ({ log }: LogHead): Pick<LogHead, "log" | "logBytes"> => ({ log, logBytes: 0 })
 
-/** An intact object that does not continue the one before puts that one in doubt too. */
+/**
+ * True if the object can be read and belongs to this log. If the reader still rejected it, it does not continue its
+ * predecessor. The predecessor is then in doubt too, so the damage must not be skipped.
+ */
 export const isIntactByItself = (archive: Archive, last: LogHead, number: number) =>
   Effect.map(readIfIntact(archive, number), (object) => object?.log === last.log)
 
-/** Returns the next intact object, or fails with the error if a change may be lost. */
+/**
+ * Skips damaged log objects and returns the next intact object. Fails with the original error if a change may have been
+ * lost.
+ */
 export const skipDamage = Effect.fnUntraced(function* (
   { archive, base, onAvoided, timeline: { last } }: Reading,
   next: NextObject,
@@ -57,7 +69,8 @@ export const skipDamage = Effect.fnUntraced(function* (
   if (after === undefined) return yield* error
   const previous = before ?? (number > 1 ? yield* readIfIntact(archive, number - 1) : undefined) ?? startOfLog(last)
   const wereEmpty = isEmptyBetween(previous, after)
-  // An object can end with changes of the timestamp after its `to`, so an equal one proves nothing.
+  // The skipped objects are also harmless if they end strictly before the base. Ending at the base's timestamp is not
+  // enough, because an object can contain changes after its `to`.
   if (!wereEmpty && after.from >= base.timestamp) return yield* error
   onAvoided?.(error.message)
   return after

@@ -1,4 +1,7 @@
-/** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
+/**
+ * Verifies a continuous archive: reads everything that a restore could need, and reports which times can be restored.
+ * It changes nothing.
+ */
 
 import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect, Result } from "effect"
@@ -17,22 +20,30 @@ import type { OnProgress } from "./RestoreProgress.ts"
 import { readAnnouncedBase, toBackupError } from "./Source.ts"
 import { isEmptyBetween, isIntactByItself, skippedMax, startOfLog } from "./skipDamage.ts"
 
-/** A lost folder of the log has thousands of objects. */
+/**
+ * The maximum number of problems that are listed. A lost folder of the log would otherwise list thousands of objects.
+ */
 const problemsMax = 100
 
 export interface Verified {
   readonly bases: number
   readonly objects: number
   readonly changes: number
-  /** With damage, these are the times whose transactions need no damaged object. */
+  /**
+   * The times that can be restored. In a damaged archive, these are the times whose transactions need no damaged
+   * object.
+   */
   readonly restorable: ReadonlyArray<Interval>
-  /** The timestamps at which the log was interrupted. A gap is no damage. */
+  /** The timestamps at which the log was interrupted. A gap does not count as damage. */
   readonly gaps: ReadonlyArray<{ readonly timestamp: bigint; readonly dateMs: number; readonly reason: string }>
-  /** It is empty if the archive is intact. */
+  /** Describes each missing or damaged object. The list is empty if the archive is intact. */
   readonly problems: ReadonlyArray<string>
 }
 
-/** An object that needs another key is a problem of that object. Any other failure ends the verification. */
+/**
+ * Turns damage, or a wrong encryption key for one object, into the text of a problem. Any other failure ends the
+ * verification.
+ */
 const problemOf = (error: ReadError) =>
   isDamage(error) || error.reason === "wrong-key" ? Effect.succeed(error.message) : Effect.fail(error)
 
@@ -54,7 +65,10 @@ const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Tim
   return damaged
 })
 
-/** A damaged copy costs no time, because a restore takes earlier raw keys. */
+/**
+ * Verifies the raw copies. A damaged copy does not reduce the restorable times, because a restore falls back to earlier
+ * raw keys.
+ */
 const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline) {
   const damaged: Array<{ readonly timestamp: bigint; readonly problem: string }> = []
   for (const { raw = [], timestamp } of bases) {
@@ -70,7 +84,10 @@ const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }:
 const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
   const first = bases[0]?.firstLog ?? last.number
   const total = Math.max(0, last.number - first + 1)
-  /** These cost no time: objects without changes, and merged objects if their single objects still exist. */
+  /**
+   * Damage that does not reduce the restorable times: objects without changes, and merged objects whose single objects
+   * still exist.
+   */
   const harmless: Array<{ readonly number: number; readonly problem: string }> = []
   const next = yield* openLogReader(archive, first, last, {
     onDamage: (problem, range) => harmless.push({ number: range.last, problem })
@@ -103,7 +120,7 @@ export const verifyArchive = Effect.fnUntraced(
     const damagedBases = yield* checkBases(archive, atStart, onProgress)
     const damagedCopies = yield* checkRawCopies(archive, atStart)
     const log = yield* checkLog(archive, atStart, onProgress)
-    // What the writer's retention has deleted meanwhile is no damage.
+    // Ignore problems with objects that the writer's retention has deleted during the verification.
     const oldest = (yield* requireLog(archive)).timeline.bases[0]
     const timeline = { ...atStart, bases: atStart.bases.filter((base) => base.timestamp >= (oldest?.timestamp ?? 0n)) }
     const bases = damagedBases.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))

@@ -1,10 +1,16 @@
 import { type BackupReport, continueReport, hasNewState } from "@reefkv/wire/internal/backupReport"
 import { readReports, writeReport } from "./reportFiles.ts"
 
-/** Each save is a sync, and the other processes see times of at most this age. */
+/**
+ * How often an unchanged state is saved. Each save costs a sync, and other processes see reports that are up to this
+ * old.
+ */
 const saveEveryMs = 5_000
 
-/** Saves the reports of one writer in its directory. Without a directory it only keeps the last one. */
+/**
+ * Saves the status reports of one backup writer in the database's directory. Without a directory, it only keeps the
+ * last report in memory.
+ */
 export class ReportSaver {
   private readonly directory: string | undefined
   private saved: BackupReport | undefined
@@ -13,12 +19,15 @@ export class ReportSaver {
     this.directory = directory
   }
 
-  /** `report`, with what an earlier writer has reached. */
+  /** Returns `report`, completed with the progress from the last saved report, which may be an earlier writer's. */
   continued(report: BackupReport): BackupReport {
     return continueReport(this.saved, report)
   }
 
-  /** Throws if the directory cannot be written. The next attempt follows after the usual interval. */
+  /**
+   * Saves the report if it is urgent, due, or has a new state. Throws if the directory cannot be written; the next
+   * attempt then follows after the usual interval.
+   */
   save(given: BackupReport, { isUrgent = false } = {}): void {
     const { directory, saved } = this
     const isDue = saved === undefined || Math.abs(given.reported_ms - saved.reported_ms) >= saveEveryMs

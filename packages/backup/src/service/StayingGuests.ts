@@ -1,7 +1,11 @@
 import type { BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { silenceMsMax } from "../handover/timing.ts"
 
-/** The guests of a durable database. Their jobs and locks outlast the owner, so only the last process releases the archive. */
+/**
+ * Tracks the guests of a durable database: the other processes that use the directory through its owner. While a guest
+ * stays, the closing owner does not release the archive, because the guests' jobs and locks outlive the owner. Only the
+ * last process releases it.
+ */
 export class StayingGuests {
   private readonly nowMs: () => number
   private readonly askedAtMs = new Map<string, number>()

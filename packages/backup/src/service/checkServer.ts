@@ -1,10 +1,16 @@
-/** Runs `OverlapCheck.checkExisting` beside a backup, so that a slow or failing check holds up no write. */
+/**
+ * Tests in the background whether the archive's server keeps overlapping conditional writes apart
+ * (`OverlapCheck.checkExisting`). A slow or failing check thus delays no write of the backup.
+ */
 import type { Archive, OverlapCheck } from "@reefkv/archive/internal"
 import { Clock, Deferred, Effect, Fiber, Latch } from "effect"
 
 const pollMs = 100
 
-/** `isAccepted`: the database writes or follows the archive. The check must not write to another database's archive. */
+/**
+ * Starts the check. It waits until `isAccepted` returns true, which means that the database writes or follows the
+ * archive, because the check must not write to another database's archive.
+ */
 export const checkServer = Effect.fnUntraced(function* (
   archive: Archive,
   isAccepted: () => boolean,
@@ -47,7 +53,8 @@ export const checkServer = Effect.fnUntraced(function* (
     checkNew: (waitMsMax) =>
       Effect.andThen(
         Effect.raceFirst(overlapCheck.checkNew(waitMsMax), Effect.flatMap(Deferred.await(restOfNewMs), Effect.sleep)),
-        // This only reads the verdict, which an interrupted check can have reached.
+        // With no time to wait, this only returns the verdict, which the check may have reached before it was
+        // interrupted.
         overlapCheck.checkNew(0)
       ),
     checkExisting: overlapCheck.checkExisting,
@@ -58,9 +65,9 @@ export const checkServer = Effect.fnUntraced(function* (
     warning: () => overlapCheck.warning()
   }
   return {
-    /** The archive for the writer, whose check of a new archive obeys `shortenNew`. */
+    /** The archive to give to the writer. Its check of a new archive can be cut short with `shortenNew`. */
     archive: { ...archive, overlapCheck: ofWriter },
-    /** Leaves that check only this much more time. */
+    /** Ends the writer's check of a new archive after at most `ms` more milliseconds. */
     shortenNew: (ms: number) => Effect.asVoid(Deferred.succeed(restOfNewMs, ms)),
     warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()),
     awaitEnd,

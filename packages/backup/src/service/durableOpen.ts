@@ -10,21 +10,28 @@ import type { DirectoryBackup } from "./keepDirectoryBackup.ts"
 
 const checkEveryMs = 10
 const askEveryMs = 100
-/** For an owner that has just opened the directory, and has not started its writer yet. */
+/**
+ * How often the directory's owner is asked for its status. An owner that has just opened the directory cannot answer
+ * until its writer has started.
+ */
 const asksMax = 50
 const overlapCheckMsMax = 20_000
 
-/** Fails if the archive is away, or cannot keep two writers apart. */
+/** Fails if the archive is unreachable, or if its server cannot keep two writers apart. */
 export const checkDurableArchive = Effect.fnUntraced(function* (archive: Archive) {
   const { overlapCheck } = archive
   if (overlapCheck === undefined) return yield* checkConditions(archive)
-  // If the list fails, the writer reports that, and checks a new archive itself.
+  // If the listing fails, assume that there is a log. The writer then reports the failure, and checks a new archive
+  // itself.
   const mayHaveLog = Effect.orElseSucceed(hasPrefix(archive, "log/"), () => true)
   const [, hasLog] = yield* Effect.all([checkConditions(archive), mayHaveLog], { concurrency: 2 })
   if (!hasLog) yield* overlapCheck.checkNew(overlapCheckMsMax)
 })
 
-/** Fails if another `open` decides about the commits of this store, and does not wait for this archive. */
+/**
+ * Fails if the directory is already open without the option `durable`, or with another archive. That earlier `open`
+ * controls the store's commits, and would not wait for this archive.
+ */
 export const checkDurableOwner = Effect.fnUntraced(function* (embedded: EmbeddedStore, archive: Archive) {
   const refuse = (how: string) =>
     new BackupError({ message: `the directory is already open ${how}. Give the same option backup to each open` })
@@ -41,7 +48,10 @@ export const checkDurableOwner = Effect.fnUntraced(function* (embedded: Embedded
   return yield* refuse("without durable")
 })
 
-/** Waits until the store can show its data, for which it may need a first base. After a failure, its calls name the problem. */
+/**
+ * Waits until the store may show its data, which can require a first base backup. Also returns if the backup has a
+ * problem, which the store's calls then report.
+ */
 export const awaitDurable = Effect.fnUntraced(function* (embedded: EmbeddedStore, backup: DirectoryBackup) {
   const { barrier } = gateOf(embedded).gate
   while (embedded.isOwner?.() === true && barrier?.isConfirmed === false) {

@@ -1,8 +1,9 @@
 /**
- * Keeps a writer running until the scope closes, and says how it is doing. A directory's owner, the leader of the schedulers and
- * `ctl backup --follow` all use it.
+ * Keeps a backup's writer running until the scope closes, and reports its status. It is used by the process that owns a
+ * directory, by the leader of the scheduler group, and by `ctl backup --follow`.
  *
- *    connect ─▶ restore, if asked ─▶ the writer runs;   after a failure: pause ─▶ connect
+ * Each attempt runs the restore if it is requested and not done yet, connects to the database, and runs the writer.
+ * After a failure, the next attempt follows after a backoff.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { type BackupReport, backupIntervalMs, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
@@ -15,18 +16,30 @@ import type { BackupStatus, WriterEvent } from "../writer/BackupStatus.ts"
 import { runWriter, type Writer } from "../writer/runWriter.ts"
 import { checkServer } from "./checkServer.ts"
 
-/** How long a process that stops waits for the archive. Docker kills a container after 10 s, and the message must come first. */
+/**
+ * The timeout of a flush, including the last flush of a process that stops. Docker kills a container after 10 s, and
+ * the error message must appear before that.
+ */
 export const flushMsMax = 8_000
-/** A close waits for the check of the server, because a short-lived program would otherwise begin it at each start. */
+/**
+ * How long a close waits for the check of the archive's server (checkServer.ts). Without the wait, a short-lived
+ * program would begin the check at each start and never finish it.
+ */
 const checkAtCloseMsMax = 4_000
-/** The uploads of that check take most of a slow line, so it may run beside a flush only for this long. */
+/**
+ * How long the check of the archive's server may keep running during a flush. Its uploads take most of the bandwidth of
+ * a slow link.
+ */
 const checkBesideFlushMsMax = 2_000
 const checkBesideRemoteFlushMsMax = 250
 const checkForStatusMsMax = 1_000
 const pauseMsMin = 500
 const pauseMsMax = 30_000
 const flushCheckMs = 25
-/** A cluster that is starting fails some calls. That is reported only if it lasts. */
+/**
+ * The number of failed calls to the database that are not reported, because a cluster that is starting fails some
+ * calls.
+ */
 const quietFailuresMax = 3
 
 interface Failure {
@@ -37,15 +50,21 @@ interface Failure {
 export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> {
   readonly archive: Archive
   readonly connect: Effect.Effect<BackupEndpoint, Failure, R | Scope.Scope>
-  /** Runs before the first writer, and is repeated until it succeeds. */
+  /** A restore that runs before the first writer, and is retried until it succeeds. */
   readonly restore?: Effect.Effect<void, Failure, R | Scope.Scope> | undefined
-  /** For an embedded database with `restoreIfEmpty`. It decides when the writer runs. */
+  /** Set for an embedded database with `restoreIfEmpty`. The handover decides when the writer runs. */
   readonly handover?: Handover | undefined
   readonly keepMs: number
   readonly intervalMs?: number | undefined
-  /** Flushes come from clients and nodes with their own timeouts, so the check of the server gives way almost at once. */
+  /**
+   * True if flushes come from clients and nodes that have their own timeouts. A flush then stops the check of the
+   * archive's server almost at once.
+   */
   readonly hasRemoteFlushes?: boolean
-  /** Each commit waits for an upload, so the check of the server gets only as much time as beside a flush. */
+  /**
+   * True if each commit waits for an upload. The check of the archive's server then gets only as much time as it would
+   * during a flush.
+   */
   readonly isDurable?: boolean
   readonly onNotice: (notice: BackupNotice) => void
 }
@@ -61,11 +80,17 @@ export interface KeptBackup {
   report(): BackupReport
   /** The number of the last object of the log, once a writer has accepted the archive. */
   newestNumber(): number | undefined
-  /** Waits briefly for a check of the server that has just begun, so that the next report has its warning. */
+  /**
+   * Waits briefly for a check of the archive's server that has just begun, so that the next report includes any warning
+   * from it.
+   */
   readonly awaitServerCheck: Effect.Effect<void>
-  /** Sends all that has committed. If the archive is refused or the database is damaged, or after `flushMsMax`, it returns the reason. */
+  /**
+   * Sends all commits so far to the archive, and returns undefined. Returns the reason instead if the writer refuses
+   * the archive, if the database is damaged, or after the timeout `flushMsMax`.
+   */
   readonly flush: Effect.Effect<string | undefined>
-  /** The same, with the raw keys of a cluster. */
+  /** Like `flush`, but also sends the raw keys of a cluster. */
   readonly flushAll: Effect.Effect<string | undefined>
   /** The flush before a close. It also releases the archive to the next container. */
   readonly finish: Effect.Effect<string | undefined>
@@ -82,14 +107,20 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   const nowMs = () => clock.currentTimeMillisUnsafe()
   let restore = options.restore
   let running: Writer | undefined
-  /** The last failure, until a writer works again. */
+  /** The message of the last failure. It is cleared when a writer works again. */
   let problem: string | undefined
   let failures = 0
-  /** The number of attempts that have begun, and the last one whose writer has stopped. */
+  /**
+   * `attempts` counts the attempts that have begun. `stoppedAttempt` is the number of the last attempt whose writer has
+   * stopped.
+   */
   let attempts = 0
   let stoppedAttempt = 0
   const endOfPause = Latch.makeUnsafe(false)
-  /** What the earlier writers have reached. */
+  /**
+   * The last time at which the archive was known to be up to date. It is kept across restarts of the writer, as are the
+   * two variables below.
+   */
   let currentAtMs = nowMs()
   let restorable: BackupReport["restorable"] = []
   let newest: LogHead | undefined
@@ -129,14 +160,14 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     }
   }
 
-  /** Each new writer finds the same loss. */
+  /** The last loss of commits that was reported. It is remembered because each new writer finds the same loss again. */
   let reportedLoss: string | undefined
   const onEvent = ({ hasLostCommits, message, type }: WriterEvent): void => {
     if (hasLostCommits && message !== reportedLoss) {
       reportedLoss = message
       options.onNotice({ type: "damaged", isWarning: true, message })
     }
-    // The other events are changes of the state, which the report shows.
+    // Forward only these events. The other events are changes of the state, which the report already shows.
     if (type === "base" || type === "gap" || type === "superseded" || type === "taken")
       options.onNotice({ type, isWarning: type === "gap", message })
   }
@@ -158,7 +189,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       }
     })
     running = started
-    // A writer stops if it finds an object of another one, such as the last object of the previous leader.
+    // A writer stops if it finds another writer's object, such as the last object of the previous leader.
     yield* started.stopped
     problem = report().problem ?? "the writer has stopped"
     stoppedAttempt = attempts
@@ -184,7 +215,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(attempt, pause)))
 
   const flush = Effect.fnUntraced(function* (part: "flush" | "flushAll" = "flush") {
-    // No client can commit before the restore has finished.
+    // There is nothing to flush during the restore, because no client can commit yet.
     if (restore !== undefined) return undefined
     const earlier = attempts
     for (;;) {
@@ -192,7 +223,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       const result = writer && (yield* Effect.result(writer[part] ?? writer.flush))
       if (result?._tag === "Success") return undefined
       if (result !== undefined && isDamageProblem(result.failure.message)) return result.failure.message
-      // A writer that has begun since this call was refused too, so waiting cannot help.
+      // Give up if a writer that started after this call has stopped too, because waiting cannot help then.
       if (stoppedAttempt > earlier) return problem
       if (attempts === earlier) yield* endOfPause.release
       yield* Effect.sleep(flushCheckMs)
@@ -207,7 +238,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const work = state === "base" ? "the base was not complete" : unsent
     return `${work} within ${flushMsMax / 1_000} s`
   })
-  // The time that the check of the server takes from a flush is added to the flush's limit.
+  // The flush's timeout is extended by the time that the check of the archive's server has spent uploading meanwhile.
   const timeout = Effect.gen(function* () {
     const checkMs = (): number => archive.overlapCheck?.uploadMs ?? 0
     const beforeMs = checkMs()

@@ -1,7 +1,7 @@
 /**
- * The backup of an embedded database, in one of the processes that have opened it with the option. The directory's owner runs the
- * writer and saves its reports. A guest asks the owner for the status and for a flush, and starts
- * the writer when it becomes the owner.
+ * Runs the backup of an embedded database, in each process that has opened it with the option `backup`. One process
+ * owns the directory: it runs the writer and saves the status reports. Every other process is a *guest*, which asks the
+ * owner for the status and for flushes. A guest starts the writer when it becomes the owner.
  */
 import { randomUUID } from "node:crypto"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
@@ -22,43 +22,66 @@ import { readReports, writeReport } from "./reportFiles.ts"
 import { StayingGuests } from "./StayingGuests.ts"
 
 const checkEveryMs = 500
-/** If the owner is blocked for longer, a guest takes the saved report. */
+/**
+ * The timeout of a guest's request for the status. If the owner is blocked for longer, the guest uses the saved report.
+ */
 const statusMsMax = 1_000
-/** The owner answers a guest's catch-up within this time, also if the guest's transaction has ended. */
+/**
+ * The timeout after which the owner answers a guest's request to catch up. It also ends the work for a guest whose
+ * transaction is already over.
+ */
 const catchUpMsMax = answerMs - statusMsMax
 const closeCheckMs = 20
-/** An owner with the option reports within this time. If the report still says "closed", the owner lacks the option. */
+/**
+ * An owner with the option `backup` saves a report within this time. If the saved report still says that the database
+ * was closed, the owner lacks the option.
+ */
 const ownerStartMs = 5_000
 
 export interface DirectoryBackupOptions
   extends Pick<KeepOptions<never>, "archive" | "connect" | "intervalMs" | "keepMs" | "onNotice"> {
-  /** Undefined for a database in memory. */
+  /** The database's directory, or undefined for a database in memory. */
   readonly directory: string | undefined
   readonly embedded: EmbeddedStore
-  /** Set with `restoreIfEmpty`. The writes of `connect` must then not pass the gate. */
+  /**
+   * The options for handing the archive over, set with `restoreIfEmpty`. The endpoint from `connect` must then bypass
+   * the write gate.
+   */
   readonly handsOver: Pick<HandoverOptions, "isDurable" | "openFolder"> | undefined
   /** Called twice a second. */
   readonly onReport: (report: BackupReport, followers: ReadonlyArray<BackupReport>) => void
-  /** The files of the reports cannot be used. It is called once for each cause. */
+  /** Called if the report files cannot be read or written, once for each cause. */
   readonly onFailure: (error: unknown) => void
 }
 
 export interface DirectoryBackup {
   /** True if another database may hold the archive. A guest knows it from the owner's last answer. */
   readonly isStandby: () => boolean
-  /** The same for background work, which must wait then. While it calls this, the database takes an archive that has no living holder. */
+  /**
+   * Like `isStandby`, but for background work, which must wait while the result is true. As long as it is being called,
+   * the database takes the archive if that has no live holder.
+   */
   readonly defersWork: () => boolean
-  /** False if `catchUp` has nothing to do. A guest must always ask, because the owner can have changed since its last answer. */
+  /**
+   * False if `catchUp` has nothing to do. Always true in a guest of a durable database, because the owner can have
+   * changed since its last answer.
+   */
   readonly mayBeBehind: () => boolean
   /** See `Handover.catchUp`. */
   readonly catchUp: Effect.Effect<string | undefined>
-  /** Waits until the archive has all commits so far, or returns the reason why it has not. */
+  /** Waits until the archive has all commits so far, or returns the reason why it does not have them. */
   readonly flush: Effect.Effect<string | undefined>
-  /** Soon after the start it waits until the writer has accepted or refused the archive. */
+  /**
+   * Returns the status report. Soon after the start, it first waits until the writer has accepted or refused the
+   * archive.
+   */
   readonly settledReport: Effect.Effect<BackupReport>
   /** The reports of `ctl backup --follow` for other archives. */
   readonly followers: () => ReadonlyArray<BackupReport>
-  /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
+  /**
+   * The last flush, to be run before the scope closes. It waits until the archive has all commits, or returns the
+   * reason why it does not have them.
+   */
   readonly finish: Effect.Effect<string | undefined>
 }
 
@@ -72,7 +95,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const saver = new ReportSaver(directory)
   let kept: KeptBackup | undefined
   const { gate } = gateOf(embedded)
-  // The writer can also belong to an earlier `open` of this thread.
+  // An `open` also counts as a guest if an earlier `open` in the same thread runs the writer.
   const wasGuest = embedded.isOwner?.() !== true || embedded.backupSlot?.()?.answer !== undefined
   const handover = options.handsOver && new Handover({ ...options.handsOver, gate, wasGuest })
   let isOwnerStandby = true
@@ -88,14 +111,17 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const id = randomUUID()
   let isLeaving = false
   const guests = new StayingGuests(nowMs)
-  /** The owner closes without a release. A guest that closes too must become the owner, and release the archive. */
+  /**
+   * True if this owner closes without releasing the archive, because a guest stays. If that guest closes too, it must
+   * become the owner and release the archive.
+   */
   let leavesToGuest = false
   let droppedByOwner: string | undefined
-  /** What `finish` has found. */
+  /** The fields for the final report, which `finish` sets. */
   let end: Partial<BackupReport> = { problem: "the database was closed" }
   const openedMs = nowMs()
   let unattendedSinceMs = openedMs
-  /** The archive of an owner whose option differs from this one. */
+  /** The owner's archive, if it differs from the archive in this process's option. */
   let otherArchive: string | undefined
   let lastFailure = ""
   const withFiles = <A>(use: () => A): A | undefined => {
@@ -139,9 +165,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const startIfOwner = Effect.gen(function* () {
     const slot = embedded.backupSlot?.()
     if (slot === undefined || slot.answer !== undefined || kept !== undefined) return
-    // Another `open` of this thread has made the store durable, and only such a one can run its writer.
+    // If another `open` in this thread has made the store durable, only a durable `open` may run the writer.
     if (gate.barrier !== undefined && !isDurable) return
-    // The slot is filled in the same step in which it was found free, and is emptied after the writer has stopped.
+    // Fill the slot synchronously after finding it free, so that no other `open` takes it. It is emptied after the
+    // writer has stopped.
     const ready = Deferred.makeUnsafe<KeptBackup>()
     const closed = Deferred.makeUnsafe<"no-writer">()
     slot.answer = (request) =>
@@ -155,7 +182,8 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       slot.answer = undefined
       return Deferred.succeed(closed, "no-writer" as const)
     })
-    // Another `open` of this thread may have `restoreIfEmpty`, and its writes wait for a policy.
+    // Install a write policy even without a handover. Another `open` in this thread may have `restoreIfEmpty`, and its
+    // writes wait until there is a policy.
     yield* gate.control(handover ?? { admit: () => undefined, mayAcknowledge: () => true })
     const started = yield* keepBackup({ ...options, handover, isDurable, source: "option", writer })
     yield* Effect.addFinalizer(() =>
@@ -167,7 +195,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     yield* Deferred.succeed(ready, started)
   }).pipe(Scope.provide(writerScope), Effect.provideService(Clock.Clock, clock), Effect.uninterruptible)
 
-  /** An owner that does not answer counts as one without a writer. Its saved report then says for how long it has been silent. */
+  /**
+   * Sends a request to the directory's owner. A timeout or failure is treated like an owner without a writer. The saved
+   * report then shows for how long the owner has been silent.
+   */
   const ask = (request: BackupRequest, msMax: number) =>
     Effect.flatMap(
       answerDeadline,
@@ -200,7 +231,8 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     if (nowMs() - unattendedSinceMs < ownerStartMs) return { ...known, state: "starting", reported_ms: nowMs() }
     const problem = "the process that owns the directory has opened it without the option backup"
     const stopped: BackupReport = { ...known, state: "stopped", problem, reported_ms: unattendedSinceMs }
-    // The owner may be a tool or an earlier release, which does not say so itself.
+    // Save the report on the owner's behalf. The owner may be a tool or an earlier release, which does not record that
+    // the backup has stopped.
     withFiles(() => writeReport(shared, stopped))
     return backupAsOf(stopped, nowMs())
   }
@@ -210,7 +242,8 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     hasDeferredWork = false
     const answer = yield* ask(isDurable && !isLeaving ? `stay ${id}` : "status", statusMsMax)
     if (typeof answer !== "string") droppedByOwner ??= answer.droppedBecause
-    // An owner that is starting has no writer yet.
+    // Without an answer, keep the previous value shortly after the start, because an owner that is starting has no
+    // writer yet.
     isOwnerStandby =
       typeof answer === "string" ? isOwnerStandby && nowMs() - openedMs < ownerStartMs : answer.isStandby === true
     return guestReport(directory ?? "", typeof answer === "string" ? undefined : answer.report)
@@ -229,16 +262,21 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     const own = kept
     if (own !== undefined) withFiles(() => saver.save(own.report()))
     if (own !== undefined && directory !== undefined) answerFlushFiles(directory, own)
-    // Between two owners the report is that of the last one.
+    // Shortly after the start, do not pass on a report that says "stopped". It may be the previous owner's, and the
+    // next owner may still be starting.
     const isKnown = own !== undefined || now.state !== "stopped" || otherArchive !== undefined
     if (isKnown || nowMs() - openedMs >= ownerStartMs) options.onReport(now, followers())
   })
   yield* check
   yield* Effect.forkScoped(Effect.forever(Effect.delay(check, checkEveryMs)))
-  // Writes wait for fibers that start in immediates. Bun's `expect().rejects` blocks those that are due, so they must run first.
+  // Let the handover's fibers start before returning, because writes wait for them. They start through `setImmediate`,
+  // and Bun's `expect().rejects` blocks immediates that are already due.
   if (kept !== undefined && handover !== undefined) yield* Effect.timeoutOption(handover.awaitRole, ownerStartMs)
 
-  /** The check of the server can extend the owner's limit. So a full wait goes on while the owner is known to run. */
+  /**
+   * Asks the owner for a flush. The owner's timeout can be extended by its check of the archive's server. A wait of the
+   * full length therefore continues beyond `msMax` if the owner still answers a request for its status.
+   */
   const askForFlush = (msMax: number) => {
     if (msMax < flushMsMax) return ask("flush", msMax)
     const silence = Effect.gen(function* () {
@@ -249,7 +287,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     return Effect.raceFirst(ask("flush", answerMs), silence)
   }
 
-  /** Returns early if this process becomes the owner. */
+  /**
+   * Asks the owner to flush, and returns the reason if the changes were not sent. Returns early if this process becomes
+   * the owner.
+   */
   const askOwner = Effect.fnUntraced(function* (shared: string) {
     let file: FlushFile | undefined
     yield* Effect.addFinalizer(() => Effect.sync(() => withFiles(() => file?.remove())))
@@ -260,7 +301,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       const flushed = typeof answer === "string" ? undefined : answer
       droppedByOwner ??= flushed?.droppedBecause
       const { problem, state } = guestReport(shared, flushed?.report)
-      // An owner with another option has sent the changes to its own archive.
+      // Report a problem if the owner has another archive in its option, because it has sent the changes there.
       if (flushed !== undefined || file?.exists() === false)
         return otherArchive === undefined ? flushed?.unsentBecause : problem
       if (answer === "unsupported") file ??= withFiles(() => createFlushFile(shared))
@@ -301,7 +342,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
         ? { is_complete: true, lag_ms: 0 }
         : { problem: `the database was closed before all changes were sent: ${why}` }
     const own = kept
-    // A program that ends without `close` never closes the scope.
+    // Save the final report now, because a program that ends without `close` never closes the scope.
     withFiles(() => saver.save({ ...own.report(), state: "stopped", ...end }, { isUrgent: true }))
     return why
   })

@@ -1,6 +1,7 @@
 /**
- * A flush between this release and 8d504068, which can share a directory during an upgrade. That release has no request for it. Its
- * guest creates a file, and its owner deletes the file when the archive has all earlier commits.
+ * The file-based flush protocol of release 8d504068, which can share a directory with this release during an upgrade.
+ * That release has no flush request between processes. Instead, a guest process creates a file, and the directory's
+ * owner deletes the file when the archive has all earlier commits.
  */
 import { randomUUID } from "node:crypto"
 import { existsSync, rmSync, writeFileSync } from "node:fs"

@@ -1,6 +1,7 @@
 /**
- * The reports of an embedded directory, in the folder `scheduler/backups`. They outlast the writer, and `ctl status` reads them
- * without opening the store. Each function throws if the folder cannot be used.
+ * The status reports of an embedded database's backups, as files in the folder `scheduler/backups`. They remain after
+ * the writer has stopped, and `ctl status` reads them without opening the store. Each function throws if the folder
+ * cannot be used.
  */
 import { createHash } from "node:crypto"
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
@@ -22,7 +23,7 @@ const readReport = (path: string): ReadonlyArray<BackupReport> => {
   try {
     report = parseBackupReport(JSON.parse(readFileSync(path, "utf8")))
   } catch (cause) {
-    // Another process has just removed it.
+    // Another process has removed the report since the folder was listed.
     if (codeOf(cause) === "ENOENT") return []
     if (!(cause instanceof SyntaxError)) throw cause
   }
@@ -30,7 +31,7 @@ const readReport = (path: string): ReadonlyArray<BackupReport> => {
   return [report]
 }
 
-/** As they were written: see `backupAsOf`. */
+/** Returns the reports as they were written. `backupAsOf` adjusts a report to the current time. */
 export const readReports = (directory: string): ReadonlyArray<BackupReport> =>
   namesIn(directory)
     .filter((name) => name.endsWith(".json"))

@@ -1,4 +1,4 @@
-/** The progress of `restoreIfEmpty`, as sentences for a log. A restore that ends quickly says nothing. */
+/** Turns the progress of `restoreIfEmpty` into log messages. A restore that ends quickly logs nothing. */
 import type { RestoreProgress } from "../replay/RestoreProgress.ts"
 
 const tellEveryMs = 5_000
@@ -11,7 +11,7 @@ const stepTexts: Readonly<Record<RestoreProgress["step"], string>> = {
   log: "applies the log"
 }
 
-/** Returns an `onProgress`. `nowMs` is monotonic. */
+/** Makes an `onProgress` callback that passes messages to `tell`. `nowMs` must read a monotonic clock. */
 export const restoreMessages = (from: string, tell: (message: string) => void, nowMs: () => number) => {
   let toldMs = nowMs()
   let toldStep: RestoreProgress["step"] | undefined

@@ -1,9 +1,13 @@
-/** A process without the option `backup` may change a directory. The directory's report must then stop saying that all is well. */
+/**
+ * Marks a directory's backup as stopped when a process without the option `backup` opens the directory. That process
+ * may change the data, so the saved report must no longer say that all is well.
+ */
 import { readReports, writeReport } from "./reportFiles.ts"
 
 /**
- * Saves that the backup of the option stands still because of `problem`, and returns the name of its archive if that is news.
- * With `onlyIfClosed`, only a report of a complete backup is changed, because the writer of another process may be running.
+ * Saves in the report of the option `backup` that the backup has stopped because of `problem`. Returns the name of the
+ * archive if the report has changed. With `onlyIfClosed`, only the report of a cleanly closed backup is changed,
+ * because another process's writer may be running.
  */
 export const markUnattended = (
   directory: string,

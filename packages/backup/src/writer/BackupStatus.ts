@@ -14,9 +14,12 @@ export interface BackupStatus {
   readonly state: "starting" | "base" | "following" | "failing" | "stopped"
   /** The age of the oldest commit that the archive cannot restore yet. It is 0 if there is none. */
   readonly lagMs: number
-  /** The times that a restore accepts, oldest first. An idle database writes nothing, so `until` then stands still. */
+  /**
+   * The times that a restore accepts, oldest first. While the database is idle, the writer sends nothing and `until`
+   * does not advance.
+   */
   readonly restorable: ReadonlyArray<Interval>
-  /** The writer has found raw keys that differ from the newest base, and their base is not complete yet. */
+  /** Set if the writer has found raw keys that differ from the archive's, and has not finished copying them. */
   readonly hasUnsentRawKeys?: true
   /** Why the state is `failing` or `stopped`. */
   readonly problem?: string
@@ -25,8 +28,11 @@ export interface BackupStatus {
 export interface WriterEvent {
   readonly type: "base" | "gap" | "failing" | "recovered" | "stopped" | "superseded" | "taken"
   readonly message: string
-  /** Another writer has continued the archive, so this one has stopped. */
+  /** Set if this writer has stopped because another writer has continued the archive. */
   readonly isSuperseded?: true
-  /** The writer has stopped because the store lacks commits that it has sent. The store itself cannot notice that. */
+  /**
+   * Set if the writer has stopped because the store lacks commits that are already in the archive. The store itself
+   * cannot notice that loss.
+   */
   readonly hasLostCommits?: true
 }
