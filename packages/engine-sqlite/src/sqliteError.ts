@@ -24,8 +24,8 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
 }
 
 /**
- * SQLite could not enlarge its `-shm` file, and does not report the cause. The reason stays `io`, because `disk-full` promises
- * that the write was not applied.
+ * The advice for when SQLite cannot enlarge its `-shm` file, for which it reports no cause. The error's reason stays
+ * `io`, because `disk-full` would promise that the write was not applied.
  */
 const sharedMemoryAdvice = "the disk is probably full: free space on it"
 
@@ -38,8 +38,8 @@ export const isSqliteOrFileError = (cause: unknown): boolean => {
 }
 
 /**
- * `what` names the operation, for the message. A `cause` that is not from SQLite or the file system is a defect, and is
- * rethrown.
+ * Converts an error of SQLite or the file system to an EngineError. `what` names the operation in the message. Any
+ * other `cause` is a defect, and is rethrown.
  */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {
   if (cause instanceof EngineError) return cause
@@ -61,7 +61,10 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   })
 }
 
-/** For work that calls SQLite or the file system outside a `try`, such as for the size of a file. */
+/**
+ * Converts SQLite and file system exceptions that `work` throws into EngineError failures. Use it for work that makes
+ * such calls outside a `try`, for example to get a file's size.
+ */
 export const withFileErrors = <A, E>(
   work: Effect.Effect<A, E>,
   what: string,

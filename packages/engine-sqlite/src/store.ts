@@ -44,11 +44,11 @@ const raftLog = (options: SqliteOptions, { records }: OpenedDirectory) =>
     (handle) => handle.close
   )
 
-/** `data.db` alone, closed with the scope. */
+/** Opens only the engine, `data.db`. It is closed with the scope. */
 export const makeSqliteEngine = (options: SqliteOptions): Effect.Effect<SqliteEngineHandle, EngineError, Scope.Scope> =>
   Effect.flatMap(directory(options, [dataRole]), (opened) => engine(options, opened))
 
-/** `raft.db` alone, closed with the scope. */
+/** Opens only the Raft log, `raft.db`. It is closed with the scope. */
 export const makeSqliteRaftLog = (
   options: SqliteOptions
 ): Effect.Effect<SqliteRaftLogHandle, EngineError, Scope.Scope> =>
@@ -61,7 +61,10 @@ export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteSto
     return { raftLog: yield* raftLog(options, opened), engine: yield* engine(options, opened) }
   })
 
-/** Opens a part that reclaims its disk space automatically. Without this the caller decides when `reclaim` runs. */
+/**
+ * Opens the engine or the Raft log, and runs its `reclaim` in the background. The `make…` functions alone leave it to
+ * the caller to run `reclaim`.
+ */
 const reclaiming = <Part extends Syncing & { readonly reclaim: Reclaim; readonly isCheckingCopy?: () => boolean }>(
   make: (options: SqliteOptions) => Effect.Effect<Part, EngineError, Scope.Scope>,
   options: SqliteOptions

@@ -18,8 +18,8 @@ import { walMisfit } from "./walMisfit.ts"
 
 export interface OpenedDirectory {
   /**
-   * What a crash has left in the journals. The engine and the log empty these arrays, because the items keep whole
-   * files in memory.
+   * The memtables and log records recovered from the journals after a crash. The engine and the Raft log empty these
+   * arrays when they open, because the items keep whole journal files in memory.
    */
   readonly memtables: Array<JournalMemTable>
   readonly records: Array<JournalRecord>
@@ -27,7 +27,7 @@ export interface OpenedDirectory {
   readonly release: () => void
 }
 
-/** Throws if the directory is one of another engine, or has a link that this process must not follow. */
+/** Throws if the directory belongs to another engine, or contains a link that this process must not follow. */
 export const checkDirectory = (directory: string): void => {
   refuseForeignLinks(directory, (name) => /^(data|raft)\.|^(engine|format)$/.test(name))
   checkDirectoryMarker(directory, kind)
@@ -56,7 +56,10 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
   }
 }
 
-/** A leftover log would damage the draft, and later `data.db`. Nothing depends on a draft, so this is no reason for a refusal. */
+/**
+ * Deletes the draft (`data.db.next`) if its write-ahead log does not belong to it. Such a log would corrupt the draft,
+ * and later `data.db`. The store can still open, because nothing depends on a draft.
+ */
 const dropMisfitDraft = (path: string): void => {
   const draft = draftPath(path)
   try {
@@ -67,7 +70,7 @@ const dropMisfitDraft = (path: string): void => {
   removeDraft(path)
 }
 
-/** `path` is that of a SQLite file. */
+/** Takes the lock of the SQLite file at `path`. */
 export const lockOf = (path: string): LockFile => takeLock(path.replace(/\.db$/, ".lock"))
 
 export const journalMemTables = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalMemTable> =>
@@ -86,9 +89,9 @@ const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
 }
 
 /**
- * Even a reader creates SQLite's log, and rebuilds the log's index after a crash. So the index is moved aside, and the
- * returned function restores the log and the index to their earlier state. No process writes meanwhile, because the
- * caller has the lock.
+ * Protects the `-wal` and `-shm` files during a read-only inspection, and returns a function that restores their
+ * earlier state. Even a reader creates the `-wal` file, and rebuilds the `-shm` file after a crash, so the `-shm` file
+ * is moved aside. No process writes meanwhile, because the caller holds the lock.
  */
 export const keepLogFiles = (path: string): (() => void) => {
   const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]
@@ -96,7 +99,8 @@ export const keepLogFiles = (path: string): (() => void) => {
   try {
     renameSync(index, aside)
   } catch {
-    // Windows does not rename an index that a viewer of the file has open. A reader does not rebuild such an index.
+    // Windows cannot rename a `-shm` file that a database viewer has open. The file needs no protection then, because a
+    // reader does not rebuild it while it is in use.
     if (isPresent(index)) return () => {}
   }
   return () => {
@@ -106,7 +110,10 @@ export const keepLogFiles = (path: string): (() => void) => {
   }
 }
 
-/** Checks the files of `roles`, whose locks the caller holds, and their partners. Throws EngineError. */
+/**
+ * Checks both files of the store, and that they belong together. The caller must hold the locks of the files in
+ * `roles`. Throws EngineError.
+ */
 export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) => {
   const data = inspectFile(filePath(directory, dataRole), dataRole, roles.includes(dataRole))
   const raft = inspectFile(filePath(directory, raftRole), raftRole, roles.includes(raftRole))
@@ -117,7 +124,8 @@ export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) =>
       path: directory
     })
   }
-  // After a crash during the creation of the two files, the one that exists is empty.
+  // A missing file may be created only if the other file is absent or empty, as after a crash between the creation of
+  // the two.
   const missing = [raftRole, dataRole].filter(
     (role) => roles.includes(role) && (role === raftRole ? raft : data) === undefined
   )
@@ -132,7 +140,10 @@ export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) =>
   return { data, raft, missing }
 }
 
-/** A missing file must not be replaced by an empty one: acknowledged votes or data would be lost without notice. */
+/**
+ * The error for a store that lacks one of its two files. An empty file must not be created instead, because
+ * acknowledged votes or data would be lost without notice.
+ */
 const missingPart = (directory: string, role: FileRole, partner: FileInfo): EngineError =>
   new EngineError({
     reason: "corrupt",

@@ -1,4 +1,7 @@
-/** The SQL that makes one version of a file from the one before. Drizzle's own generator knows neither STRICT nor WITHOUT ROWID. */
+/**
+ * Generates the SQL that migrates a file from one schema version to the next. Drizzle's own generator is not used,
+ * because it supports neither STRICT nor WITHOUT ROWID.
+ */
 import { getTableColumns, getTableName, type SQL, sql } from "drizzle-orm"
 import { getTableConfig, type SQLiteColumn, type SQLiteTable } from "drizzle-orm/sqlite-core"
 import { textOf } from "../queries/text.ts"
@@ -9,8 +12,8 @@ const list = (parts: ReadonlyArray<SQL>): SQL => sql.join([...parts], sql.raw(",
 const named = ({ name }: { readonly name: string }): SQL => sql`${sql.identifier(name)}`
 
 /**
- * Each table is STRICT. A table whose key is not an integer is WITHOUT ROWID: its rows are in the tree of the key, with
- * no second tree.
+ * Returns the CREATE TABLE statement. Every table is STRICT. A table whose primary key is not an integer is WITHOUT
+ * ROWID, so that its rows are stored directly in the primary key's B-tree.
  */
 export const createTable = (table: SQLiteTable): string => {
   const { checks, columns, foreignKeys, indexes, name, primaryKeys, uniqueConstraints } = getTableConfig(table)
@@ -34,7 +37,10 @@ export const createTable = (table: SQLiteTable): string => {
   )
 }
 
-/** Copies the rows into a new table, in the order of their keys. A new integer key numbers them. */
+/**
+ * Returns the statements that copy a table's rows into its new definition, in key order. If the new table adds an
+ * integer primary key, the rows are numbered in that order.
+ */
 const rebuildTable = (before: SQLiteTable, after: SQLiteTable, fills: Readonly<Record<string, SQL>>): Array<string> => {
   const old = sql.identifier(`${getTableName(before)}_old`)
   const kept = new Set(columnsOf(before).map(({ name }) => name))
@@ -57,7 +63,7 @@ export const statementsBetween = (before: Version, after: Version): Array<string
   const find = ({ tables }: Version, table: SQLiteTable) =>
     tables.find((one) => getTableName(one) === getTableName(table))
   return [
-    // A view would follow its table to the old name.
+    // Drop the views first, because SQLite would rewrite them to refer to the renamed old tables.
     ...before.views.map((view) => textOf(sql`DROP VIEW ${named(view)}`)),
     ...before.tables
       .filter((table) => find(after, table) === undefined)

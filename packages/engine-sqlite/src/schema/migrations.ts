@@ -1,4 +1,7 @@
-/** Makes the SQL that `migrate.ts` runs: the differences between the versions, and the records of drizzle's migrator. */
+/**
+ * Generates the SQL that `migrate.ts` runs: the migration between each pair of versions, and the statements with which
+ * drizzle's migrator records a migration.
+ */
 import type { SQL } from "drizzle-orm"
 import type { FileSchema, Migrations } from "../migrate.ts"
 import { dialect, textOf } from "../queries/text.ts"
@@ -18,7 +21,7 @@ const recordingOf = (name: FileSchema["name"], count: number): ReadonlyArray<str
     folderMillis: i + 1,
     hash: name.replace(".db", `_${String(i + 1).padStart(4, "0")}`)
   }))
-  // The migrator makes only these two calls of its session.
+  // A stub session is enough, because the migrator calls only `run` and `values`.
   dialect.migrate(migrations, { run: note, values: note } as unknown as Parameters<typeof dialect.migrate>[1])
   return texts.filter((text) => text !== "BEGIN" && text !== "COMMIT")
 }

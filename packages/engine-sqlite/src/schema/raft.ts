@@ -13,12 +13,15 @@ export const raftEntry = sqliteTable("raft_entry", {
   index: integer("log_index").notNull(),
   term: integer("term").notNull(),
   kind: integer("kind").notNull(),
-  /** See checksum.ts in `@reefkv/engine`. */
+  /** The entry's checksum. See checksum.ts in `@reefkv/engine`. */
   sum: integer("sum").notNull(),
   data: blob("data", { mode: "buffer" }).notNull()
 })
 
-/** Rows of `raft_entry` before `firstSeq` are from before the last reset or destroy of the group, and do not count. */
+/**
+ * The state of each group. The group's rows in `raft_entry` before `firstSeq` are ignored, because they predate its
+ * last reset or destruction.
+ */
 export const raftGroup = sqliteTable("raft_group", {
   groupId: integer("group_id").primaryKey(),
   truncatedIndex: integer("truncated_index").notNull(),
@@ -32,7 +35,7 @@ export const raftSchema = { storeInfo, raftEntry, raftGroup }
 
 type Columns<Name extends string> = SQLiteTable & Readonly<Record<Name, SQLiteColumn>>
 
-/** Shows the entries that count: not those that were replaced or compacted, or are from before a reset. */
+/** A view of the current entries. It leaves out entries that were replaced or compacted, or that predate a reset. */
 export const readableEntries = (
   entry: Columns<"seq" | "groupId" | "index" | "term" | "kind" | "data">,
   group: Columns<"groupId" | "truncatedIndex" | "firstSeq">

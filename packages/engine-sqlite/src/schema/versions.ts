@@ -1,10 +1,14 @@
 /**
- * The versions of both files, oldest first; the last one is the schema of `data.ts` or `raft.ts`. A migration is the difference
- * between two of them (`migrations.ts`).
+ * The schema versions of both files, oldest first. The last version is the schema in `data.ts` or `raft.ts`. Each
+ * migration is generated from the difference between two consecutive versions (`migrations.ts`).
  *
- * To change a table: copy its present definition into the versions here that have it, change it in the schema, add a version, and run
- * `bun run generate`.
- * A released version never changes; `test/schema/schema.test.ts` compares each with what the releases wrote.
+ * To change a table:
+ * 1. Copy its current definition into each version in this file that uses the table.
+ * 2. Change the table in the schema, and add a version.
+ * 3. Run `bun run generate`.
+ *
+ * A released version never changes: `test/schema/schema.test.ts` compares each version with the files that the releases
+ * wrote.
  */
 import { columnFamilies } from "@reefkv/engine"
 import { type SQL, sql } from "drizzle-orm"
@@ -18,7 +22,7 @@ import type { View } from "./views.ts"
 export interface Version {
   readonly tables: ReadonlyArray<SQLiteTable>
   readonly views: ReadonlyArray<View>
-  /** The values of new columns, from the columns of the version before: table → column → expression. */
+  /** The SQL expressions that compute new columns from the previous version's columns, by table and column name. */
   readonly fills?: Readonly<Record<string, Readonly<Record<string, SQL>>>>
 }
 
@@ -39,16 +43,16 @@ export const dataVersions: Versions = [
         sqliteTable(`cf_${cf}`, { key: blob("key").primaryKey(), value: blob("value").notNull() })
       )
     ),
-  // Each row has a checksum.
+  // Version 2 adds a checksum to each row.
   () => ({
     ...dataVersion([familyTable("cf_default"), cfLock, cfWrite, cfRaft]),
     fills: Object.fromEntries(
       columnFamilies.map((cf) => [`cf_${cf}`, { sum: call("row_sum", tableOf[cf].key, tableOf[cf].value) }])
     )
   }),
-  // The values of `cf_default` are stored in the order of their writes.
+  // Version 3 stores the values of `cf_default` in write order.
   () => dataVersion(columnFamilies.map((cf) => tableOf[cf])),
-  // The raw families.
+  // Version 4 adds the raw families.
   () => dataVersion(Object.values(tableOf))
 ]
 
@@ -76,7 +80,7 @@ export const raftVersions: Versions = [
         state: blob("state")
       })
     ),
-  // Each row has a checksum.
+  // Version 2 adds a checksum to each row.
   () => {
     const [e, g] = [raftEntry, raftGroup]
     return {
@@ -87,6 +91,7 @@ export const raftVersions: Versions = [
       }
     }
   },
-  // The same tables, but the newest entries can be in a journal beside the file, which older programs do not read.
+  // Version 3 has the same tables. The number changed because the newest entries can now be in a journal beside the
+  // file, which older releases do not read.
   () => raftVersion(raftEntry, raftGroup)
 ]

@@ -1,7 +1,7 @@
 import { getTableName, type SQL } from "drizzle-orm"
 import type { SQLiteTable } from "drizzle-orm/sqlite-core"
 
-/** A view for people with a SQLite tool. The engine reads none. */
+/** A SQL view for people who inspect a file with a SQLite tool. The engine does not use the views. */
 export interface View {
   readonly name: string
   readonly query: SQL

@@ -1,9 +1,12 @@
 /** Each pause is this many times as long as the one before. */
 const growth = 4
-/** About 17 minutes. */
+/** The longest pause, in idle steps. This is about 17 minutes. */
 const pauseStepsMax = 1_024
 
-/** Growing pauses between the attempts at a copy. They are counted in idle steps, which are about a second apart. */
+/**
+ * Exponential backoff between attempts to copy the file. Pauses are counted in the reclaimer's idle steps, which are
+ * about a second apart.
+ */
 export class Backoff {
   /** The number of failures since the last success. */
   failures = 0
@@ -18,7 +21,10 @@ export class Backoff {
     this.stepsLeft = 0
   }
 
-  /** True if this step belongs to a pause. Counts the step. */
+  /**
+   * Returns true if the caller must skip this step because a pause is in progress. Each call shortens the pause by one
+   * step.
+   */
   skipsStep(): boolean {
     if (this.stepsLeft === 0) return false
     this.stepsLeft--

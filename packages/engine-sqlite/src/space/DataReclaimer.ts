@@ -1,17 +1,20 @@
 /**
- * Decides the steps by which the engine reclaims disk space:
+ * Chooses the steps by which the engine reclaims disk space:
  *
- * 1. A memtable is written before it is full, if that frees pages of the file or much of the journal.
- * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (DraftSteps.ts).
- * 3. The write-ahead log and the journal are truncated.
+ * 1. Flush a memtable before it is full, if it deletes much data, mostly overwrites keys, or is a minute old. That
+ *    frees pages of the file, or much of the journal.
+ * 2. Shrink the file when a fifth of it is free.
+ * 3. Truncate the write-ahead log and the journal.
  *
- * The engine and the log free space in small steps, with pauses seven times as long. The read-back of a copy has no pauses.
+ * There are three ways to shrink the file:
  *
- * - The engine flushes a memtable early if it deletes much data, mostly overwrites keys, or is a minute old.
- * - When a fifth of a file is free, `incremental_vacuum` moves 4 MiB per step. `VACUUM` rewrites only small files,
- *   because it blocks writes and needs twice the data's size in free space.
- * - A file without `auto_vacuum`, or with very many free pages, is copied to `data.db.next` in steps. If the disk has
- *   no room for the copy above its reserve, new data reuses the free pages instead.
+ * - `VACUUM` rewrites it at once. This is only for small files, because it blocks writes and needs twice the data's
+ *   size in free space.
+ * - `incremental_vacuum` moves 4 MiB per step from the end of the file into free pages.
+ * - A file without `auto_vacuum`, or with very many free pages, is copied to `data.db.next` in steps (DraftSteps.ts).
+ *   If the copy would use the disk's reserved space, it is not made, and new data reuses the free pages instead.
+ *
+ * Each step is followed by a pause seven times as long as the step, except while a copy is being verified.
  */
 import { statfsSync } from "node:fs"
 import { dirname } from "node:path"
@@ -42,18 +45,27 @@ const mib = 1024 * 1024
 export const shrinkLimits = {
   /** A file with at most this much data is rewritten in one step. */
   vacuumBytesMax: 8 * mib,
-  /** With more free pages, a copy takes less time than SQLite's searches among them. */
+  /**
+   * With more free space than this, copying the file is faster than `incremental_vacuum`, which searches the free list
+   * for each page.
+   */
   searchedBytesMax: 1024 * mib
 }
 const shrinkStepBytes = 4 * mib
-/** A copy is also quicker if little data is left. */
+/** True if copying is faster than `incremental_vacuum`: either the free list is very long, or little data is left. */
 const isCopyQuicker = ({ freeBytes, usedBytes }: FileSpace): boolean =>
   freeBytes > Math.min(shrinkLimits.searchedBytesMax, Math.max(64 * mib, 2 * usedBytes))
-/** A smaller store keeps its memtable, and needs no thread. */
+/** A store below this size does not flush its memtable because of age or overwrites, and so needs no worker thread. */
 const smallBytes = 4 * mib
-/** A memtable is written after at most this many idle steps, because a small value may have replaced a large one. */
+/**
+ * A memtable is flushed after at most this many idle steps. Even without deletions the flush may free space, because a
+ * small value may have replaced a large one.
+ */
 const memtableStepsMax = 60
-/** A memtable with this many writes per key is cheap to write. */
+/**
+ * A memtable with more than this many writes per key is flushed early, because that is cheap and frees much of the
+ * journal.
+ */
 const writesPerKeyMax = 4
 
 export interface DataReclaimerParts extends DraftStepsParts {
@@ -82,14 +94,17 @@ export class DataReclaimer {
   private memtable: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
   private deletedAtStep = 0
   private isShrinking = false
-  /** The last step that no flush has kept from running has advanced the read-back, and the draft still waits. */
+  /**
+   * True if the last step advanced the verification of the draft, and the draft has not replaced the file yet. Steps
+   * that were skipped because of a flush do not change this flag.
+   */
   private hasChecked = false
 
   constructor(parts: DataReclaimerParts) {
     this.parts = parts
     this.draft = new DraftSteps(parts, (work) => this.request(work))
     const { firstBatch, isEmpty } = parts.memtables.active
-    // It is not known what a memtable from the journal has deleted.
+    // Treat a memtable that was recovered from the journal as old, because how much it has deleted is unknown.
     this.memtable = { firstBatch, steps: isEmpty ? 0 : memtableStepsMax, deletedBefore: 0 }
   }
 
@@ -98,23 +113,25 @@ export class DataReclaimer {
   }
 
   get isCheckingCopy(): boolean {
-    // Without a thread the check runs on the event loop, and must leave most of the time to the clients.
+    // Without a worker thread the verification runs on the event loop, so it needs its pauses to leave time for
+    // clients.
     return this.hasChecked && this.parts.mayContinue() && this.parts.file().worker.threaded
   }
 
-  /** The used and free space of the file, as the worker has left it. */
+  /** Returns the used and free space of the file, including the worker's latest commit. */
   space(): FileSpace {
     const file = this.parts.file()
     file.endRead()
     return spaceOf(file.opened.db)
   }
 
-  /** Must not be interrupted, nor run twice at a time. */
+  /** Runs one step of reclaiming space. A step must not be interrupted, and two steps must not overlap. */
   readonly step: Reclaim = Effect.suspend(() => {
     const { file, isCopied, journal, path, memtables } = this.parts
     if (memtables.isFlushing) return Effect.succeed("idle" as const)
     this.hasChecked = false
-    // Programs delete the directory of a store that is still open.
+    // Do nothing while the file is being copied or if it is gone. Some programs delete the directory of a store that is
+    // still open.
     if (isCopied() || file().isLost()) return Effect.succeed("idle" as const)
     this.freedBytes += journal.keepOnly(memtables.all)
     const space = this.space()
@@ -145,7 +162,8 @@ export class DataReclaimer {
       this.memtable = { firstBatch: active.firstBatch, steps: 0, deletedBefore: this.deletedAtStep }
     this.deletedAtStep = deletedBytes()
     if (memtables.frozen !== undefined) return true
-    // Steps that do work follow each other closely, so the first step that sees a memtable never flushes it.
+    // Never flush a memtable in the first step that sees it. Working steps follow each other closely, and would
+    // otherwise flush many tiny memtables.
     if (active.isEmpty || this.memtable.steps++ === 0) return false
     const deleted = this.deletedAtStep - this.memtable.deletedBefore
     if (deleted > (isShort ? worthBytes : Math.max(worthBytes, usedBytes / 8))) return true
@@ -155,7 +173,7 @@ export class DataReclaimer {
 
   private shrinkFile(roomBytes: number, isShort: boolean): Reclaim {
     const { path, memtables } = this.parts
-    // The worker has a transaction open.
+    // The file cannot shrink during a flush, because the worker has a transaction open.
     if (memtables.isFlushing) return Effect.succeed("idle")
     const space = this.space()
     const due = this.workFor(space, roomBytes, isShort)
@@ -163,7 +181,8 @@ export class DataReclaimer {
     this.isShrinking = work?.type === "shrink"
     if (work?.type === "copyNext") {
       if (isPresent(draftPath(path))) return this.copyNext()
-      // The copy would look intact without the rows that a damaged page has lost.
+      // Check the pages before starting a copy. A copy would silently omit the rows that a corrupt page has lost, and
+      // then look intact.
       return Effect.flatMap(this.parts.checkPages, () =>
         memtables.isFlushing ? Effect.succeed("idle" as const) : this.copyNext()
       )
@@ -173,7 +192,8 @@ export class DataReclaimer {
     return Effect.gen({ self: this }, function* () {
       const before = sizeWithLog(path)
       if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.request(work)
-      // A flush that has begun meanwhile has a transaction open. `awaitsCheckpoint` makes a later step catch up.
+      // Skip the checkpoint if a flush has begun meanwhile, because the flush has a transaction open. A later step
+      // notices the missing checkpoint through `awaitsCheckpoint`.
       if (!memtables.isFlushing) yield* this.request({ type: "checkpoint" })
       if (!memtables.isFlushing && (work?.type !== "shrink" || isShort)) yield* this.request({ type: "truncateLog" })
       this.freedBytes += Math.max(0, before - sizeWithLog(path))
@@ -184,7 +204,7 @@ export class DataReclaimer {
   private workFor(space: FileSpace, roomBytes: number, isShort: boolean): Work | undefined {
     const { freeBytes, isIncremental, usedBytes } = space
     const draftBytes = sizeOf(draftPath(this.parts.path))
-    // The copy may not take space that writes could use before the disk counts as full.
+    // The copy must fit into the free space above the reserve, so that it cannot make the disk count as full.
     const hasRoom = roomBytes + draftBytes > usedBytes * 1.25
     if (draftBytes > 0 && hasRoom) return { type: "copyNext" }
     if (draftBytes > 0) return { type: "dropDraft" }
@@ -210,7 +230,8 @@ export class DataReclaimer {
     return Effect.gen({ self: this }, function* () {
       let result: CopyResult | CheckResult = yield* copy
       if (result === "unchecked") result = yield* this.draft.check()
-      // This step may be the last of a short program, so it saves the position of the check, or uses its result.
+      // Run `copy` again now, which saves the verification's position or replaces the file. A short-lived program may
+      // exit before the next step.
       if ((result === "checking" || result === "checked") && !memtables.isFlushing && mayContinue())
         result = yield* copy
       this.hasChecked = result === "checking" || result === "checked" || result === "unchecked"
@@ -220,14 +241,18 @@ export class DataReclaimer {
     }).pipe(
       Effect.tapError(({ reason }) =>
         Effect.sync(() => {
-          // Neither another program nor damage of `data.db` is a failure of the copy.
+          // Do not back off if another program holds a lock or `data.db` itself is corrupt, because the copy is not at
+          // fault.
           if (reason !== "locked" && mayContinue()) this.backoff.onFailure()
         })
       )
     )
   }
 
-  /** An older read transaction would block the work's checkpoint. */
+  /**
+   * Sends work to the worker. Ends this thread's read transaction first, because it would block the worker's
+   * checkpoint.
+   */
   private request(work: Work): Effect.Effect<Done, EngineError> {
     return Effect.callback<Done, EngineError>((resume) => {
       const file = this.parts.file()

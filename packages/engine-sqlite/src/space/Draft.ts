@@ -1,10 +1,11 @@
 /**
- * `data.db.next`: a copy of the data without its free pages, which is made in steps while the store serves, and then takes the place
- * of `data.db` (DraftSteps.ts). Runs on the worker thread, so it must not import Effect.
+ * The draft, `data.db.next`, is a copy of `data.db` without its free pages. It is made in steps while the store serves
+ * requests, and then replaces `data.db` (DraftSteps.ts). Runs on the worker thread, so it must not import Effect.
  *
- * Each step copies the next rows in key order. Each memtable is written to both files, so the copied rows stay current. The draft has
- * the position of the copy and the number of its last batch, so a later process continues it. If that number is not the one of
- * `data.db`, a memtable is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
+ * Each step copies the next rows in key order. Each memtable is flushed to both files, so the copied rows stay current.
+ * The draft records the position of the copy and the number of its last batch, so that a later process can continue it.
+ * If that number differs from the last batch of `data.db`, the draft has missed a memtable and is deleted. Nothing
+ * depends on a draft, so it is also deleted after any failure.
  */
 import { rmSync } from "node:fs"
 import { fileIdentity, isShortage } from "@reefkv/disk/internal"
@@ -29,14 +30,17 @@ export const removeDraft = (path: string): void => {
 }
 
 const stepBytes = 2 * 1024 * 1024
-/** What a row costs besides its bytes. */
+/** The fixed cost of copying a row, expressed in bytes of a step's budget. */
 const rowBytes = 256
-/** In `store_info` of the draft: the family and the key, in hex, at which the copy continues. */
+/**
+ * The name of the row in the draft's `store_info` that holds the family and the hex key at which the copy continues.
+ */
 const positionName = "copy_from"
 /**
- * The position of a complete draft. After a colon follows where its check (checkDraft.ts) continues. Older releases take
- * both forms for the start of the last family, and copy that again. A row of its own would not do for the check: they
- * would copy it from `data.db` into the next draft.
+ * The copy position of a complete draft. It may be followed by a colon and the position at which the verification
+ * (checkDraft.ts) continues. Older releases read both forms as the start of the last family, and copy that family
+ * again. The verification's position has no separate row, because older releases would copy such a row from `data.db`
+ * into the next draft.
  */
 const endPosition = "end"
 
@@ -48,7 +52,9 @@ export const infoOf = (db: Database, { allInfo }: WriterStatements): Info =>
 
 export const isComplete = (info: Info): boolean => info.get(positionName)?.split(":")[0] === endPosition
 
-/** Where the check of a complete draft continues. Empty at its start. */
+/**
+ * Returns the position at which the verification of a complete draft continues, or an empty string if it has not begun.
+ */
 export const checkPositionOf = (info: Info): string => info.get(positionName)?.slice(endPosition.length + 1) ?? ""
 
 export const rowsIn = (
@@ -68,7 +74,7 @@ export interface CopyStep {
   readonly checkFrom?: string | undefined
 }
 
-/** The keys of a family from `from` on, without the `deleted` ranges, which may overlap. */
+/** Yields the key ranges of a family from `from` on that lie outside the `deleted` ranges, which may overlap. */
 function* partsWithout(
   cf: ColumnFamily,
   from: Uint8Array,
@@ -92,8 +98,9 @@ export class Draft {
   private readonly identity: ReturnType<typeof fileIdentity>
 
   /**
-   * Undefined if there is no draft, or it did not fit `source`, the connection to `path`. A new draft has no rows and
-   * no batch.
+   * Opens the draft of the file at `path`; `source` is the connection to that file. Returns undefined if there is no
+   * draft, or if the draft does not match the source and was therefore deleted. `mayBeNew` also accepts a new draft,
+   * which has no rows and no batch yet.
    */
   static open(source: Database, path: string, statements: WriterStatements, mayBeNew: boolean): Draft | undefined {
     if (fileIdentity(draftPath(path)) === "absent") return undefined
@@ -112,7 +119,7 @@ export class Draft {
       if (draft !== undefined) return draft
     } catch (cause) {
       if (isShortage(cause)) throw cause
-      // Treat it like a draft that does not fit.
+      // After any other error, delete the draft, as if it did not match the source.
     }
     removeDraft(path)
     return undefined
@@ -128,9 +135,11 @@ export class Draft {
   }
 
   /**
-   * Copies the next rows durably, except those in `deleted`. `vouchFor` must throw if the source's rows in a range differ
-   * from their digests, because the draft computes its own digests from the rows that it gets. If this throws, the draft
-   * must be dropped. A draft that is complete already saves `checkFrom` as the position of its check.
+   * Durably copies the next rows, except those in `deleted`. If this method throws, the caller must delete the draft.
+   *
+   * `vouchFor` must throw if the source's rows in a range differ from their digests. This check is needed because the
+   * draft computes its own digests from the rows that it receives. If the draft is already complete, `checkFrom` is
+   * saved as the position of its verification.
    */
   copyNext(deleted: ReadonlyArray<FamilyRange>, vouchFor: (copied: FamilyRange) => void, checkFrom?: string): CopyStep {
     const { db, statements, writer } = this
@@ -151,8 +160,8 @@ export class Draft {
   }
 
   /**
-   * The file at the draft's path replaces `data.db`, so it must be the one that has got the rows. Throws if it is another
-   * one, and returns false if the system cannot tell.
+   * Checks that the file at the draft's path is still the file that received the rows, because that path will replace
+   * `data.db`. Throws if it is a different file. Returns false if the OS cannot identify files.
    */
   isAtItsPath(): boolean {
     const found = fileIdentity(this.db.name)
@@ -161,7 +170,10 @@ export class Draft {
     return true
   }
 
-  /** True if rows are left. A complete draft gets only `checkFrom`, and what has changed in the source's `store_info`. */
+  /**
+   * Commits one step of the copy, and returns true if rows are left. If the draft is already complete, only `checkFrom`
+   * and the changes in the source's `store_info` are written.
+   */
   private commitStep(
     deleted: ReadonlyArray<FamilyRange>,
     vouchFor: (copied: FamilyRange) => void,
@@ -171,10 +183,11 @@ export class Draft {
     const [own, other] = [infoOf(db, statements), infoOf(source, statements)]
     const changes = new Map([...other].filter(([name, value]) => own.get(name) !== value))
     changes.delete(positionName)
-    // The draft keeps its own commit counter, so that no log of `data.db` fits it.
+    // The draft keeps its own commit counter, so that no write-ahead log of `data.db` can be mistaken for the draft's.
     changes.delete(counterName)
     if (isComplete(own) && checkFrom !== undefined && checkFrom !== checkPositionOf(own)) {
-      // An older release that copies rows may keep the position. It also copies the source's counter, and so fails `fits`.
+      // Make sure that the source has a commit counter. An older release may copy more rows and keep this position,
+      // which would then be wrong. That release also copies the source's counter, which makes `fits` reject the draft.
       if (!other.has(counterName)) countedTransaction(source, () => true)
       changes.set(positionName, checkFrom === "" ? endPosition : `${endPosition}:${checkFrom}`)
     }
@@ -187,7 +200,7 @@ export class Draft {
     return !isComplete(own) && !isComplete(changes)
   }
 
-  /** Returns the next position. */
+  /** Copies one step's rows from `position` on, and returns the next position. */
   private copyFrom(
     position: string | undefined,
     deleted: ReadonlyArray<FamilyRange>,
@@ -206,10 +219,14 @@ export class Draft {
     return endPosition
   }
 
-  /** Returns the first key that was not copied. A corrupt value keeps its wrong sum. */
+  /**
+   * Copies rows of `range` until the budget in `left` is used up. Returns the first key that was not copied, or
+   * undefined if all were. A corrupt value is copied with its mismatching checksum.
+   */
   private copyRows(range: FamilyRange, left: { bytes: number }): Uint8Array | undefined {
     for (const [key, sum, value] of rowsIn(this.source, this.statements, range)) {
-      // In the copy a corrupt key would be at another position, where reads of the true key do not notice it.
+      // Refuse to copy a corrupt key. It would be sorted to a different position in the copy, where reads of the true
+      // key would not detect it.
       if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
         throw wrongContent("a key is corrupt: its checksum does not match")
       if (left.bytes <= 0) return key
@@ -225,13 +242,16 @@ export class Draft {
   }
 }
 
-/** False if a reader has kept pages in the write-ahead log. */
+/** Runs a checkpoint. Returns false if a reader has kept pages in the write-ahead log. */
 const checkpoint = (db: Database): boolean => {
   const [result] = db.pragma("wal_checkpoint(PASSIVE)") as [Record<"busy" | "checkpointed" | "log", number>]
   return result.busy === 0 && result.checkpointed === result.log
 }
 
-/** A commit can record a lost write, and the draft's deletion can then fail or be cut off by a crash. */
+/**
+ * True if the draft has recorded a digest mismatch. Such a draft is normally deleted at once, but the deletion can fail
+ * or be interrupted by a crash.
+ */
 const hasMismatch = (draft: Database, statements: WriterStatements): boolean => {
   const table = new DigestTable(draft, statements)
   if (!table.exists()) return false
@@ -246,7 +266,8 @@ const fits = (draft: Database, source: Database, statements: WriterStatements, m
   const isNew = mayBeNew && !own.has(positionName) && !own.has("last_batch")
   const [ownId, otherId] = [own, other].map((info) => parseCounter(info.get(counterName))?.fileId)
   return (
-    // Older releases copy the counter too. A leftover log of `data.db` could then seem to fit the draft.
+    // Reject a draft that has the source's file id, as the drafts of older releases do. A leftover write-ahead log of
+    // `data.db` could seem to belong to such a draft.
     (ownId === undefined || ownId !== otherId) &&
     version(draft) === version(source) &&
     own.get("pair_id") === other.get("pair_id") &&

@@ -1,10 +1,14 @@
 /**
- * Takes a draft (Draft.ts) through its life, for the reclaimer and for a rebuild:
+ * Runs the stages of a draft (Draft.ts), which is a copy of `data.db`, for the reclaimer and for a rebuild:
  *
- *   copy in steps ─▶ read back in steps (checkDraft.ts) ─▶ wait until no one uses `data.db` ─▶ replace it (replaceByDraft.ts)
+ * 1. Copy the rows in steps.
+ * 2. Verify the draft in steps (checkDraft.ts).
+ * 3. Wait until `data.db` is not in use.
+ * 4. Replace `data.db` (replaceByDraft.ts).
  *
- * The draft saves the position of the check, so that a later process continues it. That it has passed is only in memory.
- * Both end when a step copies rows. A draft that fails is deleted, which says nothing about `data.db`.
+ * The position of the verification is saved in the draft, so that a later process can continue from there. The fact
+ * that the draft has passed is kept only in memory. Copying more rows resets both. A draft that fails is deleted, and
+ * its failure does not mean that `data.db` is corrupt.
  */
 import { dirname } from "node:path"
 import { isPresent, isShortage, syncDirectoryLater } from "@reefkv/disk/internal"
@@ -24,27 +28,33 @@ export interface DraftStepsParts {
   readonly path: string
   readonly pairId: string
   readonly file: () => DataFile
-  /** True while a checkpoint of the engine, or a check of pages, reads the file. */
+  /** True while `Engine.checkpoint` is copying the file, or a page check is reading it. */
   readonly isCopied: () => boolean
   /** If false, the syncs that the replacement of the file needs run on other threads. */
   readonly mayBlock: boolean
-  /** Lets checks of `data.db` run during a wait, so that backups and snapshots continue. */
+  /**
+   * Runs `wait` without holding the engine's file mutex, so that checks of `data.db` can run meanwhile, and backups and
+   * snapshots can continue.
+   */
   readonly besideChecks: <A>(wait: Effect.Effect<A>) => Effect.Effect<A>
   /** Closes the file, puts the draft in its place, and opens it again. See `replaceByDraft`. Throws. */
   readonly replaceFile: (syncs: boolean) => void
-  /** Gets a failed sync of the replacement. */
+  /** Called when a sync fails during the replacement. Returns the error to report. */
   readonly onReplaceFailed: (cause: unknown) => EngineError
   /** Called when `isReplacing` has become false. Throws if a sync fails. */
   readonly afterReplacing: () => void
 }
 
-/** `unchecked`: the draft is complete, and `check` is due. `discarded`: it was outdated, or has failed with a warning. */
+/**
+ * The result of `copy`. `unchecked` means that the draft is complete, and `check` must be called next. `discarded`
+ * means that the draft was deleted, because it was outdated or because it failed, which logs a warning.
+ */
 export type CopyResult = "copied" | "unchecked" | "in-use" | "replaced" | "discarded"
 
-/** `checking`: more steps are due. */
+/** The result of `check`. `checking` means that the verification needs more steps. */
 export type CheckResult = "checking" | "checked" | "discarded"
 
-/** No step may be interrupted, nor run beside another. `alone` asserts that none overlap. */
+/** The steps of this class must not be interrupted, and must not overlap. `alone` asserts that they do not overlap. */
 export class DraftSteps {
   reclaimedBytes = 0
   /** While this is true, nothing may be committed to the file. */
@@ -53,7 +63,10 @@ export class DraftSteps {
   private readonly request: (work: Work) => Effect.Effect<Done, EngineError>
   private runningStep: string | undefined
   private state: "none" | "begun" | "checked" = "none"
-  /** Where the check continues. After `check`, the next `copy` saves it, because until then a flush may write to the draft. */
+  /**
+   * The position at which the verification continues. `check` sets it, and the next `copy` saves it in the draft.
+   * `check` cannot save it, because a flush may be writing to the draft at that time.
+   */
   private checkFrom: string | undefined
 
   constructor(parts: DraftStepsParts, request: (work: Work) => Effect.Effect<Done, EngineError>) {
@@ -62,8 +75,8 @@ export class DraftSteps {
   }
 
   /**
-   * Copies the next rows that are not in `deleted`, or replaces the file by a checked draft. Flushes must be paused, so
-   * that a draft that is whole at the start is whole at the end.
+   * Copies the next rows that are not in `deleted`, or replaces the file if the draft has been verified. Flushes must
+   * be paused, so that the draft cannot miss a memtable during the step.
    */
   copy(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<CopyResult, EngineError> {
     const { afterReplacing, mayBlock, pairId, path } = this.parts
@@ -72,13 +85,15 @@ export class DraftSteps {
       const isInherited = hasDraft && this.state === "none"
       if (!hasDraft) {
         if (this.state !== "none") return yield* this.discard("it was deleted, or did not fit data.db")
-        // The worker may still have a deleted draft open. It would complete that one, and the new file would stay empty.
+        // Make the worker close any deleted draft that it still has open. It would otherwise keep filling the deleted
+        // file, and the new file would stay empty.
         yield* this.remove
         if (mayBlock) createFile(draftPath(path), dataRole, pairId)
         else yield* Effect.promise(() => createFileLater(draftPath(path), dataRole, pairId))
       }
       const wasChecked = this.state === "checked"
-      // A checked draft may wait for long. If the process ends meanwhile, the next one checks all of it again.
+      // A verified draft may have to wait a long time for the file. Reset its saved position, so that the next process
+      // verifies it again in full if this process ends meanwhile.
       const checkFrom = wasChecked && this.isInUse() ? "" : this.checkFrom
       this.checkFrom = undefined
       // The worker deletes the draft if the request fails.
@@ -100,11 +115,15 @@ export class DraftSteps {
     return this.alone("copy", withFileErrors(step, "copying data.db", path))
   }
 
-  /** One step of the read-back, after `copy` has returned `unchecked`. It does not use the thread that flushes. */
+  /**
+   * Runs one step of the verification, after `copy` has returned `unchecked`. It uses the copier thread, so flushes can
+   * continue.
+   */
   check(): Effect.Effect<CheckResult, EngineError> {
     const { besideChecks, file, path } = this.parts
     const step = Effect.gen({ self: this }, function* () {
-      // A close starts no thread for bounded steps, because that would take most of its time.
+      // While the store closes, do not start a thread for a short step, because starting it would take most of the time
+      // allowed for the close.
       const isShort = !file().worker.threaded && this.checkFrom !== pagesPosition
       const send = isShort || sizeWithLog(draftPath(path)) <= checkedHereBytesMax ? "requestWithoutStart" : "request"
       const answer = yield* besideChecks(
@@ -113,7 +132,7 @@ export class DraftSteps {
         )
       )
       const failure = failureOf(answer)
-      // The draft stays, and a later step repeats this part of the check.
+      // After a shortage of resources, keep the draft. A later step retries this part of the verification.
       if (isShortage(failure)) return yield* toEngineError(failure, "checking the copy of data.db", path)
       if (answer.type === "failed") return yield* this.discard(answer.message)
       this.checkFrom = answer.checkFrom
@@ -132,7 +151,10 @@ export class DraftSteps {
 
   readonly drop: Effect.Effect<Done, EngineError> = this.alone("drop", this.remove)
 
-  /** An overlap is a bug in the engine's locking: a check could pass a draft that another step has replaced. */
+  /**
+   * Runs `step`, and dies if another step is running. An overlap is a bug in the engine's locking, and could let a
+   * verification pass a draft that another step has replaced.
+   */
   private alone<A>(name: string, step: Effect.Effect<A, EngineError>): Effect.Effect<A, EngineError> {
     return Effect.suspend(() => {
       if (this.runningStep !== undefined)

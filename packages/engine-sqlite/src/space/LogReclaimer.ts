@@ -1,7 +1,7 @@
 /**
- * Decides the steps by which the raft log reclaims disk space. Without these steps, a journal file is reused only once
- * appends have filled it, and nothing shrinks while there are no appends. With these steps the journal has the size of
- * a few seconds of appends, and `raft.db` that of its entries.
+ * Chooses the steps by which the Raft log reclaims disk space. Without these steps, a journal file is reused only once
+ * appends have filled it, and nothing shrinks while there are no appends. With these steps, the journal stays about as
+ * large as a few seconds of appends, and `raft.db` about as large as its entries.
  */
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -30,11 +30,12 @@ const changeBytesPerGroup = 4096
 const recentSteps = 10
 const spareBytes = mib
 /**
- * The entries of the older file are moved when few are left, or after this many idle steps. Log GC can take a minute.
+ * The number of idle steps to wait before moving the older journal file: the minimum if few of its entries are still
+ * needed, and otherwise the maximum. Waiting lets log GC, which can take a minute, compact the entries first.
  */
 const moveStepsMin = 3
 const moveStepsMax = 90
-/** These steps run on the calling thread, and take some milliseconds each. */
+/** The limits on the work of one step. The steps run on the calling thread, and take a few milliseconds each. */
 const stepBytes = mib
 const truncateStepBytes = 8 * mib
 const deadRowsPerStep = 1_024
@@ -99,12 +100,15 @@ export class LogReclaimer {
     }
   }
 
-  /** A step that waits for the worker ends without touching the file. */
+  /** Stops reclaiming. A step that is still waiting for the worker then ends without touching the file. */
   close(): void {
     this.isClosed = true
   }
 
-  /** When the log closes, after its journal was moved and synced. A step that throws has changed nothing. */
+  /**
+   * Shrinks `raft.db` for up to `ms` while the log closes, after the journal was moved and synced. A step that throws
+   * has changed nothing.
+   */
   finish(ms: number): void {
     for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(); );
   }
@@ -141,7 +145,8 @@ export class LogReclaimer {
       file.deleteDead(deadRowsPerStep)
       return true
     }
-    // Moving pages would overwrite rows that a salvage can save.
+    // Do not shrink a file with digest mismatches, because moving pages would overwrite rows that a salvage could
+    // recover.
     if (file.digests.mismatches.size > 0) return false
     const space = spaceOf(file.db)
     this.isShrinking = isWorthShrinking(space) || (this.isShrinking && space.freeBytes > 0)

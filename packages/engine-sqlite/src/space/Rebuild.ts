@@ -1,9 +1,11 @@
 /**
- * Repairs the structure of `data.db` after its mismatching rows were deleted, as when a damaged replica is replaced.
+ * Repairs the B-trees of `data.db` after the rows that mismatch their digests were deleted, for example when a corrupt
+ * replica is replaced.
  *
- * An outdated page often breaks its B-tree too. Deleting a range from such a tree can fail, or leave rows behind, so that the new
- * replica would be damaged again. So the deletion first stays in its memtable. If SQLite's own check then fails, all other rows are
- * verified and copied to a new file (DraftSteps.ts). No memtable is flushed meanwhile, so writes wait once the active one is full.
+ * An outdated page often breaks its B-tree too. Deleting a range from such a tree can fail or leave rows behind, which
+ * would corrupt the new replica as well. The deletion is therefore held back in its memtable while SQLite's integrity
+ * check runs. If the check fails, all other rows are verified and copied to a new file (DraftSteps.ts). No memtable is
+ * flushed meanwhile, so writes wait once the active memtable is full.
  */
 import { allFamilies, type EngineError, type Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -12,11 +14,14 @@ import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { Backoff } from "./Backoff.ts"
 import type { DataReclaimer } from "./DataReclaimer.ts"
 
-/** Steps of the copy that follow each other without a pause, about 128 MiB. */
+/** The number of copy steps that run without a pause. Together they copy about 128 MiB. */
 const copiesPerStep = 64
 /** The finished copy waits for open snapshots for this many steps, about a minute. */
 const waitStepsMax = 60
-/** Writes wait during all attempts, and the pauses between them add up to about 20 seconds. */
+/**
+ * The maximum number of attempts. It is low because writes may be blocked throughout; the pauses between the attempts
+ * add up to about 20 seconds.
+ */
 const attemptsMax = 4
 
 export interface RebuildParts {
@@ -24,12 +29,12 @@ export interface RebuildParts {
   readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "draft">
   readonly syncJournal: Effect.Effect<void, EngineError>
   readonly checkPages: Effect.Effect<void, EngineError>
-  /** Ranges without rows that the copy must leave out too, because their digest cannot be checked. */
+  /** Returns further deleted ranges that the copy must leave out, because their digests cannot be checked. */
   readonly emptied: () => ReadonlyArray<FamilyRange>
   /** False if another attempt cannot succeed: rows of the file are damaged, or it cannot be written. */
   readonly mayRetry: () => boolean
   readonly onRebuilt: () => void
-  /** The file's structure is corrupt, and stays so. */
+  /** Called when the rebuild gives up, which leaves the file's structure corrupt. */
   readonly onFailed: (damage: EngineError) => void
 }
 
@@ -51,15 +56,19 @@ export class Rebuild {
     this.parts = parts
   }
 
-  /** Call it when a write has deleted the last mismatching rows, before its memtable can be flushed. */
+  /**
+   * Schedules a rebuild and pauses flushes. Call it when a write has deleted the last mismatching rows, before that
+   * write's memtable can be flushed.
+   */
   start(): void {
-    // A step of the reclaimer that waits for a flush would never end, and the steps of the rebuild wait for that step.
+    // Do not pause flushes while a step of the reclaimer is waiting for a flush. That would deadlock, because the
+    // rebuild waits for that step.
     if (this.isDue || this.parts.reclaimer.awaitsFlush) return
     this.isDue = true
     this.parts.memtables.pause()
   }
 
-  /** Lets flushes continue with the file as it is. */
+  /** Ends or cancels the rebuild, and resumes flushes. */
   stop(): void {
     if (!this.isDue) return
     this.isDue = false
@@ -69,10 +78,13 @@ export class Rebuild {
     this.parts.memtables.resume()
   }
 
-  /** Must not be interrupted, nor run twice at a time. */
+  /** Runs one step of the rebuild. A step must not be interrupted, and two steps must not overlap. */
   readonly step: Reclaim = Effect.suspend(() => (this.backoff.skipsStep() ? Effect.succeed("idle") : this.attempt()))
 
-  /** For a caller that waits for a flush. It makes no pauses, and gives up a rebuild that would have to wait. */
+  /**
+   * Runs the rebuild to its end without pauses, for a caller that is waiting for a flush. Cancels the rebuild if it
+   * would have to wait.
+   */
   readonly finish: Effect.Effect<void, EngineError> = Effect.gen({ self: this }, function* () {
     while ((yield* this.attempt()) === "worked");
     this.stop()
@@ -94,7 +106,7 @@ export class Rebuild {
     )
   }
 
-  /** Counts a failed attempt. True if another one follows. */
+  /** Records a failed attempt, and returns true if the rebuild should be retried. */
   private retries(): boolean {
     this.backoff.onFailure()
     return this.backoff.failures < attemptsMax && this.parts.mayRetry()
@@ -112,7 +124,7 @@ export class Rebuild {
       if (checked._tag === "Success") this.stop()
       else if (checked.failure.reason !== "corrupt") return yield* checked.failure
       else {
-        // The keys are copied, because a message to the worker would contain the whole buffers that they are views of.
+        // Copy the keys, because sending a view to the worker would copy its whole underlying buffer.
         const deleted = memtables.states.flatMap((state) =>
           allFamilies.flatMap((cf) =>
             state[cf].ranges.ranges.map(({ end, start }) => ({

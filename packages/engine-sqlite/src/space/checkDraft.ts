@@ -1,10 +1,12 @@
 /**
- * Reads a complete draft (Draft.ts) back before it replaces `data.db`: its pages, the checksum of every row, and the
- * digests, which were computed from the rows on their way in. The connections are new, because the writer's cache would
- * hide a lost write. Flushes may continue meanwhile. Runs on a worker thread, so it must not import Effect.
+ * Verifies a complete draft (Draft.ts) before it replaces `data.db`. The check covers the pages, the checksum of every
+ * row, and the digests, which were computed as the rows were written. It opens new connections, because the writer's
+ * page cache would hide a lost write. Flushes may continue meanwhile. Runs on a worker thread, so it must not import
+ * Effect.
  *
- * The rows are checked in bounded steps, from the position that the draft has saved. The pages come last, in one step:
- * SQLite's check of a single table misses a page that two tables use, and one table usually has most of the pages.
+ * The rows are checked in bounded steps, starting at the position saved in the draft. The pages are checked last, all
+ * in one step. Checking them table by table would miss a page that two tables use, and would gain little, because one
+ * table usually has most of the pages.
  */
 import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
@@ -18,14 +20,20 @@ import { differenceOf, isCounted, noRows, type RangeDigest, taggedFamilies, weig
 import type { WriterStatements } from "../table/MemTableWriter.ts"
 import { checkPositionOf, draftPath, infoOf, isComplete, type Row, rowsIn } from "./Draft.ts"
 
-/** A step ends with the digest that reaches this size. Tests lower it, to get several steps with little data. */
+/**
+ * A step ends after the digest range with which it reaches `stepBytes`. Tests lower the limit, to get several steps
+ * with little data.
+ */
 export const checkLimits = { stepBytes: 16 * 1024 * 1024 }
-/** What a row costs besides its bytes, which are quick to check. */
+/**
+ * The fixed cost of checking a row, expressed in bytes of a step's budget. It is high because the bytes themselves are
+ * quick to check.
+ */
 const rowBytes = 2048
 /** The position after the last row. It stays in the new `data.db`, so it must be short (docs/formats.md). */
 export const pagesPosition = "pages"
 const cacheBytes = 1024 * 1024
-/** The rows of `store_info` that say whose file this is. */
+/** The rows of `store_info` that identify the file's engine, role and store. */
 const identityNames = ["engine", "part", "pair_id"]
 
 const reading = <A>(path: string, read: (db: Database) => A): A => {
@@ -46,8 +54,9 @@ interface Files {
 }
 
 /**
- * A value that was corrupt in the source is copied as it is, and must not prevent every copy. If the source has no row
- * with this checksum any more, a later flush replaces the row in the draft too.
+ * True if the source has an intact row with this key and checksum, which means that the draft has corrupted the value.
+ * Otherwise the row is tolerated. A value that is already corrupt in the source is copied unchanged, and must not make
+ * every copy fail. If the source's row has changed since, a later flush replaces the row in the draft too.
  */
 const isIntactInSource = ({ source, statements }: Files, cf: ColumnFamily, [key, sum]: Row): boolean =>
   [...rowsIn(source, statements, { cf, start: key, end: successor(key) })].some(
@@ -70,7 +79,10 @@ const checkRange = (files: Files, digest: RangeDigest): void => {
   if (difference !== undefined) throw wrongContent(`rows in ${cf} do not match their digest: ${difference}`)
 }
 
-/** Returns the next position. If a flush has merged digests at `position`, some rows are checked twice. */
+/**
+ * Checks one step's rows from `position` on, and returns the next position. If a flush has merged digests at
+ * `position`, some rows are checked twice.
+ */
 const checkRows = (files: Files, table: DigestTable, position: string): string => {
   const [name, hex = ""] = position.split(":")
   const first = position === "" ? 0 : taggedFamilies.indexOf(name as ColumnFamily)
@@ -86,13 +98,18 @@ const checkRows = (files: Files, table: DigestTable, position: string): string =
   return pagesPosition
 }
 
-/** Returns the next position, or undefined if the pages are to be checked in this step. */
+/**
+ * Checks `store_info` and the next rows. Returns the next position, or undefined if the caller should now check the
+ * pages.
+ */
 const checkContent = (files: Files): string | undefined => {
   const { draft, source, statements } = files
-  // Rows and digests must be of one commit. Closing the connection ends the transaction.
+  // Read the rows and the digests in one transaction, so that they are of the same commit. Closing the connection ends
+  // the transaction.
   draft.exec("BEGIN")
   const [own, other] = [infoOf(draft, statements), infoOf(source, statements)]
-  // A file that has lost all of its last writes is consistent, but lacks rows.
+  // Check that the draft is still marked as complete. If the disk has lost its last commits, it is consistent but lacks
+  // rows.
   if (!isComplete(own)) throw wrongContent("the last rows are missing")
   if (identityNames.some((name) => own.get(name) !== other.get(name))) throw wrongContent("store_info is corrupt")
   const table = new DigestTable(draft, statements)
@@ -107,8 +124,8 @@ const checkContent = (files: Files): string | undefined => {
 }
 
 /**
- * One step of the check of the draft of the file at `path`. Throws if the draft is incomplete or damaged. Returns the
- * position to save for the next step, or undefined if the draft has passed.
+ * Runs one step of verifying the draft that belongs to the file at `path`. Throws if the draft is incomplete or
+ * corrupt. Returns the position to save for the next step, or undefined if the draft has passed.
  */
 export const checkDraft = (path: string, statements: WriterStatements): string | undefined => {
   const next = repeatingFailedReads(() =>

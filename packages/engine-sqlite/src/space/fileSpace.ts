@@ -33,7 +33,10 @@ export const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry:
 
 export const sizeWithLog = (path: string): number => sizeOf(path) + sizeOf(`${path}-wal`)
 
-/** Checking a smaller file takes less of the calling thread's time than starting another thread. */
+/**
+ * A file up to this size is checked on the calling thread, because that takes less of its time than starting a worker
+ * thread.
+ */
 export const checkedHereBytesMax = 2 * mib
 
 /** The size of the volume that has this file. */
@@ -45,23 +48,27 @@ export const capacityOf = (path: string): number => {
 /** Reclaiming less than this is not worth a thread and several syncs. */
 export const worthBytes = mib
 
-/** A few free pages stay, because the next writes would make the file grow again. */
+/**
+ * True if enough of the file is free to justify shrinking it. A little free space is kept, because the next writes
+ * would only make the file grow again.
+ */
 export const isWorthShrinking = ({ freeBytes, usedBytes }: FileSpace): boolean =>
   freeBytes > Math.max(worthBytes, usedBytes / 4)
 
-/** A write-ahead log keeps the size of its largest transaction. */
+/** True if the write-ahead log should be truncated. SQLite leaves the log at the size of its largest transaction. */
 export const isLogOversized = (path: string, { usedBytes }: FileSpace): boolean =>
   sizeOf(`${path}-wal`) > Math.max(worthBytes, usedBytes / 8)
 
 /**
- * True if the file has dropped pages, but still has their space, because the checkpoint after that step has failed or a
- * reader has held it back.
+ * True if a shrink step has dropped pages, but the file has not been truncated yet. This happens if the following
+ * checkpoint has failed or was blocked by a reader.
  */
 export const awaitsCheckpoint = (path: string, { freeBytes, usedBytes }: FileSpace): boolean =>
   sizeOf(path) > usedBytes + freeBytes && sizeOf(`${path}-wal`) > 0
 
 /**
- * SQLite searches its list of free pages for each page that it drops. So a step drops fewer pages if that list is long.
+ * Bounds the work of one shrink step. SQLite searches its free list for each page that it drops, so a step drops fewer
+ * pages if that list is long.
  */
 const searchedPagesMax = 2 ** 27
 const stepPagesMin = 16
@@ -74,13 +81,15 @@ export const shrink = (db: Database, bytes: number): void => {
 }
 
 /**
- * Rewrites a file with little data, in one transaction, and makes it incremental. That transaction cannot raise the commit
- * counter, but it raises the schema cookie in the first page. So the commit before it writes that page, and a log that ends
- * between the two has an older cookie than the rewritten file.
+ * Rewrites a small file with VACUUM, and enables incremental vacuum for it.
+ *
+ * VACUUM cannot increment the commit counter, but it does increment the schema cookie in the first page. A preceding
+ * commit therefore writes that page to the write-ahead log. A stale log that ends between the two commits can then be
+ * recognized, because its cookie is older than the rewritten file's.
  */
 export const vacuum = (db: Database): void => {
   countedTransaction(db, () => db.pragma(`user_version = ${Number(db.pragma("user_version", { simple: true }))}`))
-  // In a file that is incremental already, this setting would be a commit of its own.
+  // Skip the pragma if the file is already incremental, because it would then make an extra commit.
   if (!spaceOf(db).isIncremental) db.pragma("auto_vacuum = INCREMENTAL")
   db.exec("VACUUM")
 }

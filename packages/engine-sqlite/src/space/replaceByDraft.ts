@@ -1,6 +1,6 @@
 /**
- * Replaces `data.db` with a complete draft (Draft.ts). After a crash one of the two is there, and both have the same
- * batches.
+ * Atomically replaces `data.db` with a complete draft (Draft.ts). A crash leaves either the old or the new file, and
+ * both contain the same batches.
  */
 import { close, closeSync, constants, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
@@ -9,13 +9,14 @@ import { EngineError } from "@reefkv/engine"
 import { draftPath } from "./Draft.ts"
 import { sizeOf } from "./fileSpace.ts"
 
-/** An operator may have given `data.db` another mode than its directory has. */
+/** Copies the file mode of `data.db` to the draft, because an operator may have changed that mode. */
 const keepMode = (draft: string, path: string): void => {
   const { mode } = statSync(path)
   const fd = openNoFollow(draft, constants.O_RDWR)
   try {
     const own = fstatSync(fd)
-    // Only its creator can change a draft, and a member of the directory's group may have begun this one.
+    // Only the owner or root can change the mode, and another member of the directory's group may have created the
+    // draft.
     if (own.mode !== mode && [0, own.uid].includes(process.geteuid?.() ?? 0)) fchmodSync(fd, mode)
   } finally {
     closeSync(fd)
@@ -35,19 +36,20 @@ export const syncBeforeReplacing = async (path: string): Promise<boolean> => {
 }
 
 /**
- * This process must have no connection to either file. Throws if another program has one. With `syncs` false,
- * `syncBeforeReplacing` must have returned true since the caller's last commit, and the caller must sync the directory
- * before its next commit.
+ * Renames the draft to `path`. This process must have no connection to either file. Throws if another program has a
+ * connection. With `syncs` false, `syncBeforeReplacing` must have returned true since the caller's last commit, and the
+ * caller must sync the directory before its next commit.
  */
 export const replaceByDraft = (path: string, syncs = true): void => {
   const draft = draftPath(path)
-  // The last connection deletes the write-ahead log. A log that stays, or returns after a power loss, would be applied
-  // to the new file.
+  // A write-ahead log that still exists shows another connection, because the last connection deletes the log. No old
+  // log may remain, or reappear after a power loss, because SQLite would apply it to the new file.
   if (isPresent(`${path}-wal`) || isPresent(`${draft}-wal`))
     throw new EngineError({ reason: "locked", message: "another program has data.db open; close it", path })
   keepMode(draft, path)
   if (syncs) syncDirectory(dirname(path))
-  // The system frees the space when the last descriptor is closed. That takes long for a large file, so another thread does it.
+  // Hold the old file open during the rename, and close it on a pool thread. The OS frees the space when the last
+  // descriptor is closed, which is slow for a large file.
   const fd = process.platform === "win32" ? undefined : openSync(path, "r")
   try {
     renameSync(draft, path)
