@@ -1,6 +1,7 @@
 /**
- * Three processes delete a few parents while they give them children. The definitions of one process have neither the
- * references nor their indexes. The checker reads only rows, so it shares no code with the checks of a write.
+ * Tests references between collections. Three processes delete a few parent rows while also writing child rows that
+ * refer to them. One process uses definitions without the references and their indexes. The checker reads only rows, so
+ * it shares no code with the checks that a write performs.
  */
 import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/format"
 import { CollectionError, collection, type Database, unchecked } from "reefkv"
@@ -103,7 +104,8 @@ const writeOnce = async (run: ApplicationRun, db: Database, isDeclared: boolean)
   let hasPassed = false
   const body = async (tx: Transaction): Promise<void> => {
     await write(tablesOf(tx, isDeclared), team, id)
-    // A rival can commit between the check of the call and the check of the commit.
+    // Sleep, so that a competing transaction can commit between the reference check of the call and the check at commit
+    // time.
     if (!hasPassed && isRacing) await sleep(between(0, 600))
     hasPassed = true
   }
@@ -131,7 +133,7 @@ export const references: Application = {
       const loop = async (db: Database): Promise<void> => {
         while (done++ < callsPerProcess) {
           await writeOnce(run, db, isDeclared)
-          // A later write can hide an orphan.
+          // Audit after every write, because a later write could hide an orphan.
           await outcomeOf(() => audit(run, db))
         }
       }
@@ -147,7 +149,8 @@ export const references: Application = {
     }
     return {
       leaseMs: run.rng.pick([500, 5_000]),
-      // Within one region the store checks the reads of a commit, and across regions the client does.
+      // Split only in some runs, to cover both commit paths: within one region the store validates a transaction's
+      // reads, and across regions the client does.
       splitKeys: run.rng.chance(0.7) ? splitKeys : [],
       setup: async (db) => {
         for (let id = 0; id < teamCount; id++) await db.in(teams).put(id, { visits: 0, parent: null })

@@ -1,11 +1,14 @@
-/** Runs one seed of an application, and gives its result the form that the other workloads have. */
+/** Runs one seed of an application, and converts the result to the format of the other workloads. */
 import { type Cluster, Rng } from "@reefkv/sim-world/internal"
 import { planOf, runSeed, splitAt } from "reefkv/internal"
 import type { RunResult } from "../runSeed.ts"
 import { drawStoreKinds } from "../workloads/options.ts"
 import type { Application, ApplicationRun } from "./Application.ts"
 
-/** `echo` gets each line of the story when the run has ended. The trace of a failed run is its story. */
+/**
+ * When the run has ended, `echo` receives each line of its story (the readable log of the run). If the run fails, the
+ * story is also returned as its trace.
+ */
 export const runApplication = async (
   application: Application,
   seed: number,
@@ -60,7 +63,7 @@ const keepSplitting = (cluster: Cluster, keys: ReadonlyArray<Uint8Array>): void 
   cluster.world.repeat(() => rng.between(1, splitEveryMsMax), split)
 }
 
-/** Each replica reports a split or a merge, but it counts once. */
+/** Counts splits and merges. Every replica reports the same split or merge, so duplicates are ignored. */
 const countSplitsAndMerges = (cluster: Cluster, run: ApplicationRun): void => {
   const seen = new Set<string>()
   const count = (total: string, id: string): void => {

@@ -1,10 +1,11 @@
 /**
- * Three workers call `repeat` at each start and consume the occurrences, while an admin replaces and stops other schedules.
+ * Tests repeating jobs. Three workers call `repeat` whenever they start, and consume the occurrences. Meanwhile an
+ * admin process replaces and stops other schedules. The schedules are:
  *
- *    steady      every second; the workers store it
- *    replaced    alternates between every second and every other second, so it has all even seconds
- *    stopped     is stopped and stored again, each time with the next number as its value
- *    skipping    every second with `overlap: "skip"`, and its jobs take longer than that
+ * - `steady` runs every second, and is stored by the workers.
+ * - `replaced` alternates between every second and every other second, so it must run at all even seconds.
+ * - `stopped` is repeatedly stopped and stored again, each time with the next number as its value.
+ * - `skipping` runs every second with `overlap: "skip"`, and its jobs often take longer than a second.
  */
 import { type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -14,19 +15,25 @@ const ticks = queue("ticks", { value: unchecked<number>() })
 const everySecond = { cron: "* * * * * *" }
 const everyOtherSecond = { cron: "*/2 * * * * *" }
 const adminRounds = 4
-/** If the first occurrence that was not sent is older than this, only the latest one is sent. */
+/**
+ * The downtime after which missed occurrences are skipped. If the oldest unsent occurrence is older than this, only the
+ * latest occurrence is sent.
+ */
 const downtimeMs = 60_000
 const drainMsMax = 60_000
-/** After so long without a process, several occurrences are due at once. Faults rarely stop all processes for that long. */
+/**
+ * A delay before the processes start, so that several occurrences are due at once. Faults alone rarely stop all
+ * processes for this long.
+ */
 const lateStartMs = 2_500
 
 class Occurrences {
   private readonly run: ApplicationRun
-  /** By the name of the schedule, and then by the time of the occurrence. */
+  /** The occurrences that have run, keyed by the schedule's name and then by the occurrence's time. */
   private readonly seen = new Map<string, Map<number, { readonly id: string; readonly ranMs: number }>>()
   /** For each occurrence of `skipping` that has begun, whether a job of it has returned. */
   private readonly hasReturned = new Map<number, boolean>()
-  /** When the schedule `stopped` with each value was gone. */
+  /** For each value of the schedule `stopped`, the time by which that version of the schedule had been stopped. */
   readonly stoppedMs = new Map<number, number>()
 
   constructor(run: ApplicationRun) {
@@ -61,7 +68,10 @@ class Occurrences {
     this.run.count("occurrencesAlone")
   }
 
-  /** Each multiple of `periodMs` between the two times must have run, unless a downtime excuses it. */
+  /**
+   * Checks that an occurrence ran at each multiple of `periodMs` between `storedMs` and `nextMs`, except for
+   * occurrences skipped after a long downtime.
+   */
   checkComplete(name: string, periodMs: number, storedMs: number, nextMs: number): void {
     const ran = [...(this.seen.get(name) ?? [])].sort(([a], [b]) => a - b)
     for (let atMs = (Math.floor(storedMs / periodMs) + 1) * periodMs; atMs < nextMs; ) {

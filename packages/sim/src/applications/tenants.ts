@@ -1,14 +1,18 @@
 /**
- * The order and the limits of jobs, while an operator pauses and resumes both queues and resends their dead letters.
+ * Checks the order and the concurrency limits of jobs, while an operator pauses and resumes two queues and resends
+ * their dead letters:
  *
- *    shared    three workers with a limit for each group; some jobs give up, and one polls by sending its own id
- *    ranked    one worker with one job at a time, so the order of the priorities is visible
+ * - `shared` has three workers and a limit for each group. Some jobs give up, and one job polls by sending a new
+ *   message with its own id.
+ * - `ranked` has one worker that runs one job at a time, so the order of the priorities is observable.
  */
 import { type Database, type Job, type Queue, queue, UnrecoverableError, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { between, chance, type Happened, nowOf, oneOf, outcomeOf, sleep, untilDone } from "./calls.ts"
 
-/** The value of a message is its position in `Messages.all`. That of the poll is its negative step. */
+/**
+ * The value of a message is its position in `Messages.all`. The polling message instead has its step number, negated.
+ */
 const shared = queue("shared", { value: unchecked<number>() })
 const ranked = queue("ranked", { value: unchecked<number>() })
 type Jobs = Queue<number, number>
@@ -24,11 +28,14 @@ interface Sent {
   readonly number: number
   readonly priority: number
   readonly group: string | undefined
-  /** The messages of its transaction. */
+  /** All messages that were sent in the same transaction. */
   readonly batch: ReadonlyArray<Sent>
-  /** By the database's clock, before the transaction began. So no lease of it ends before this time plus `leaseMs`. */
+  /**
+   * The database's time just before the sending transaction began. No lease on the message can end before this time
+   * plus `leaseMs`.
+   */
   readonly sentMs: number
-  /** The pause that was in force when its transaction began. */
+  /** The queue's pause that was in effect when the sending transaction began, if any. */
   readonly pause: Pause | undefined
   sent: Happened
   givesUp: boolean
@@ -41,7 +48,7 @@ interface Pause {
   isOver: boolean
 }
 
-/** A time in which a job has certainly run under its lease. */
+/** An interval during which a job was certainly running and held its lease. */
 interface Stretch {
   readonly group: string
   readonly fromMs: number
@@ -86,7 +93,8 @@ class Messages {
 
   onRanked({ attempt, value }: Job<number>): void {
     const one = this.begin(value)
-    // A later attempt shows that the message was taken in the right order, by a process that has died.
+    // Check the order only on the first attempt. A later attempt means that a process took the message earlier and then
+    // died.
     if (attempt === 1 && one.runs === 1) {
       const ahead = one.batch.find(({ priority, runs }) => runs > 0 && priority < one.priority)
       this.run.assert(ahead === undefined, `message ${ahead?.number} ran before ${value}, which has a higher priority`)
@@ -165,7 +173,7 @@ export const tenants: Application = {
         const paused = chance(0.5) ? oneOf([shared, ranked]) : undefined
         if (paused !== undefined) {
           await untilDone(() => db.in(paused).pause())
-          // A process that was killed during the pause has left it in force.
+          // The queue may already be paused, if this process was killed during an earlier pause.
           if (!messages.pauses.has(paused)) messages.pauses.set(paused, { isOver: false })
         }
         for (const jobs of [shared, ranked]) await messages.sendBatch(db, jobs)
@@ -196,13 +204,15 @@ export const tenants: Application = {
             await sleep(300)
           }
         }
-        // The front of a group can outlast its messages, and then the consumer's sweep must delete it.
+        // A group's bookkeeping row (its "front") can outlast the group's messages. Wait for the consumer's periodic
+        // sweep, which must delete the row.
         for (const jobs of [shared, ranked]) {
           if ((await db.in(jobs.messages).count({ prefix: ["id:"] })) > 0) await sleep(sweepMs)
         }
         for (const consumer of consumers) await consumer.stop()
         messages.check()
-        // The promotion of a message that was handed back stays until the next take.
+        // The empty queues must have no rows left. "promote" rows are exempt: the row of a message that was handed back
+        // stays until a consumer next takes messages.
         for (const jobs of [shared, ranked]) {
           const left = (await db.in(jobs.messages).list().keys()).filter(([kind]) => kind !== "promote")
           run.assert(left.length === 0, `the empty queue ${jobs.name} has the rows ${left.join(" ")}`)

@@ -1,11 +1,14 @@
 /**
- * A disturbance harms only the callers and replicas that it touches. This checker decides that from recorded facts alone,
+ * Checks that a fault on some machines does not make unrelated calls fail. The checker uses only recorded observations,
  * so it also works for real processes on a busy machine.
  *
+ * A *sighting* is one observation of a Raft group's leader and members. The *span* of a call begins with the last
+ * sighting before the client's previous call, because the client may have cached an earlier leader until then. The span
+ * ends with the first sighting after the call.
+ *
  * A call is *protected*, and must not fail, if each Raft group that it needs had an undisturbed leader and a quorum of
- * undisturbed voters in every sighting of its *span*. The span begins with the last sighting before the client's previous
- * call, because the client may have cached an earlier leader until then. It ends with the first sighting after the call.
- * A machine counts as disturbed for the checker's whole life, also between two repetitions of its fault.
+ * undisturbed voters in every sighting of the span. A machine with a fault counts as disturbed for the checker's whole
+ * life, even between two repetitions of its fault.
  */
 import { metapb } from "@reefkv/wire"
 
@@ -20,7 +23,10 @@ export interface Sighting {
   readonly peers: ReadonlyArray<{ readonly id: number; readonly machine: string; readonly role: number }>
 }
 
-/** A call of an undisturbed client. A client makes one call at a time, and always needs the same groups. */
+/**
+ * A call of a client on an undisturbed machine. A client makes one call at a time, and always needs the same Raft
+ * groups.
+ */
 export interface Call {
   readonly client: string
   readonly groups: ReadonlyArray<string>
@@ -35,7 +41,10 @@ export interface BystanderVerdict {
   readonly excusedErrors: number
   /** One sentence for each protected call that failed. */
   readonly harmed: ReadonlyArray<string>
-  /** Replicas that were created after the first sighting of their group, on another store or on the same one. */
+  /**
+   * The number of replicas that were created after the first sighting of their group, whether on a new store or on the
+   * same store.
+   */
   readonly moves: number
 }
 
@@ -46,15 +55,16 @@ export class Bystanders {
   private readonly calls: Array<Call> = []
 
   /**
-   * With `excusesElections`, a span must also have a single term. Real processes need that: a busy machine can cause an
-   * election, and a leader between two sightings goes unseen.
+   * With `excusesElections`, a call is only protected if the term did not change during its span. Tests of real
+   * processes need this, because a busy machine can cause an election, and a leader between two sightings would go
+   * unnoticed.
    */
   constructor(disturbed: ReadonlyArray<string>, { excusesElections }: { readonly excusesElections: boolean }) {
     this.disturbed = new Set(disturbed)
     this.excusesElections = excusesElections
   }
 
-  /** The sightings of a group must come in the order of their times. */
+  /** Records a sighting. The sightings of each group must be recorded in chronological order. */
   see(group: string, sighting: Sighting): void {
     const known = this.sightings.get(group)
     if (known === undefined) this.sightings.set(group, [sighting])
@@ -96,7 +106,10 @@ export class Bystanders {
       )
   }
 
-  /** A joint state needs a majority of the old voters and of the new ones. */
+  /**
+   * Returns true if the undisturbed voters form a quorum. A joint state needs a majority of both the old and the new
+   * voters.
+   */
   private hasQuorum(peers: Sighting["peers"]): boolean {
     return [IncomingVoter, DemotingVoter].every((joint) => {
       const voters = peers.filter(({ role }) => role === Voter || role === joint)

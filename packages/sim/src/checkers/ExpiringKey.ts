@@ -1,12 +1,12 @@
 /**
- * The results that are allowed for a key with a TTL, if a single client uses it, one operation at a time.
+ * A model of the results that are allowed for a key with a TTL. A single client uses the key, one operation at a time.
  *
- * - The expiry of a value is a time on the wall clock of the store that received the write. It never changes.
- * - Whether the value has expired is decided by the wall clock of the store that answers a read. If this clock is behind, or
+ * - The expiry of a value is a time on the wall clock of the store that received the write. The expiry never changes.
+ * - The wall clock of the store that answers a read decides whether the value has expired. If this clock is behind, or
  *   was set back, an expired value is returned again until a client writes or deletes the key.
  *
- * The checker knows the expiry, because it knows when the write arrived, and the range of the answering store's clock during
- * the read. A write of unknown outcome may take effect at any time after its arrival, once.
+ * The checker computes the expiry from the time when the write arrived. It also knows the range of the answering
+ * store's clock during each read. A write of unknown outcome may take effect once, at any time after its arrival.
  */
 
 /** The lowest and the highest whole second on the wall clock of the answering store during the read. */
@@ -29,8 +29,9 @@ export class ExpiringKey {
   }
 
   /**
-   * The write of `value` has arrived at a store whose wall clock shows `clockSeconds`. `ttl` is in seconds; 0: no expiry. If
-   * the client sends the write several times, only the last attempt can have been applied.
+   * Records that the write of `value` has arrived at a store whose wall clock shows `clockSeconds`. `ttl` is in
+   * seconds, and 0 means no expiry. If the client sends the write several times, only the last attempt can have been
+   * applied.
    */
   arrived(value: string, ttl: number, clockSeconds: number): void {
     this.expiries.set(value, ttl === 0 ? Number.POSITIVE_INFINITY : clockSeconds + ttl)
@@ -65,11 +66,11 @@ export class ExpiringKey {
       return expiry !== undefined && expiry <= latest
     }
     if (!this.candidates().some(mayBeGone)) return `found nothing at ${latest} s or earlier: ${this.describe()}`
-    // An expired value is still stored, and a store whose clock is behind returns it.
+    // Keep expired values as candidates. They are still stored, and a store whose clock is behind may return them.
     this.now = this.now.filter(mayBeGone)
     return undefined
   }
-  /** The remaining time of an existing value; 0: no expiry. */
+  /** Checks the remaining TTL that a read returned for an existing value. A `ttl` of 0 means no expiry. */
   left(ttl: number, { earliest, latest }: Reading): string | undefined {
     const fits = (value: string | undefined): boolean => {
       const expiry = value === undefined ? undefined : this.expiryOf(value)
@@ -86,7 +87,10 @@ export class ExpiringKey {
   private candidates(): ReadonlyArray<string | undefined> {
     return [...this.now, ...this.pending]
   }
-  /** The key has this value. If it was pending, its write was applied, and is not applied again. */
+  /**
+   * Records that the key is known to have this value. If the value came from a pending write, that write has now been
+   * applied and cannot be applied again.
+   */
   private holds(value: string | undefined): void {
     this.now = [value]
     this.pending = this.pending.filter((one) => one === undefined || one !== value)

@@ -1,4 +1,7 @@
-/** One of etcd's leases lasts for its TTL after each renewal, unless it is revoked. Once a client has seen it gone, it stays so. */
+/**
+ * Checks that an etcd lease lasts for its TTL after each renewal, unless it is revoked. Once a client has seen that the
+ * lease is gone, the lease must never reappear.
+ */
 interface Around {
   readonly nowMs: number
   fail(message: string): void
@@ -14,14 +17,17 @@ export class LeaseLife {
   private readonly id: bigint
   private readonly ttlMs: number
 
-  /** `ttlMs` is in the world's time, on the fastest clock. */
+  /** `ttlMs` is the lease's TTL in virtual milliseconds, assuming that the fastest clock measures it. */
   constructor(world: Around, id: bigint, ttlMs: number) {
     this.world = world
     this.id = id
     this.ttlMs = ttlMs
   }
 
-  /** Call it when the request is sent, and the result with the answer. A grant and a renewal `extend` the lease. */
+  /**
+   * Call this when a request about the lease is sent. Call the returned function with the answer. Set `extend` for a
+   * grant or a renewal.
+   */
   ask(how: string, extend = false): (exists: boolean) => void {
     const { goneBy, id, world } = this
     const sentMs = world.nowMs

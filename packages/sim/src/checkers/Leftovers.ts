@@ -1,7 +1,7 @@
 /**
- * Finds what a store keeps at the end of a run although it needs it no more. On disk: records, logs, data and snapshots of
- * regions without a peer there. In memory: requests, latches, tasks and views. Such leftovers do no harm until a restart, a
- * new peer of the region, a full disk or a full queue.
+ * Finds leaks: whatever a store still keeps at the end of a run but no longer needs. On disk these are records, logs,
+ * data and snapshots of regions that have no peer on the store. In memory they are requests, latches, tasks and engine
+ * views. A leak would otherwise go unnoticed until a restart, a new peer of the region, a full disk or a full queue.
  */
 import { allFamilies, EngineError } from "@reefkv/engine"
 import type { RunningStore, SimStore } from "@reefkv/sim-world/internal"
@@ -22,7 +22,10 @@ export const whyLeftOver = (stores: ReadonlyArray<SimStore>): string | undefined
   return undefined
 }
 
-/** Unreadable data is no leftover. Other checkers report it. */
+/**
+ * Runs `look`, and returns undefined if the data cannot be read. Unreadable data is not a leak, and other checkers
+ * report it.
+ */
 const unlessUnreadable = (look: () => string | undefined): string | undefined => {
   try {
     return look()
@@ -32,7 +35,7 @@ const unlessUnreadable = (look: () => string | undefined): string | undefined =>
   }
 }
 
-/** The keys of a store's own records are text: see docs/formats.md. */
+/** Finds a leftover among the store's own records. Their keys are text: see docs/formats.md. */
 const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
   const byRegion = new Map<number, Map<string, Uint8Array>>()
   let stray: string | undefined
@@ -72,7 +75,10 @@ const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
   return undefined
 }
 
-/** A log that contains only votes may remain after its peer: see "A known leak" in README.md. */
+/**
+ * Finds a Raft log without a peer. A log that contains only votes is allowed to remain: see "A known leak" in
+ * README.md.
+ */
 const inLogs = ({ raftLog, handle }: RunningStore): string | undefined => {
   for (const regionId of raftLog.groups()) {
     const log = raftLog.group(regionId)
@@ -99,7 +105,7 @@ const pendingIn = ({ engine, router, storage }: RunningStore): ReadonlyArray<rea
   ["openSnapshots", engine.stats().openSnapshots]
 ]
 
-/** Returns a count of these stores that was not 0 at any look so far, or undefined. */
+/** Describes a count of these stores that has never been observed at 0. Returns undefined if there is no such count. */
 export const whyPending = (stores: ReadonlyArray<SimStore>, counts: PendingCounts): string | undefined => {
   let why: string | undefined
   for (const { disk, host, running } of stores) {

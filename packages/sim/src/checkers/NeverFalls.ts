@@ -1,4 +1,7 @@
-/** A number such as a safe point. If a request is sent after the answer to another one, its answer is not lower. */
+/**
+ * Checks that a number such as a safe point never decreases: the answer to a request must be at least as high as all
+ * answers received before the request was sent.
+ */
 export class NeverFalls {
   highest = 0n
   private readonly world: { fail(message: string): void }
@@ -9,7 +12,7 @@ export class NeverFalls {
     this.what = what
   }
 
-  /** Call it when the request is sent, and the result with the answer. */
+  /** Call this when a request is sent. Call the returned function with the answer. */
   ask(): (answer: bigint) => void {
     const floor = this.highest
     return (answer) => {

@@ -1,12 +1,15 @@
 /**
- * Finds counts that do not return to 0 after the last client has gone: of requests, tasks, latches, views and the like.
- * Stores go on with work of their own, such as heartbeats, so the counts need not be 0 at the same time. Each must be 0 at
- * least at one look.
+ * Finds counts of requests, tasks, latches, views and the like that do not return to 0 after the last client has gone.
+ * Stores continue their own work, such as heartbeats, so the counts need not be 0 at the same time. Each count must be
+ * 0 in at least one call of `look`.
  */
 export class PendingCounts {
   private readonly wereZero = new Map<string, Set<string>>()
 
-  /** Returns a count of `owner` that was not 0 at any look so far, or undefined. */
+  /**
+   * Records the current counts of `owner`. Describes a count that has never been observed at 0, or returns undefined if
+   * there is none.
+   */
   look(owner: string, counts: Iterable<readonly [name: string, count: number]>): string | undefined {
     let why: string | undefined
     const wereZero = this.wereZero.get(owner) ?? new Set()

@@ -1,11 +1,17 @@
 /**
- * Progress of callers that write one hot row without faults: no call fails, none is overtaken again and again, and each process
- * gets its share of the commits.
+ * Checks fairness among callers that write one hot row in a run without faults. No call may fail, no call may be
+ * overtaken indefinitely, and each process must get its share of the commits.
  */
 
-/** The least share of a process, as a part of an equal share. With four processes it is 15 %. */
+/**
+ * The minimum share of commits for a process, as a fraction of an equal share. With four processes the minimum is 15 %
+ * of all commits.
+ */
 const shareMin = 0.6
-/** A call may wait for this many commits of each caller. One is a fair queue, and a call can have to queue again. */
+/**
+ * While a call waits, at most this many commits per caller may happen. A fair queue would need only one, but a call may
+ * have to queue more than once.
+ */
 const roundsMax = 4
 
 export class Progress {
@@ -20,7 +26,9 @@ export class Progress {
     this.callers = processes * callersEach
   }
 
-  /** Returns the end of the call, which takes the message of its error, if any. */
+  /**
+   * Records the start of a call. Call the returned function when the call ends, with the error message if it failed.
+   */
   begin(process: number): (failure: string | undefined) => void {
     const before = this.commits
     return (failure) => {
@@ -35,7 +43,7 @@ export class Progress {
     }
   }
 
-  /** Call it after all calls have ended. */
+  /** Describes the first problem, or returns undefined if there is none. Call this after all calls have ended. */
   problem(): string | undefined {
     const { byProcess, commits, problems } = this
     const isFair = Math.min(...byProcess) * byProcess.length >= shareMin * commits

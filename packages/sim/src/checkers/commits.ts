@@ -1,4 +1,4 @@
-/** All changes that transactions have committed, in the order of their commits, from the versions in the stores' data. */
+/** Reconstructs all committed changes, in commit order, from the MVCC versions in the stores' data. */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { decodeWrite } from "@reefkv/storage/testing"
@@ -12,7 +12,10 @@ export interface Commit {
   readonly commitTs: bigint
 }
 
-/** Reads each region at its leader. There must be no garbage collection, and no transaction under way. */
+/**
+ * Collects the commits by reading each region on its leader. Garbage collection must be off, and no transaction may be
+ * in progress.
+ */
 export const commitsOf = (stores: ReadonlyArray<SimStore>): ReadonlyArray<Commit> => {
   const commits: Array<Commit> = []
   for (const { running } of stores) {

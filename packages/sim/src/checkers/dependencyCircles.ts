@@ -1,9 +1,10 @@
 /**
- * Finds circles of dependencies between transactions that contradict an isolation level.
+ * Finds cycles of dependencies between transactions that violate an isolation level. The dependencies are turned into a
+ * graph in which every cycle is a violation.
  *
- * Serializability allows no circle, so each transaction is one vertex of a graph. Snapshot isolation allows a circle that has two
- * `rw` in a row. There each transaction is two vertices: reached by `rw`, or in another way. From the first vertex no `rw` continues.
- * In both cases, every closed path in the graph is a forbidden circle.
+ * Serializability allows no cycle, so each transaction is one vertex. Snapshot isolation allows a cycle with two
+ * consecutive `rw` dependencies. To exclude such cycles, each transaction becomes two vertices: one for incoming `rw`
+ * edges, and one for all other incoming edges. The first of these vertices has no outgoing `rw` edges.
  */
 import type { Isolation } from "@reefkv/client"
 
@@ -12,17 +13,17 @@ export interface Dependency<Txn> {
   readonly type: "ww" | "wr" | "rt" | "rw"
   readonly from: Txn
   readonly to: Txn
-  /** What shows it, as the end of a sentence about `from`. */
+  /** The evidence for the dependency, phrased to complete a sentence whose subject is `from`. */
   readonly why: string
 }
 
 interface Vertex<Txn> {
   readonly next: Array<{ readonly to: Vertex<Txn>; readonly by: Dependency<Txn> }>
-  /** Number of paths that arrive here. */
+  /** The number of incoming edges. */
   arriving: number
 }
 
-/** The shortest one, from an arbitrary transaction of it back to that transaction. */
+/** Returns the shortest forbidden cycle, starting at any of its transactions, or undefined if there is none. */
 export const shortestCircle = <Txn>(
   dependencies: ReadonlyArray<Dependency<Txn>>,
   isolation: Isolation
@@ -64,7 +65,7 @@ const verticesOf = <Txn>(
   return [...vertices.values()].flatMap(({ byRead, otherwise }) => [byRead, otherwise])
 }
 
-/** Without the vertices that no circle can reach. Source: Kahn's topological sorting. */
+/** Removes the vertices that are not reachable from any cycle, using Kahn's topological sort. */
 const verticesOnCircles = <Txn>(vertices: ReadonlyArray<Vertex<Txn>>): ReadonlyArray<Vertex<Txn>> => {
   const free = vertices.filter(({ arriving }) => arriving === 0)
   for (let vertex = free.pop(); vertex !== undefined; vertex = free.pop()) {
@@ -73,7 +74,10 @@ const verticesOnCircles = <Txn>(vertices: ReadonlyArray<Vertex<Txn>>): ReadonlyA
   return vertices.filter(({ arriving }) => arriving > 0)
 }
 
-/** Breadth first. Undefined if there is no path shorter than `max`. */
+/**
+ * Finds the shortest cycle through `start` by breadth-first search. Returns undefined if no such cycle is shorter than
+ * `max`.
+ */
 const pathBackTo = <Txn>(start: Vertex<Txn>, max: number): ReadonlyArray<Dependency<Txn>> | undefined => {
   const reached = new Map<Vertex<Txn>, { readonly from: Vertex<Txn>; readonly by: Dependency<Txn> }>()
   let edge = [start]
@@ -96,7 +100,9 @@ const pathBackTo = <Txn>(start: Vertex<Txn>, max: number): ReadonlyArray<Depende
   return path.length === 0 ? undefined : path
 }
 
-/** Real time is transitive: several steps of it in a row are one. */
+/**
+ * Collapses consecutive real-time (`rt`) dependencies into one, which is valid because real-time order is transitive.
+ */
 const joined = <Txn>(path: ReadonlyArray<Dependency<Txn>>): ReadonlyArray<Dependency<Txn>> => {
   const offset = path.findIndex(({ type }) => type !== "rt")
   const circle: Array<Dependency<Txn>> = []

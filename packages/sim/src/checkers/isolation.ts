@@ -34,12 +34,15 @@ export interface TransactionRecord {
 }
 
 export interface Anomaly {
-  /** `G0`, `G1a` … as in the literature; `-realtime` if it needs the order of calls and returns. */
+  /**
+   * The anomaly's name in the literature, such as `G0` or `G1a`. The suffix `-realtime` means that the proof needs the
+   * order of calls and returns.
+   */
   readonly name: string
   readonly story: string
 }
 
-/** What a transaction has read of other transactions: lists without its own values. */
+/** A list that a transaction has read, without the values that the transaction appended itself. */
 interface Read {
   readonly txn: TransactionRecord
   readonly key: string
@@ -48,7 +51,10 @@ interface Read {
 interface Append {
   readonly txn: TransactionRecord
   readonly key: string
-  /** The transaction's last value for this key. The others are never visible at the end of a list. */
+  /**
+   * True if this is the transaction's last append to this key. Other transactions must never see an earlier append at
+   * the end of a list.
+   */
   readonly isLast: boolean
 }
 
@@ -89,7 +95,10 @@ export const findAnomaly = (
   return circle && { name: nameOf(circle), story: storyOf(circle, isolation) }
 }
 
-/** Adds what the transaction has read of others. Its own values must be at the end of each list, and the rest must not change. */
+/**
+ * Adds the transaction's reads to `reads`, without its own appends. Returns an anomaly if its own appends are not at
+ * the end of a list that it read, or if the rest of the list changed between two reads.
+ */
 const addReads = (txn: TransactionRecord, reads: Array<Read>): Anomaly | undefined => {
   const own = new Map<string, Array<string>>()
   const known = new Map<string, Read>()
@@ -143,7 +152,7 @@ const wrongValues = (read: Read, appends: ReadonlyMap<string, Append>): Anomaly 
   return undefined
 }
 
-/** `ended`: transactions that have committed. */
+/** Returns the `ww`, `wr` and `rw` dependencies. `ended` lists the transactions that are known to have committed. */
 const dependenciesOf = (
   ended: ReadonlyArray<TransactionRecord>,
   reads: ReadonlyArray<Read>,
@@ -161,7 +170,7 @@ const dependenciesOf = (
   }
   const writerOf = (value: string): TransactionRecord => (appends.get(value) as Append).txn
   const committed = new Set(ended)
-  // No read has found these values, so each of them is after all that were found.
+  // The committed values that no read has returned, by key. They must come after all values that were read.
   const unseen = new Map<string, Array<string>>()
   for (const [value, { key, txn }] of appends) {
     if (!committed.has(txn) || lists.get(key)?.values.includes(value)) continue
@@ -189,7 +198,10 @@ const dependenciesOf = (
   return found
 }
 
-/** From each transaction to those that were called next after its end. The rest follows from these. */
+/**
+ * Returns real-time dependencies from each transaction to the transactions that were called next after it ended. The
+ * remaining real-time dependencies follow by transitivity.
+ */
 const inRealTime = (ended: ReadonlyArray<TransactionRecord>): Array<Dependency<TransactionRecord>> => {
   const found: Array<Dependency<TransactionRecord>> = []
   const events = ended.flatMap((txn) => [

@@ -1,6 +1,7 @@
 /**
- * Every wanted change finishes, or the status names it. What is wanted follows from the stores' own state, their disks, and what the
- * scheduler was asked for. Neither the scheduler's checkers nor its record of the regions have a part in that.
+ * Checks that every change that the cluster needs either finishes or is reported as a problem in the cluster's status.
+ * The needed changes are derived from the stores' own state, their disks, and the requests made to the scheduler. This
+ * check does not rely on the scheduler's own checkers or on its record of the regions.
  */
 import { type Problem, type SchedulerServiceShape, votersAmong } from "@reefkv/scheduler"
 import type { Cluster } from "@reefkv/sim-world/internal"
@@ -22,7 +23,7 @@ interface WantedChange {
 }
 
 const askEveryMs = 250
-/** For elections and heartbeats, beyond the time after which the status must name a change. */
+/** Extra time for elections and heartbeats, added to the time after which the status must report a stalled change. */
 const slackMs = 20_000
 
 const ofStore = (what: string, storeId: number, ...kinds: ReadonlyArray<Problem["kind"]>): WantedChange => ({
@@ -70,7 +71,10 @@ const wantedChanges = (cluster: Cluster, service: SchedulerServiceShape): Readon
   return wanted
 }
 
-/** Returns the problems that name the unfinished changes. If there is none, no time passes and the status is not read. */
+/**
+ * Waits until each needed change has finished or is reported in the status, and returns the problems that report
+ * unfinished changes. If no change is pending, no time passes and the status is not read.
+ */
 export const untilFinishedOrNamed = (run: CheckedRun): ReadonlyArray<Problem> => {
   const { cluster, options } = run
   let problems: ReadonlyArray<Problem> = []

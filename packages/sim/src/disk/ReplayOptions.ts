@@ -1,7 +1,7 @@
 export interface ReplayOptions {
-  /** Created, and removed afterwards. */
+  /** The directory for the replay's files. The replay creates it and removes it afterwards. */
   readonly directory: string
   readonly seed: number
-  /** Approximate number of copies. */
+  /** The approximate number of times that the files are copied and damaged to test recovery. */
   readonly copies: number
 }

@@ -7,7 +7,10 @@ export const journalOf = (directory: string): string => join(directory, "data.jo
 export const logJournalOf = (directory: string): string => join(directory, "raft.journal0")
 export const lengthOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)
 
-/** A commit to `raft.db` changes these bytes, whether or not a checkpoint has emptied its write-ahead log since. */
+/**
+ * Returns the bytes of `raft.db` and its write-ahead log. Any commit to `raft.db` changes the result, even if a
+ * checkpoint has emptied the write-ahead log since.
+ */
 export const logDatabaseBytes = (directory: string): Buffer => {
   const paths = ["raft.db", "raft.db-wal"].map((name) => join(directory, name))
   return Buffer.concat(paths.flatMap((path) => (existsSync(path) ? [readFileSync(path)] : [])))
@@ -24,7 +27,8 @@ export const loseTail = (path: string, at: number, rng: Rng): void => {
   }
   const tail = new Uint8Array(length - at)
   if (kind === "noise") for (let i = 0; i < tail.length; i++) tail[i] = rng.below(256)
-  // The byte at `at` must be lost. Zeros over the end of an empty entry, which is zeros, would leave its record complete.
+  // Make sure that the byte at `at` changes. An empty entry ends in zeros, so overwriting its end with zeros would
+  // leave the record intact.
   if (tail[0] === readFileSync(path)[at]) tail[0]! ^= 1
   const fd = openSync(path, "r+")
   writeSync(fd, tail, 0, tail.length, at)

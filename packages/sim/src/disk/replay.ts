@@ -1,23 +1,23 @@
 /**
  * Replays the disk calls of a simulated store on SQLite and on the memory engine: all writes, appends, compactions,
- * destructions and crashes. It starts after the run, because it needs real files.
+ * destructions and crashes. The replay starts after the run, because it needs real files.
  *
- * Both engines must give the same answers (see the Mirror), and have the same content after each crash. At seeded times the
- * files are also copied, damaged, and opened:
+ * Both engines must give the same answers (see the Mirror), and have the same content after each crash. At seeded times
+ * the files are also copied, damaged, and opened:
  *
- * - Killed process: the copy has all data, because the operating system still writes it.
- * - Power loss: the journal of the data ends at a random byte after the last sync, or contains zeros or random bytes from
- *   there. The copy has all batches that end before this byte, and nothing else.
- * - Power loss during an append or destruction: the same with the journal of the raft log. The copy has nothing of it.
- * - Changed bytes in values, keys, entries and states (rotFiles.ts): both engines must give the same answers.
+ * - Killed process: the copy must have all data, because the operating system still writes it.
+ * - Power loss: the data journal is cut off at a random byte after the last sync, or contains zeros or random bytes
+ *   from there. The copy must have exactly the batches that end before this byte.
+ * - Power loss during an append or destruction: the Raft log's journal is damaged in the same way. The copy must
+ *   contain no part of the interrupted call.
+ * - Bit flips in values, keys, entries and states (rotFiles.ts): both engines must give the same answers.
  *
- * If the run itself changes bytes (`rot`), the replay ends there, and makes these changes on a copy too. After a change the
- * calls would differ: the memory engine checks the data at each read, but SQLite notices the damage later, because of its
- * caches.
+ * If the run itself flips bits (`rot`), the replay ends there and applies those flips to a copy too. Later calls would
+ * differ between the engines: the memory engine checks the data at each read, but SQLite notices the damage later,
+ * because of its caches.
  *
- * The SQLite store writes nothing from its journals to its files here, so that the lengths of the journals show where each
- * write ends. The crash tests of engine-sqlite test shorter
- * sequences with both.
+ * The SQLite store never flushes its journals to its database files here, so the lengths of the journals show where
+ * each write ends. The crash tests of engine-sqlite cover shorter sequences with flushes.
  */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -49,7 +49,7 @@ export interface Replayed {
   /** Crashes of the run itself. */
   readonly crashes: number
   readonly copies: number
-  /** Changed bytes, on copies. */
+  /** The number of bit flips that were applied to copies. */
   readonly flips: number
 }
 
@@ -78,7 +78,7 @@ const openMemory = (disk: MemoryDisk): Pick<Open, "engine" | "raftLog"> => ({
   raftLog: makeMemoryRaftLog({ disk })
 })
 
-/** Copies the files that remain after a crash: without locks and the memory that connections share. */
+/** Copies the files that survive a crash, which excludes lock files and SQLite's shared-memory files. */
 const copyFiles = (from: string, to: string): void => {
   mkdirSync(to, { recursive: true })
   for (const name of readdirSync(from)) {
@@ -218,7 +218,7 @@ class Replay {
     this.ends = []
   }
 
-  /** After a crash SQLite is closed already. After a graceful stop it is closed here. */
+  /** Opens both engines. SQLite is already closed after a crash, but must be closed here after a graceful stop. */
   private open(): void {
     if (this.directory === "") this.directory = join(this.options.directory, "0")
     this.sqlite?.close()
@@ -258,7 +258,10 @@ class Replay {
     this.disk.crash({ keepWrites, keepCompactions })
   }
 
-  /** A crash can undo compactions, and SQLite may keep others than the memory engine. Repeats those that SQLite has lost. */
+  /**
+   * Repeats the log compactions that SQLite has lost. A crash can undo compactions, and the two engines need not lose
+   * the same ones.
+   */
   private sameCompactions(memory: RaftLogService, sqlite: RaftLogService): void {
     for (const groupId of memory.groups()) {
       const mark = memory.group(groupId)!.truncated
@@ -291,7 +294,8 @@ class Replay {
     const at = start + this.rng.below(end - start)
     const lose = (copy: string): void => {
       loseTail(logJournalOf(copy), at, this.rng)
-      // The call has written the mark after its sync, which this power loss precedes.
+      // If the call changed `raft.db`, remove the journal mark from the copy. The mark is written after the sync, and
+      // the simulated power loss happens before the sync.
       if (!logDatabaseBytes(copy).equals(databaseBefore)) removeJournalMark(join(copy, "raft.db"))
     }
     this.tryCopy(

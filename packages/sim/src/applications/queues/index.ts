@@ -50,7 +50,8 @@ export const queues: Application = {
           await sleep(300)
         }
         await last.stop()
-        // A handler that has timed out can still run, and a killed one keeps its slot for its lease.
+        // Wait, because a handler that has timed out may still be running, and a killed handler keeps its concurrency
+        // slot until its lease ends.
         await sleep(timeoutMs + leaseMs)
         const nowMs = await nowOf(db)
         const slots = await db
