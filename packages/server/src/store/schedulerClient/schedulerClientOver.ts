@@ -25,7 +25,10 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
 ): Effect.fn.Return<SchedulerClientService, never, Scope.Scope> {
   const { call, leader } = makeSchedulerCalls(connection)
   const heartbeats = yield* makeHeartbeatStream(connection)
-  /** A removed store keeps running without regions. So log once that the scheduler rejects its heartbeats. */
+  /**
+   * The last rejection of a heartbeat that was logged. Each message is logged only once, because a removed store keeps
+   * running and all its heartbeats are rejected.
+   */
   let toldRefusal = ""
   const noteRefusal = ({ reason, message }: SchedulerError): Effect.Effect<void> => {
     if (reason !== "refused" || message === toldRefusal) return Effect.void
@@ -35,7 +38,10 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
   const { clients } = yield* PortAccess
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  /** A heartbeat that a follower has forwarded looks like any other, so only the store can report the broken link. */
+  /**
+   * Adds a notice to the heartbeat if this store reaches the scheduler leader only through a follower. The leader
+   * cannot notice that itself, because a forwarded heartbeat looks like any other.
+   */
   const withDetour = (stats: pdpb.StoreStats): pdpb.StoreStats => {
     const hiddenAddress = connection.current()?.hiddenAddress
     const { health } = stats
@@ -65,7 +71,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.AllocID, (header) => ({ header, count: 1 })),
       (reply) => reply.id
     ),
-    // One message and its answer, as a unary call: a store needs few timestamps.
+    // Tso is a stream, but a store needs so few timestamps that it makes one call for each.
     timestamp: Effect.flatMap(
       call(methods.Tso, (header) => ({ header, count: 1, dcLocation: "" })),
       ({ timestamp }) =>
@@ -77,7 +83,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.GetGCSafePoint, (header) => ({ header })),
       ({ safePoint }) => safePoint
     ),
-    // The scheduler may wait until another store counts as disconnected.
+    // PutStore may be slow: the scheduler may hold the response until another store counts as disconnected.
     putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }), { mayWait: true })),
     reportResolved: (storeId, minResolvedTs, gc) =>
       Effect.map(

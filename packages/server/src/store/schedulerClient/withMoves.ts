@@ -1,13 +1,17 @@
 /**
- * A store that registers at a new address may be a copy of one that still runs, so the scheduler waits for the next heartbeat from
- * the old address. That is needless if the old address refuses connections, and the store reports it.
+ * Speeds up the registration of a store that has moved to a new address. Such a store may be a copy of a store that
+ * still runs, so the scheduler normally waits for the next heartbeat from the old address. If the old address refuses
+ * connections, the store reports that, and the scheduler need not wait.
  */
 import { connect } from "node:net"
 import type { SchedulerClientService } from "@reefkv/core"
 import { Effect } from "effect"
 import { parseAddress } from "../../port/OnePort.ts"
 
-/** A machine that is gone does not answer. Then the scheduler waits. */
+/**
+ * The timeout for connecting to the old address. A machine that is gone does not answer at all; the store then reports
+ * nothing, and the scheduler waits.
+ */
 const CONNECT_MS = 300
 
 const refusesConnections = (address: string): Effect.Effect<boolean> =>
@@ -29,7 +33,8 @@ export const withMoves = (scheduler: SchedulerClientService): SchedulerClientSer
   putStore: Effect.fnUntraced(function* (store) {
     const { address, id, run } = store
     if (run === undefined) return yield* scheduler.putStore(store)
-    // PutStore reports the same errors, except that the store is new.
+    // Ignore errors other than `unavailable`. Either the store is new and has no old address, or PutStore will report
+    // the same error.
     const last = yield* Effect.catch(
       Effect.map(scheduler.getStore(id), (known) => known.address),
       (error) => (error.reason === "unavailable" ? Effect.fail(error) : Effect.succeed(address))

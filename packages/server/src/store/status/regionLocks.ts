@@ -46,7 +46,8 @@ export const regionLocks = (options: {
   })
   const request = ScanLockRequest.create({
     context,
-    // Not above the present: the store promises that no transaction commits below the timestamp of a read that it has served.
+    // Do not scan at a future timestamp, because the store guarantees that no transaction commits below the timestamp
+    // of a read that it has served.
     maxVersion: composeTimestamp(nowMs, 0),
     startKey: fromRegionBound(apiVersion, "txn", region.startKey),
     limit: locksMax

@@ -19,9 +19,12 @@ import type { StatusSource } from "./StatusSource.ts"
 import { storeMetrics } from "./storeMetrics.ts"
 import { storeReadiness } from "./storeReasons.ts"
 
-/** Entries in a response of /region/:id/log without `limit`. */
+/** The default number of entries in a response of /region/:id/log. */
 const LOG_ENTRIES = 20
-/** The most regions in one response of /regions. The next ones follow with `from=<hex>`, the lowest start key. */
+/**
+ * The most regions in one response of /regions. A client gets the next page by passing its lowest start key as
+ * `from=<hex>`.
+ */
 const REGIONS_MAX = 10_240
 
 export const makeStatusServer = Effect.fnUntraced(function* (
@@ -105,7 +108,9 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
   ]
 }
 
-/** The newest entries of the region's log: `limit` of them, or those from index `from` on. */
+/**
+ * Responds with the newest `limit` entries of the region's log, or with `limit` entries that start at the index `from`.
+ */
 const regionLog = Effect.fnUntraced(function* (source: StatusSource, { query }: HttpRequest, id: string | undefined) {
   const regionId = yield* idParam("the region id", id)
   const number = (name: string) =>

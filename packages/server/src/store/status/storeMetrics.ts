@@ -6,7 +6,10 @@ import { processMetrics } from "../../monitoring/processMetrics.ts"
 import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { StatusSource } from "./StatusSource.ts"
 
-/** The store's counters that have a name of TiKV. All others are in `reefkv_store_events_total`. */
+/**
+ * The store's counters that are exported under a metric name of TiKV. All other counters are in
+ * `reefkv_store_events_total`.
+ */
 const namedEvents = new Set([
   "proposals",
   "readsByLease",
@@ -19,9 +22,9 @@ const namedEvents = new Set([
   "mergesAborted",
   "mergesRolledBack"
 ])
-/** Work of the workers; the rest is in `reefkv_store_pending`. */
+/** Matches the pending counts that belong to workers. All other pending counts are in `reefkv_store_pending`. */
 const tasks = /Tasks$/
-/** Transport counts that can fall. */
+/** The transport values that can decrease, and are therefore exported as gauges. */
 const transportGauges = new Set(["raft_messages_waiting", "raft_links_open"])
 
 export const storeMetrics = (source: StatusSource): ReadonlyArray<Family> => [

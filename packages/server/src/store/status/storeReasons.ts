@@ -7,7 +7,7 @@ import { readiness } from "../../monitoring/readiness.ts"
 import type { HttpResponse } from "../../port/HttpServer.ts"
 import type { StatusSource } from "./StatusSource.ts"
 
-/** How many ids a reason names. */
+/** The most region ids that a reason lists. */
 const idsMax = 10
 
 const whyNotServing = (source: StatusSource): ReadonlyArray<string> => {

@@ -1,8 +1,9 @@
 /**
- * How long requests of clients take, from their arrival until their answer leaves, and why they fail.
+ * Measures the latency of client requests, from their arrival until their response is sent, and counts their errors.
  *
- * A look at the clock costs as much as a small read, so the clock is read once for all requests that arrive in the same
- * event-loop tick, and once for all that are answered in it: answers leave at its end anyway.
+ * Reading the clock costs as much as a small read. So the clock is read once for all requests that arrive in one
+ * event-loop tick, and once for all requests that are answered in a tick. Responses are sent at the end of the tick
+ * anyway.
  */
 import { Histogram } from "@reefkv/core"
 import { everyCommand } from "@reefkv/storage"
@@ -10,11 +11,11 @@ import type { errorpb, kvrpcpb } from "@reefkv/wire"
 
 /** The requests of one method, whether they arrive as calls or in BatchCommands. */
 export interface RequestKind {
-  /** TiKV's name for it, such as `raw_get`. */
+  /** TiKV's name for the method, such as `raw_get`. */
   readonly type: string
-  /** In TiKV's buckets: 50 µs to 2 minutes. */
+  /** The latencies, in TiKV's buckets from 50 µs to 2 minutes. */
   readonly durations: Histogram
-  /** Requests that have arrived as calls, and in BatchCommands. */
+  /** The number of requests that arrived as unary calls. `batched` counts those that arrived in BatchCommands. */
   calls: number
   batched: number
 }
@@ -28,7 +29,7 @@ interface Failable {
 
 const snake = (name: string): string => name.replace(/([a-z0-9])([A-Z])/g, "$1_$2").toLowerCase()
 
-/** The name of the field that says what kind of error it is. */
+/** Returns the reason of an error, which is the name of its first field that is set, in snake case. */
 const reasonOf = (error: errorpb.Error | kvrpcpb.KeyError): string => {
   const found = Object.entries(error).find(
     ([name, value]) => name !== "message" && name !== "debugInfo" && value !== undefined && value !== ""
@@ -36,7 +37,10 @@ const reasonOf = (error: errorpb.Error | kvrpcpb.KeyError): string => {
   return found === undefined ? "other" : snake(found[0])
 }
 
-/** These begin at 0: Prometheus does not see the first increase of a series that appears with it. */
+/**
+ * The common errors, whose counters are created with the value 0. Prometheus would miss the first increase of a series
+ * that only appears with that increase.
+ */
 const usualRegionErrors = ["not_leader", "epoch_not_match", "region_not_found", "server_is_busy", "stale_command"]
 const usualKeyErrors = ["locked", "conflict", "deadlock", "already_exist"]
 const zeros = (names: ReadonlyArray<string>): Map<string, number> => new Map(names.map((name) => [name, 0]))
@@ -44,7 +48,7 @@ const zeros = (names: ReadonlyArray<string>): Map<string, number> => new Map(nam
 const countIn = (counts: Map<string, number>, name: string): void => void counts.set(name, (counts.get(name) ?? 0) + 1)
 
 export class RequestTimes {
-  /** By the name of the method, and by the name of the member of BatchCommands. */
+  /** The request kinds, indexed both by method name and by the oneof member name in BatchCommands. */
   private readonly kinds = new Map<string, RequestKind>()
   private readonly batchNames = new Set<string>()
   private readonly monotonicMs: () => number
@@ -52,7 +56,9 @@ export class RequestTimes {
   /** The time of this event-loop tick, if it is known. */
   private loopTickMs: number | undefined
   private isEndDue = false
-  /** Answered in this event-loop tick, with the times of their arrival. */
+  /**
+   * The kinds of the requests that were answered in this event-loop tick. `answeredArrivals` holds their arrival times.
+   */
   private answeredKinds: Array<RequestKind> = []
   private answeredArrivals: Array<number> = []
   /** Region errors and errors of keys, by reason. */
@@ -75,7 +81,10 @@ export class RequestTimes {
     return kind
   }
 
-  /** Each kind once, if it had requests; also those that were answered in this event-loop tick. */
+  /**
+   * Returns each kind that has had requests. The figures include the requests that were answered in the current
+   * event-loop tick.
+   */
   all(): ReadonlyArray<RequestKind> {
     this.countAnswered()
     return [...new Set(this.kinds.values())].filter(({ durations }) => durations.total > 0)
@@ -90,7 +99,7 @@ export class RequestTimes {
       .filter(([, count]) => count > 0)
   }
 
-  /** `name`: of a method or of a member of BatchCommands. */
+  /** Looks up a kind by its method name, or by its oneof member name in BatchCommands. */
   kindOf(name: string): RequestKind {
     return this.kinds.get(name) ?? this.invalid
   }
@@ -108,7 +117,7 @@ export class RequestTimes {
     this.answeredKinds.push(kind)
     this.answeredArrivals.push(arrivedMs)
     this.endLoopTickLater()
-    // All responses have these fields or none of them.
+    // The cast is safe: in every response type, these fields either have the types of `Failable` or are absent.
     const { error, errors, regionError } = response as Failable
     if (regionError !== undefined) countIn(this.regionErrors, `err_${reasonOf(regionError)}`)
     const keyError = error ?? errors?.[0]

@@ -14,7 +14,10 @@ import { type Call, parseTraceparent, TraceLimit } from "@reefkv/grpc"
 import type { StorageClocks } from "@reefkv/storage"
 import { Context, Exit, Option, type Tracer } from "effect"
 
-/** Further requests are served without spans, however many their clients trace. */
+/**
+ * The most requests per second that get spans. Further requests are served without spans, even if their clients trace
+ * them.
+ */
 export const tracesPerSecondMax = 200
 
 export interface RequestTrace {
@@ -35,14 +38,17 @@ export class RequestTraces {
   private readonly nowMs: () => number
   private readonly limit = new TraceLimit(tracesPerSecondMax)
 
-  /** `nowMs`: the wall clock, on which spans are. */
+  /** `nowMs` is the wall clock, which spans use for their times. */
   constructor(tracer: Tracer.Tracer, clocks: StorageClocks, nowMs: () => number) {
     this.tracer = tracer
     this.clocks = clocks
     this.nowMs = nowMs
   }
 
-  /** Undefined if the request is not traced. */
+  /**
+   * Starts a trace for a call. Returns undefined if the client does not trace the call, or if the rate limit is
+   * reached.
+   */
   begin(call: Call): RequestTrace | undefined {
     const header = call.metadata("traceparent")
     const parent = header === undefined ? undefined : parseTraceparent(header)
@@ -51,7 +57,10 @@ export class RequestTraces {
     return { parent, write: { appendMs: 0, appendedMs: 0, committedMs: 0, appliedMs: 0 } }
   }
 
-  /** The request was answered. `type` as in /metrics, `arrivedMs` on the monotonic clock. */
+  /**
+   * Emits the spans of a request that has been answered. `type` is the method's name in /metrics, and `arrivedMs` is on
+   * the monotonic clock.
+   */
   end({ parent, write }: RequestTrace, type: string, arrivedMs: number): void {
     const monotonicMs = this.clocks.monotonicMs()
     const differenceMs = this.nowMs() - monotonicMs

@@ -1,8 +1,10 @@
 /**
- * How slow this store is, for clients that can choose between replicas: a score from 1, healthy, to 100. From 80 on they avoid the
- * store. Disk, engine and commands share one thread here, so whatever is slow delays a periodic timer on this thread, the probe.
+ * Computes the store's slow score, from 1 (healthy) to 100, for clients that can choose between replicas. Clients avoid
+ * a store with a score of 80 or more.
  *
- * The rules are those of TiKV (`components/health_controller/src/slow_score.rs`), which measures its disk.
+ * The score is based on how late a periodic timer, the probe, fires. Disk, engine and commands share one thread here,
+ * so any slowness among them delays the probe. The scoring rules are those of TiKV
+ * (`components/health_controller/src/slow_score.rs`), which measures its disk instead.
  */
 import { kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
@@ -24,15 +26,18 @@ export class StoreHealth {
   private windowEndsMs: number | undefined
   private sequence: number
 
-  /** `firstSequence`: the numbers must rise over restarts, so they begin with the time. */
+  /**
+   * `firstSequence` is the first sequence number of the health feedback. The numbers must rise across restarts, so the
+   * caller passes the current time.
+   */
   constructor(storeId: number, firstSequence: number) {
     this.storeId = storeId
     this.sequence = firstSequence
   }
 
-  /** Between two probes that should be `probeMs` apart, `elapsedMs` have passed. */
+  /** Records a probe. `elapsedMs` is the actual time since the previous probe, which should have been `probeMs`. */
   onProbe(elapsedMs: number, nowMs: number): void {
-    // A long delay is as bad as the probes that it has prevented.
+    // Count a long delay as the number of probes that should have fired during it.
     const probes = Math.max(1, Math.round(elapsedMs / probeMs))
     this.probes += probes
     if (elapsedMs >= probeMs + lateMs) this.lateProbes += probes

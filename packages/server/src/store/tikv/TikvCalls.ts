@@ -1,5 +1,6 @@
 /**
- * Functions for all client calls of a store: the check of the cluster id, the deadline, and the counters for /metrics.
+ * Helpers that all client calls of a store share: the check of the cluster id, the deadline, and the counters for
+ * /metrics.
  */
 import type { RouterService } from "@reefkv/core"
 import type { Call } from "@reefkv/grpc"
@@ -24,20 +25,20 @@ export interface TikvParts {
   /** Wall-clock time in milliseconds since the epoch, because gRPC deadlines use it. */
   readonly nowMs: () => number
   readonly limits: TikvLimits
-  /** For TiKV's clients. Without it they have the limit of ReefKV's own. */
+  /** The limit on the size of replies to TiKV's clients. If absent, they get the same limit as ReefKV's own clients. */
   readonly replyLimit?: ReplyLimit | undefined
-  /** Without it every client may do everything. */
+  /** The access rules. If absent, every client may do everything. */
   readonly clients?: Clients | undefined
-  /** Without it no call is forwarded to another store. */
+  /** Finds the store to which a call is forwarded. If absent, no call is forwarded. */
   readonly forwardTargets?: ForwardTargets | undefined
-  /** Without it no request has spans. */
+  /** Records the spans of traced requests. If absent, no spans are recorded. */
   readonly traces?: RequestTraces | undefined
 }
 
 export interface TikvLimits {
   /** The most commands in flight on one BatchCommands stream; above it the stream is paused. */
   readonly commandsInFlightMax: number
-  /** The same for the bytes of these commands, so that large values do not fill the memory. */
+  /** The most bytes of running commands on one BatchCommands stream, so that large values do not fill the memory. */
   readonly requestBytesMax: number
   /**
    * The most bytes of unsent replies on one BatchCommands stream; above it no further command is started. This limit is
@@ -99,8 +100,8 @@ export class TikvCalls {
   }
 
   /**
-   * Counts streams and their messages by name, and as `broken-seal:BatchRaft` messages of other stores with a wrong
-   * checksum. `times` counts the requests.
+   * Returns the counts of streams and their messages, by name. `broken-seal:BatchRaft` counts messages from other
+   * stores that had a wrong checksum. Requests are counted in `times` instead.
    */
   counters(): ReadonlyMap<string, number> {
     return this.counts

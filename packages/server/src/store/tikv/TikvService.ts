@@ -42,7 +42,7 @@ export const makeTikvService = Effect.fnUntraced(function* (
     unary(methods.GetStoreSafeTS, (_request, reply) => reply.send({ safeTs: parts.storage.safeTs() })),
     unary(methods.CheckLeader, (request, reply) => reply.send(parts.storage.checkLeader(request))),
     unary(methods.GetHealthFeedback, (request, reply, call) => {
-      // A client tests a way through this store with it.
+      // A client uses this call to test whether this store can forward to another store.
       const target = calls.forwardTargetOf(call)
       if (target === undefined) return reply.send(healthFeedback(calls))
       if (typeof target === "string") return reply.fail(GrpcCode.unavailable, target)

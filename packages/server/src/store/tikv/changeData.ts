@@ -22,7 +22,10 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
   private readonly feed: FeedInput
   private readonly call: Call
   private isOver = false
-  /** The client whose rights have all registered ranges. It is another object after the rules have changed. */
+  /**
+   * The client for which all registered ranges were last checked. After the access rules change, the lookup returns a
+   * new object, which triggers a new check.
+   */
   private checked: Client | string | undefined
 
   constructor(calls: TikvCalls, sink: Sink<cdcpb.ChangeDataEvent>, flow: Flow, call: Call) {
@@ -70,7 +73,10 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
     this.checked = client
     return this.mayRead(this.feed.ranges())
   }
-  /** Ends the stream if the client may not watch these ranges, because the protocol has no error for it. */
+  /**
+   * Checks that the client may watch these ranges. If not, ends the whole stream, because the protocol has no
+   * per-region error for missing rights.
+   */
   private mayRead(stored: ReadonlyArray<KeyRange>): boolean {
     const client = this.checked
     if (client === undefined) return true
@@ -84,7 +90,7 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
     if (refusal === undefined) return true
     this.isOver = true
     this.sink.fail(isUnknown ? GrpcCode.unauthenticated : GrpcCode.permissionDenied, refusal)
-    // Not while the feed sends.
+    // Close the feed later, because this check may run in the middle of the feed's own write.
     queueMicrotask(() => this.feed.close())
     return false
   }

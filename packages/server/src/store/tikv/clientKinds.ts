@@ -1,4 +1,4 @@
-/** Tells TiKV's clients from each other and from ReefKV's own, by the headers of a call. */
+/** Identifies the kind of client from the headers of a call: one of TiKV's clients, or ReefKV's own client. */
 import type { Call } from "@reefkv/grpc"
 import { drainHeader } from "@reefkv/grpc/internal"
 
@@ -12,8 +12,9 @@ export const libraryOf = (call: Call): GrpcLibrary | undefined => {
 }
 
 /**
- * Every release of ReefKV's client uses grpc-js, which none of TiKV's clients does. A store that forwards a call counts as
- * one too: it could not hold a larger reply within its own memory for replies.
+ * Whether the call comes from ReefKV's own client. Every release of that client uses grpc-js, and none of TiKV's
+ * clients does. A store that forwards a call also counts as ReefKV's client, and so gets the same reply limit, because
+ * a larger reply would not fit its memory for replies.
  */
 export const isOwnClient = (call: Call): boolean =>
   libraryOf(call) === undefined &&

@@ -34,7 +34,7 @@ export const runCommand = (
   }
 }
 
-/** A command has the limit of a unary request. */
+/** Refuses a command that exceeds the size limit, which is the same as for a unary request. */
 const tooLargeReply =
   (bytes: number): ReplyInstead =>
   (command) =>

@@ -7,8 +7,8 @@ import { untilAnswered } from "./unaryCommands.ts"
 const { methods } = services.Debug
 
 /**
- * `CheckRegionConsistency` starts the comparison of a region's replicas, and returns once it is in the log. The results
- * are on the status ports of its stores.
+ * `CheckRegionConsistency` starts a comparison of a region's replicas, and returns once the check is in the Raft log.
+ * The results appear on the status ports of the region's stores.
  */
 export const debugBindings = (router: RouterService): ReadonlyArray<Binding> => [
   unary(methods.CheckRegionConsistency, ({ regionId }, reply) => {

@@ -1,6 +1,6 @@
 /**
- * Checks what a request does with keys against the rights of its client. Every command of storage says what it needs, so unary
- * calls and BatchCommands are checked in the same way.
+ * Checks the keys that a request reads or writes against its client's access rights. Every storage command declares the
+ * rights that it needs, so unary calls and BatchCommands are checked in the same way.
  */
 import type { Command, CommandRequest, ReplyInstead } from "@reefkv/storage"
 import {
@@ -20,10 +20,13 @@ import type { TikvCalls } from "./TikvCalls.ts"
 /** How far the scheduler's clock may be ahead of this store's. Later timestamps are not from the scheduler. See `Needs.rollbackTs`. */
 const ROLLBACK_AHEAD_MS_MAX = 60_000
 
-/** `why`: the client may not do it. `reply`: this store cannot tell, and the client has to ask another one. */
+/**
+ * Why a request must not run. `why` means that the client lacks a right. `reply` is a region error: this store cannot
+ * decide, and the client must retry with fresh region information.
+ */
 export type Denial<Response> = { readonly why: string } | { readonly reply: Response }
 
-/** Undefined: the request may run. */
+/** Checks the client's rights for a request. Returns undefined if the request may run. */
 export const denialOf = <Request extends CommandRequest, Response>(
   { parts: { clocks, router, storage } }: TikvCalls,
   client: Client,
@@ -44,7 +47,8 @@ export const denialOf = <Request extends CommandRequest, Response>(
   if (unreadable !== undefined) checked?.skip()
   if (!isWholeRegion) {
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
-    // The other store would not leave out the entries of other clients: it sees only this store's certificate.
+    // A forwarded request cannot be filtered: the target store sees only this store's certificate, so it would return
+    // the entries of other clients too.
     if (why === undefined || showOnly === undefined || where === "forwarded") return denied(why)
     const isOwn = client.ownExpiries(apiVersion, shownRight, ranges ?? [])
     if (isOwn === undefined) return { why }
@@ -53,9 +57,11 @@ export const denialOf = <Request extends CommandRequest, Response>(
   }
   const regionId = exactRegionId(request.context?.regionId ?? 0)
   const region = router.region(regionId)?.region
-  // It may arrive before the request runs, so the request must not run.
+  // Refuse the request if the region is unknown. The region could appear on this store before the request runs, which
+  // would bypass the check.
   if (region === undefined) return { reply: withRegionError(regionError.regionNotFound(regionId)) }
-  // The store that runs the request may have a later version of the region, with a wider range.
+  // Require the same region version, because the target store may have a later version of the region, with a wider
+  // range.
   if (where === "forwarded" && region.regionEpoch?.version !== request.context?.regionEpoch?.version) {
     return { reply: withRegionError(regionError.epochNotMatch([])) }
   }
@@ -68,7 +74,7 @@ export const denialOf = <Request extends CommandRequest, Response>(
   return undefined
 }
 
-/** For BatchCommands, where each request has a reply of its own. */
+/** Returns the access check for BatchCommands, which turns a denial into the reply of that single command. */
 export const deniedReply =
   (calls: TikvCalls, client: Client): ReplyInstead =>
   (command, request) => {
@@ -84,8 +90,8 @@ const rangeOf = (api: ApiVersion, { endKey, startKey }: metapb.Region): KeyRange
 })
 
 /**
- * The bound of a range of transactional keys, as in requests. With API V1 a region can be cut at a raw key, which has no such
- * form; the range counts as open then.
+ * Converts a region bound to a transactional key as it appears in requests. With API V1, a region can be split at a raw
+ * key, which has no transactional form; the range then counts as unbounded on that side.
  */
 export const requestBound = (api: ApiVersion, bound: Uint8Array): Uint8Array =>
   api === "DUAL" || isMemcomparable(bound) ? fromRegionBound(api, "txn", bound) : EMPTY

@@ -1,7 +1,8 @@
 /**
- * A client that cannot reach a store sends its calls to another one, with the first store's address in the header
- * `tikv-forwarded-host`. The second store checks the client's rights as for its own calls, and then calls with its own certificate.
- * It passes no header on, so a call is forwarded only once. Source: tikv `src/server/proxy.rs`.
+ * Forwards calls to other stores. A client that cannot reach a store sends its calls to a second store, with the
+ * target's address in the header `tikv-forwarded-host`. The forwarding store checks the client's rights as usual, and
+ * then calls the target with its own certificate. It does not pass the header on, so a call is forwarded at most once.
+ * Source: tikv `src/server/proxy.rs`.
  */
 import {
   type Call,
@@ -22,11 +23,17 @@ export interface ForwardTarget {
   readonly bidi: GrpcChannel["bidi"]
   /** Forwards a unary call, and passes its answer to `reply`. */
   unary<Request, Response>(method: Method<Request, Response>, request: Request, reply: Reply<Response>): Outbound
-  /** The text for the client. The status is always UNAVAILABLE: another code would say that the client or its request is wrong. */
+  /**
+   * Returns the client's error message for a failed forwarded call. Send it with status UNAVAILABLE, because any other
+   * status would blame the client or its request.
+   */
   failure(error: GrpcError | undefined): string
 }
 
-/** Undefined: the call is for this store. A string: why it is not forwarded. */
+/**
+ * Returns the target of a forwarded call, undefined if the call is for this store, or an error message if the call
+ * cannot be forwarded.
+ */
 export type ForwardTargets = (call: Call) => ForwardTarget | string | undefined
 
 /** Calls go only to `storeAddresses`, which come from the scheduler. That also bounds the number of channels. */
@@ -50,7 +57,8 @@ export const makeForwardTargets = Effect.fnUntraced(function* (
           onFailure: (error) => reply.fail(GrpcCode.unavailable, failure(error), error.notStarted)
         })
       )
-      // The client cancels its call at its deadline. A server that stops waits for the reply.
+      // No timeout is needed, because the client cancels its call at its deadline. The empty `stopping` makes a
+      // stopping server wait for the reply.
       return { cancelled: () => fiber.interruptUnsafe(), stopping: () => {} }
     }
     const target = { bidi: channel.bidi, unary, failure, scope }

@@ -1,6 +1,6 @@
 /**
- * Sends the commands of one client's BatchCommands stream to another store, on a stream of their own. The client's stream bounds
- * the commands in flight, so nothing here waits for room.
+ * Forwards the commands of one client's BatchCommands stream to another store, on a dedicated stream. The client's
+ * stream already bounds the commands in flight, so writes here need no backpressure.
  */
 
 import type { RequestStream } from "@reefkv/grpc"
@@ -15,7 +15,7 @@ import type { ForwardTarget } from "./ForwardTargets.ts"
 
 type DeniedReply = (calls: TikvCalls, client: Client, member: BatchRequest) => BatchReply | undefined
 
-/** The commands whose rights can be checked. No other is forwarded. */
+/** The access check of each command, by its name in BatchCommands. Only commands that have a check are forwarded. */
 const deniedReplies: ReadonlyMap<string, DeniedReply> = new Map(
   everyCommand<ReadonlyArray<readonly [string, DeniedReply]>>((command, batch) => {
     if (batch === undefined) return []
@@ -30,7 +30,10 @@ const deniedReplies: ReadonlyMap<string, DeniedReply> = new Map(
 )
 
 interface Listener {
-  /** Set if the client has asked for drain notices. Its ids rise, so they are used for the other store too. */
+  /**
+   * Passes on the target's drain notice. Set only if the client has asked for drain notices. Such a client uses
+   * increasing request ids, so its ids are forwarded unchanged.
+   */
   readonly onNotice: ((lastAcceptedId: number) => void) | undefined
   readonly onEnded: (why: string) => void
 }
@@ -71,7 +74,10 @@ export class ForwardedCommands {
     calls.count("forwarded:BatchCommands")
   }
 
-  /** False: it is no command of storage, and this store answers it. */
+  /**
+   * Forwards a command, or refuses it if the client lacks the rights. Returns false if it is not a storage command,
+   * which this store must then answer itself.
+   */
   run(id: number, command: BatchRequest, client: Client | undefined, respond: (reply: BatchReply) => void): boolean {
     const deniedReply = deniedReplies.get(command.case)
     if (deniedReply === undefined) return false
@@ -85,7 +91,10 @@ export class ForwardedCommands {
     return true
   }
 
-  /** While the client does not read, the replies wait in the other store, which counts them against its own memory. */
+  /**
+   * Stops reading replies while the client does not read. The replies then wait in the target store, which counts them
+   * against its own memory.
+   */
   pause(): void {
     this.upstream.pause()
   }

@@ -1,12 +1,15 @@
-/** The change feed of another store, in the form of this store's own. So the client's rights are checked in the same way. */
+/**
+ * Wraps the change feed of another store in the interface of a local feed, so that the client's rights are checked in
+ * the same way for both.
+ */
 import { type Flow, GrpcCode, type Sink } from "@reefkv/grpc"
 import type { FeedInput } from "@reefkv/storage"
 import { type cdcpb, type KeyRange, services } from "@reefkv/wire"
 import type { ForwardTarget } from "./ForwardTargets.ts"
 
 /**
- * Each range counts until the stream ends, because changes of a registration can still be on their way after its end. A client
- * that has registered more ranges opens a new stream.
+ * The most ranges that one stream may register. A deregistered range still counts, because its changes may still be in
+ * transit. Beyond the limit the stream is cancelled, and the client opens a new stream.
  */
 const rangesMax = 65_536
 

@@ -1,4 +1,7 @@
-/** Apart from ForwardTargets.ts, because the simulator runs in a browser, which cannot load the library for gRPC's connections. */
+/**
+ * Refuses all forwarding. This is separate from ForwardTargets.ts because the simulator runs in a browser, which cannot
+ * load the gRPC client library.
+ */
 import { FORWARDED_HOST_HEADER } from "@reefkv/wire/internal"
 import type { ForwardTargets } from "./ForwardTargets.ts"
 
