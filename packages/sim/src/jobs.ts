@@ -1,6 +1,7 @@
 /**
- * Runs seeds in several processes. Each process takes every Nth seed and prints its runs as lines of JSON. The parent process
- * reads them in the order of their seeds, so that totals, hash and the first failure are the same as with one process.
+ * Runs seeds in several processes. Each process takes every Nth seed and prints its results as lines of JSON. The
+ * parent process reads the results in seed order, so that the totals, the hash and the first failure are the same as
+ * with one process.
  */
 import { writeSync } from "node:fs"
 import { join } from "node:path"
@@ -21,7 +22,10 @@ const Ran = Schema.Struct({
 export type Ran = typeof Ran.Type
 const readRan = Schema.decodeUnknownSync(Schema.fromJsonString(Ran))
 
-/** Describes a failed run. `how` contains the flags, besides seed and workload, that repeat it. */
+/**
+ * Describes a failed run. `how` contains the flags that are needed to repeat the run, besides the seed and the
+ * workload.
+ */
 export const reportOf = (result: Result, traceLines: number, how: string, { isInTab }: Runner): string => {
   const which = result.workload === "mix" ? "" : ` --workload ${result.workload}`
   return [
@@ -30,12 +34,16 @@ export const reportOf = (result: Result, traceLines: number, how: string, { isIn
     `\nthe last ${traceLines} lines of the trace:`,
     ...result.trace.slice(-traceLines).map((line) => `  ${line}`),
     `\nrepeat it with: bun run sim --seed ${result.seed}${which}${how}`,
-    // The page runs the code as it is: it has no planted bugs, and only the memory engine.
+    // Offer the browser link only for runs without extra flags, because the page supports neither mutants nor `--engine
+    // mirror`.
     how === "" && isInTab ? `see it in a browser: bun run tab, then ${linkToRun(result.workload, result.seed)}\n` : ""
   ].join("\n")
 }
 
-/** Parses the "K/N" of `--share`: this process runs the seeds K, K + N, K + 2 N, … after the first. */
+/**
+ * Parses the "K/N" of `--share`. This process then runs the seeds at the offsets K, K + N, K + 2 N, … from the first
+ * seed.
+ */
 export const shareOf = (text: string | undefined): { readonly share: number; readonly of: number } => {
   const [share = 0, of = 1] = text?.split("/").map(Number) ?? []
   return { share, of }
@@ -47,7 +55,10 @@ export const tell = (ran: Ran): void => {
   for (let at = 0; at < bytes.length; ) at += writeSync(1, bytes, at)
 }
 
-/** Starts `jobs` processes with `args` and yields their runs in the order of the seeds. They are killed when the caller stops. */
+/**
+ * Starts `jobs` processes with `args`, and yields their results in seed order. The processes are killed when the caller
+ * stops iterating.
+ */
 export async function* runsOfJobs(jobs: number, args: ReadonlyArray<string>, firstSeed: number): AsyncGenerator<Ran> {
   const seeds = args.some((arg) => arg.startsWith("--seed")) ? [] : ["--seeds", `${firstSeed}..`]
   const processes = Array.from({ length: jobs }, (_, k) =>

@@ -65,10 +65,13 @@ const numberOf = (text: string, what: string): number => {
 
 const minutes = values.minutes === undefined ? undefined : numberOf(values.minutes, "--minutes")
 const single = values.seed !== undefined || (values.seeds === undefined && minutes === undefined)
-/** Without `--seed` and `--seeds`, each call begins with new seeds. */
+/**
+ * The default first seed. It comes from the current time, so that each call without `--seed` or `--seeds` tries new
+ * seeds.
+ */
 const firstSeed = Math.floor(Date.now() / 1_000) * 1_000
 
-/** The seeds of this process, in order. With `--minutes` and no last seed there is no end. */
+/** Yields the seeds of this process in order. The sequence is infinite if `--minutes` is given without a last seed. */
 function* seedsToRun(): Generator<number> {
   const [from = "", to = ""] = values.seed?.split("..") ?? values.seeds?.split("..") ?? [String(firstSeed)]
   const first = numberOf(from, "a seed")
@@ -85,10 +88,10 @@ const main = async (): Promise<number> => {
   if (values.mutant !== undefined && !(await import("./mutants/plant.ts")).plantMutant(values.mutant)) {
     return usage(`no mutant ${values.mutant}`)
   }
-  // Import these files only after the mutant is planted: it changes files while they are loaded.
+  // Import these files only after the mutant is planted, because planting patches source files as they are loaded.
   if (values.engine !== "memory" && values.engine !== "mirror") return usage(`no engine ${values.engine}`)
   const { runners, workloadRunners } = await import("./runners.ts")
-  // The disk calls of applications are not recorded.
+  // `--engine mirror` excludes the applications, because their disk calls are not recorded.
   const workloads =
     values.engine === "mirror" ? workloadRunners((await import("./disk/runMirrored.ts")).runMirrored) : runners
   const { Trace } = await import("@reefkv/sim-world/internal")

@@ -9,11 +9,11 @@
  *   rt  A had ended when B was called                                  A committed before B began
  *   rw  A has read a list in which B's value is missing                A began before B committed
  *
- * A circle of these is a contradiction, unless it has two `rw` in a row: that is write skew, which snapshot isolation allows.
- * A serializable transaction happens at one instant, so each of the four means "A happened before B", and no circle is allowed.
+ * A cycle of these is a contradiction, unless it has two `rw` in a row: that is write skew, which snapshot isolation allows.
+ * A serializable transaction happens at one instant, so each of the four means "A happened before B", and no cycle is allowed.
  *
  * Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations" (2020), with the names of
- * Adya's thesis (1999) for the anomalies. The rule for circles: Cerone and Gotsman, "Analysing Snapshot Isolation" (2016).
+ * Adya's thesis (1999) for the anomalies. The rule for cycles: Cerone and Gotsman, "Analysing Snapshot Isolation" (2016).
  */
 import type { Isolation } from "@reefkv/client"
 import { type Dependency, shortestCircle } from "./dependencyCircles.ts"

@@ -19,14 +19,17 @@ import { Effect } from "effect"
 import { journalOf, lengthOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 
-/** This also keeps the journal too small for a flush in the background, so its first file has all batches. */
+/**
+ * The probability that the engine is reopened after a write. Reopening also keeps the journal too small for a
+ * background flush, so the first journal file has all batches.
+ */
 const reopenChance = 0.03
 
 /** Returns the number of copies that were tested. Throws at the first difference. */
 export const replayRocksdb = (binding: Binding, calls: ReadonlyArray<DiskCall>, options: ReplayOptions): number =>
   new RocksdbReplay(binding, calls, options).run()
 
-/** The writes that the next crash of the run loses. They must not be flushed. */
+/** Returns the writes that a later crash in the run loses. The replay must not flush those writes. */
 const lostWrites = (calls: ReadonlyArray<DiskCall>): ReadonlySet<DiskCall> => {
   const lost = new Set<DiskCall>()
   let unsynced: Array<DiskCall> = []
@@ -71,7 +74,7 @@ class RocksdbReplay {
     mkdirSync(this.directory, { recursive: true })
     try {
       for (const [i, call] of calls.entries()) {
-        // The calls after it would differ: see replay.ts.
+        // Stop at the first bit flip, because the engines would answer later calls differently. See replay.ts.
         if (call.type === "rot") break
         try {
           this.do(call)

@@ -13,21 +13,28 @@ import type { MemoryDisk } from "@reefkv/engine-memory"
 import { allEntries, type Content, type DiskFlip, flipMemory, type Open, placeOf } from "@reefkv/sim-world/internal"
 import { compareBytes } from "@reefkv/wire"
 
-/** Makes the changes on the disk and in the files, each place once. Returns those that were possible. */
+/**
+ * Applies the flips to both the memory disk and the SQLite files, at most once per location. Returns the flips that
+ * could be applied.
+ */
 export const flipBoth = (disk: MemoryDisk, directory: string, flips: ReadonlyArray<DiskFlip>): Array<DiskFlip> => {
   const changed = new Set<string>()
   return flips.filter((flip) => {
     const place = placeOf(flip)
     if (changed.has(place)) return false
     changed.add(place)
-    // A key may have no free place between its neighbours: then the files are not changed, and the disk must not be either.
+    // For a key, try the files first. The flip fails there if no changed key fits between the neighbouring keys, and
+    // then the memory disk must stay unchanged too.
     return flip.kind === "key"
       ? flipFiles(directory, flip) && flipMemory(disk, flip)
       : flipMemory(disk, flip) && flipFiles(directory, flip)
   })
 }
 
-/** Changes a store's files, which must be closed. False for a key without a free place between its neighbours. */
+/**
+ * Applies a flip to a store's files, which must be closed. Returns false if a key cannot be changed without leaving its
+ * place in the sort order.
+ */
 const flipFiles = (directory: string, flip: DiskFlip): boolean => {
   const db = new Database(join(directory, "cf" in flip ? "data.db" : "raft.db"))
   try {
@@ -36,7 +43,7 @@ const flipFiles = (directory: string, flip: DiskFlip): boolean => {
         flipColumn(db, `cf_${flip.cf}`, "value", "key = ?", [flip.key], flip)
         return true
       case "entry":
-        // The newest row of this index: older rows with overwritten entries may still exist.
+        // Select the newest row of this index, because older rows with overwritten entries may still exist.
         flipColumn(
           db,
           "raft_entry",
@@ -97,7 +104,7 @@ const flipKeyOf = (db: Database, cf: ColumnFamily, key: Uint8Array): boolean => 
   return false
 }
 
-/** The engine's answers for all earlier content, as text. */
+/** Reads every key and log entry listed in `content`, and returns each result or error as a line of text. */
 export const verdicts = (
   { engine, raftLog }: Open,
   content: Content,
@@ -108,7 +115,7 @@ export const verdicts = (
     lines.push(`${what}: ${answerOf(read)}`)
   }
   for (const cf of columnFamilies) {
-    // After a change of a key, read only this key: it depends on the engine which other reads notice the damage.
+    // If keys were corrupted, get only those keys. Whether reads of other keys notice the damage depends on the engine.
     const moved = flips.flatMap((flip) => (flip.kind === "key" && flip.cf === cf ? [flip.key] : []))
     for (const key of moved.length > 0 ? moved : content.keys.get(cf)!) {
       say(`get ${cf} ${hex(key)}`, () => {
@@ -147,7 +154,10 @@ export const verdicts = (
   return lines
 }
 
-/** The result of a read, or the fields of its EngineError. Messages differ between the engines. */
+/**
+ * Returns the result of a read, or the fields of its EngineError. The error's message is left out, because it differs
+ * between the engines.
+ */
 const answerOf = (read: () => string): string => {
   try {
     return read()

@@ -6,10 +6,10 @@ import { type RunHooks, type RunResult, runSeed } from "../runSeed.ts"
 import type { Workload } from "../Workload.ts"
 import { replayDisks } from "./replay.ts"
 
-/** RocksDB's library. Not every machine has it. */
+/** The native RocksDB library, or undefined if it is not available on this machine. */
 const rocksdb = await Effect.runPromise(Effect.orElseSucceed(loadBinding(), () => undefined))
 
-/** Approximate number of crashes on copies of each store's files. */
+/** The approximate number of simulated crashes that are tested on copies of each store's files. */
 const copiesPerDisk = 20
 
 /** Like `runSeed`. A difference between the engines is a failure of the run. */

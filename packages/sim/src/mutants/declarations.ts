@@ -5,11 +5,11 @@ import { type ClassMember, type ModuleItem, parseSync, type Span } from "@swc/co
 
 /** A top-level function or const, or a member of a top-level class. */
 export interface Declaration {
-  /** For a member of a class: `Class.member`. */
+  /** The declared name. A member of a class is named `Class.member`. */
   readonly name: string
-  /** Under `packages/`. */
+  /** The file's path, relative to `packages/`. */
   readonly file: string
-  /** In the file's text, from `start` to before `end`. */
+  /** The declaration's offsets in the file's text. `end` is exclusive. */
   readonly start: number
   readonly end: number
 }
@@ -25,7 +25,7 @@ export const sourceOf = (file: string): string => {
   return source
 }
 
-/** All files that mutants may change: not the simulator's own, and no generated ones. */
+/** Lists the files that mutants may change: all source files except the simulator's own and generated files. */
 const files = (): ReadonlyArray<string> => {
   listed ??= [...new Bun.Glob("*/src/**/*.ts").scanSync(packages)]
     .filter((file) => !/^sim(-world)?\//.test(file) && !file.includes("/generated/"))

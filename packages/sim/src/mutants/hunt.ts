@@ -7,7 +7,7 @@ import { Schema } from "effect"
 import { mutants } from "./mutants.ts"
 
 const Found = Schema.Struct({
-  /** The seed that found it; missing if none did. */
+  /** The seed that found the bug. Missing if no seed did. */
   seed: Schema.Number.pipe(Schema.optionalKey),
   runs: Schema.Number,
   /** Virtual time of all runs together. */
@@ -19,13 +19,19 @@ const Found = Schema.Struct({
 export type Found = typeof Found.Type
 const readFound = Schema.decodeUnknownSync(Schema.fromJsonString(Found))
 
-/** The result is the last line, because a mutant can make the product log a warning before it. */
+/**
+ * Parses the output of a search. Only the last line is the result, because a mutant can make the product log warnings
+ * first.
+ */
 export const foundIn = (output: string): Found => readFound(output.trimEnd().split("\n").at(-1))
 
 /** Longest failure text in the table. */
 const saysMax = 90
 
-/** Searches for the mutants with these names, or for all. False if one was not found. */
+/**
+ * Searches for the mutants with these names, or for all mutants if no names are given. Returns false if any mutant was
+ * not found.
+ */
 export const huntMutants = async (names: ReadonlyArray<string>, jobs: number): Promise<boolean> => {
   const wanted = names.length === 0 ? mutants : mutants.filter(({ name }) => names.includes(name))
   const missed: Array<string> = []

@@ -1,4 +1,4 @@
-/** Planted bugs in the summary of blocks. */
+/** Planted bugs in BlockSummary, the cache of blocks of rows from which scans and counts are answered. */
 import type { MutantsByName } from "./Mutant.ts"
 
 const workload = "scenario/txn/answers-from-blocks"

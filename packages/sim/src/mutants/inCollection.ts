@@ -1,4 +1,4 @@
-/** Planted bugs in the collection of old versions, and in resolved timestamps. */
+/** Planted bugs in the garbage collection of old versions, and in resolved timestamps. */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inCollection: MutantsByName = {

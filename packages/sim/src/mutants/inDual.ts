@@ -1,4 +1,4 @@
-/** Bugs in what keeps raw keys and transactions apart. */
+/** Bugs in the separation of raw keys from transactional keys under the API version DUAL. */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inDual: MutantsByName = {

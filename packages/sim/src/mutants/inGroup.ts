@@ -1,4 +1,4 @@
-/** Bugs in the group of schedulers, in its port, and in the search for its leader. */
+/** Bugs in the scheduler group, in its RPC port, and in the discovery of its leader. */
 import type { MutantsByName } from "./Mutant.ts"
 
 const workload = "group"

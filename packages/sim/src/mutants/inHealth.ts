@@ -1,4 +1,7 @@
-/** Bugs in the measurements of the machines, the verdict, the eviction of leaders and the clock of the group. */
+/**
+ * Bugs in health measurements, in the detection of unhealthy machines, in leader eviction and in the scheduler group's
+ * clock.
+ */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inHealth: MutantsByName = {

@@ -1,4 +1,4 @@
-/** Bugs in where the scheduler puts replicas and load, and in what it merges. */
+/** Bugs in the scheduler's placement of replicas and load, and in its choice of regions to merge. */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inPlacement: MutantsByName = {

@@ -110,8 +110,8 @@ export const inRaft: MutantsByName = {
     from: "!this.log.matchTerm(m.commit, m.commitTerm)",
     to: "m.commit > this.log.lastIndex"
   },
-  // Two further guards prevent the harm: the uncommitted end of a new leader's log counts as a pending conf change, and a change with an
-  // old `conf_ver` has no effect.
+  // This mutant also removes two further guards that would prevent the harm: the uncommitted end of a new leader's log
+  // counts as a pending conf change, and a change with an old `conf_ver` has no effect.
   "two-changes-in-force": {
     what: "a new leader proposes a conf change while one of an earlier leader may still be committed, and both are applied",
     workload: "scenario/safeguard/two-leaders-change-members",

@@ -1,4 +1,7 @@
-/** Bugs in the two checks of references. Each keeps the check at the call, so only a race shows it. */
+/**
+ * Bugs in the commit-time checks of references. The checks at the time of the call stay intact, so only a race reveals
+ * these bugs.
+ */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inReferences: MutantsByName = {
