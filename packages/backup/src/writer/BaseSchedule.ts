@@ -1,12 +1,13 @@
 /**
- * Decides when a base is due, and writes it beside the log. A base is due
+ * Decides when a new base backup is due, and writes it in the background while the log continues. A base is due
  *
  * - if the log continues no base, as at the first start and after a gap;
  * - if a restored database cannot build on the newest base;
- * - if the log has outgrown the last base, because a restore would then spend most of its time on the log;
- * - once a day. If the log has no change, the base is first only computed: etcd's keys can have changed, which the log does not have.
+ * - if the log has grown larger than the last base, because a restore would then spend most of its time on the log;
+ * - once a day. If the log has no changes, only the checksums of the base are computed first, and it is uploaded only
+ *   if they differ. They can differ because of etcd's keys, which the log does not cover.
  *
- * If only raw keys have changed (RawKeys.ts), it writes a raw copy in the same way (base/rawCopies.ts).
+ * If only raw keys have changed (RawKeys.ts), a raw copy is written in the same way (base/rawCopies.ts).
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
@@ -31,28 +32,37 @@ import { isFinal, type WriterError } from "./WriterError.ts"
 import type { Flush } from "./WriterState.ts"
 
 const dayMs = 86_400_000
-/** These two bound the number of bases of a small database with many writes. */
+/**
+ * The log must grow by `logBytesMin`, and the base must be `baseEveryMsMin` old, before the log's size triggers a new
+ * base. This limits the number of bases of a small database with many writes.
+ */
 const logBytesMin = 64 * 1_048_576
 const baseEveryMsMin = 10 * 60_000
-/** A program that exits sooner does not read all its data only to find that nothing has changed. */
+/**
+ * The delay after the start before the daily base of an unchanged log is computed. It spares a short-lived program from
+ * reading all its data only to find that nothing has changed.
+ */
 const compareAfterMs = 60_000
 /** The pause after a failed base. It ends early if calls of a durable database wait for a base. */
 const failedPauseMs = 30_000
-/** A base keeps old versions from GC, so it is given up if an outage lets it make no progress for this long. */
+/**
+ * A base is abandoned if it makes no progress for this long, as during an outage, because it keeps GC from deleting old
+ * versions.
+ */
 const stuckMsMax = 3_600_000
-/** A base that neither reads nor fails for this long is reported. */
+/** A base that neither makes progress nor fails for this long is reported as a problem. */
 const silenceMsMax = 2 * 60_000
-/** Regions at the same time. The store's own work comes first. */
+/** The number of regions that are backed up concurrently. It is low so that the store's own work has priority. */
 const jobs = 1
 
 interface Need {
   readonly unlessSameAs?: string
-  /** A raw copy for this base is enough. */
+  /** Set if a raw copy that is added to this base is enough, instead of a new base. */
   readonly rawCopyFor?: BaseEntry
 }
 
 interface Finished {
-  /** After a raw copy, it replaces the newest entry of the catalog. */
+  /** The base's entry for the catalog. After a raw copy, it replaces the catalog's newest entry. */
   readonly entry: BaseEntry
   /** The bytes of the log when the base began. */
   readonly logBytes: number
@@ -61,23 +71,31 @@ interface Finished {
   readonly manifest: Manifest
 }
 
-/** After these a base continues at its timestamp. After others it begins again. */
+/**
+ * True for the errors of an outage. After them, a base resumes at the same timestamp. After any other error, it starts
+ * again.
+ */
 const isOutage = (error: WriterError): boolean =>
   error.reason === "unreachable" || error.reason === "unavailable" || error.reason === "deadline"
 
 export class BaseSchedule {
-  /** A base or a comparison that matters has finished since the last `look`. */
+  /**
+   * True if something has happened since the last `look` that the writer's main loop must handle, such as a finished
+   * base or a change of raw keys.
+   */
   hasNews = false
   private readonly parts: WriterParts
   private readonly log: LogAppender
   private isForced = false
   private finished: Finished | undefined
   private notBeforeMs = 0
-  /** The problem of the last base or raw copy, if it has met damage of the database. */
+  /** The problem of the last base or raw copy, if it failed because the database is damaged. */
   private damage: string | undefined
   private damagedAttempts = 0
   private compareAtMs: number
-  /** Undefined unless the log has a current base whose manifest can be read. */
+  /**
+   * Compares the raw keys with the archive's. Undefined unless the log has a current base whose manifest can be read.
+   */
   private rawKeys: RawKeys | undefined
 
   constructor(parts: WriterParts, log: LogAppender) {
@@ -86,13 +104,16 @@ export class BaseSchedule {
     this.compareAtMs = parts.state.nowMs() + compareAfterMs
   }
 
-  /** The base that is complete, and that the log does not announce yet. */
+  /** Returns the base that is complete but not in the log's catalog yet, if there is such a base. Clears `hasNews`. */
   look(): Finished | undefined {
     this.hasNews = false
     return this.finished
   }
 
-  /** The catalog with a new base, and without the oldest bases if something else has deleted their objects. */
+  /**
+   * Returns the catalog with the finished base added. The oldest bases are dropped if something other than retention
+   * has deleted their objects.
+   */
   readonly catalogWith = Effect.fnUntraced({ self: this }, function* ({ entry }: Finished) {
     const { archive, state } = this.parts
     const { bases } = this.log
@@ -109,7 +130,10 @@ export class BaseSchedule {
     return [...bases.slice(first), { ...entry, ranMs: this.log.ranMs }]
   })
 
-  /** Call it once, before `maybeStart`. */
+  /**
+   * Reads the manifest of the current base, and decides whether a new base must replace it. Call it once, before
+   * `maybeStart`.
+   */
   readonly readCurrentBase = Effect.fnUntraced(
     { self: this },
     function* ({ isRestored }: { readonly isRestored: boolean }) {
@@ -143,7 +167,7 @@ export class BaseSchedule {
     return this.rawKeys !== undefined && !this.isForced
   }
 
-  /** True if the current base is enough for this flush. */
+  /** True if the flush need not wait for a new base or raw copy. */
   hasBaseFor(flush: Flush): boolean {
     return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
   }
@@ -168,7 +192,7 @@ export class BaseSchedule {
     this.damagedAttempts = 0
     this.rawKeys = new RawKeys(endpoint, manifest, entry)
     state.hasUnsentRawKeys = false
-    // A flush may need a comparison with this base.
+    // Trigger another round if a waiting flush needs the raw keys to be compared with this new base.
     this.hasNews ||= [...state.flushes].some((flush) => !this.hasBaseFor(flush))
     const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text.replace(/\.$/, "")}`).join("")
     const sumOf = (field: "items" | "bytes") => manifest.files.reduce((sum, file) => sum + file[field], 0)
@@ -176,7 +200,10 @@ export class BaseSchedule {
     state.emit("base", `${what} (${bytesText(sumOf("bytes"))}) is in ${archive.name}${notes}`)
   }
 
-  /** `ts` must be above the `to` of the last object. Closing the scope gives the base up. */
+  /**
+   * Starts a base, a raw copy or a comparison of raw keys in the background, if one is due. `ts` must be above the `to`
+   * of the last log object. Closing the scope abandons the base.
+   */
   maybeStart(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
     const { log } = this
     const need = log.runningBaseTs === undefined ? this.needAt(physicalMsOf(ts)) : undefined
@@ -191,7 +218,7 @@ export class BaseSchedule {
   private maybeCompare(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
     const { rawKeys } = this
     const { state } = this.parts
-    // The calls are in their order, so the last one that has a timestamp needs most.
+    // Flushes are in the order of their calls, so the last flush with a timestamp needs the newest raw keys.
     const neededTs = [...state.flushes].map((flush) => this.rawTsOf(flush)).findLast((needed) => needed > 0n) ?? 0n
     if (rawKeys === undefined || !rawKeys.isDue(ts, neededTs)) return Effect.void
     const onEnd = (): void => {
@@ -283,7 +310,8 @@ export class BaseSchedule {
       if (Cause.hasInterruptsOnly(cause)) return Effect.void
       this.log.runningBaseTs = undefined
       this.onFailure(Cause.squash(cause))
-      // Repeated attempts would otherwise fill the archive. If this fails too, the sweep after the next base deletes the files.
+      // Delete the files of the failed base, because repeated attempts would otherwise fill the archive. If that fails
+      // too, the cleanup after the next base deletes them.
       const cleanUp = Effect.catch(deleteBase(archive, prefix), ({ message }) =>
         Effect.logDebug(`the files of an unfinished base were not deleted: ${message}`)
       )
@@ -300,12 +328,15 @@ export class BaseSchedule {
       state.nowMs() + (cause === undefined ? failedPauseMs : damagePauseMs(cause, ++this.damagedAttempts))
     state.onFailure("base", this.damage ?? `the base could not be written: ${messageOf(error)}`)
     if (cause === undefined) return
-    // The next round fails the flushes that wait.
+    // Wake the main loop, whose next round fails the waiting flushes.
     this.hasNews = true
     state.wake()
   }
 
-  /** A durable database accepts no write until it has a base. */
+  /**
+   * Ends the backoff after a failed base as soon as a call of a durable database waits. Such a database accepts no
+   * write until it has a base.
+   */
   private readonly endPauseOnDemand = Effect.fnUntraced({ self: this }, function* () {
     const { state } = this.parts
     const { barrier } = state.options

@@ -1,12 +1,16 @@
 /**
- * Tells whether a writer that is behind gains on the database. It reads its backlog from the stores' old versions, and each piece
- * costs a scan of all versions. In a large and busy database that can be slower than the writes, and then only a new base helps.
+ * Decides whether a lagging writer is catching up with the database. The writer reads its backlog from the stores' old
+ * versions, and each piece of the backlog costs a scan of all versions. In a large and busy database that can be slower
+ * than the writes, and then only a new base helps.
  *
- * Only the time of reading counts, because a base is no remedy for an archive that is slow or away.
+ * Only the time spent reading counts, because a new base does not help if the archive is slow or unreachable.
  */
 const windowMsMin = 5 * 60_000
 const windowPiecesMin = 3
-/** An outage of a store spoils only one window. */
+/**
+ * The writer gives up after falling further behind in this many consecutive windows of measurement. One window is not
+ * enough, because an outage of a store can spoil it.
+ */
 const lostWindowsMax = 2
 
 export class CatchUp {
@@ -17,7 +21,7 @@ export class CatchUp {
     return this.lostWindows >= lostWindowsMax
   }
 
-  /** The writer has read the commits of `coveredMs` of the database's time, and has needed `readMs` for that. */
+  /** Records that the writer has needed `readMs` to read the commits from `coveredMs` of the database's time. */
   onPiece(coveredMs: number, readMs: number): void {
     const { window } = this
     window.pieces++

@@ -1,16 +1,19 @@
 /**
- * Adds objects to the log for one run of a writer. Creating the next number is the fence between writers:
+ * Appends objects to the log, for one run of a writer. Writers fence each other by creating the object with the next
+ * number:
  *
- * 1. The run claims the number in the database (marks.ts).
+ * 1. The run records its claim to the number in the database (marks.ts).
  * 2. It creates the object unless the name is taken. After a failure it sends the same bytes again.
- * 3. If the name is taken, it reads the object. The same bytes mean that an answer was lost, because they contain the random id
- *    of the run. Any other object ends the run.
+ * 3. If the name is taken, it reads the object. If the bytes are its own, which contain the run's random id, only a
+ *    response was lost. Any other object ends the run.
  *
- * A name can also be free because the object was deleted. Writer A freezes before it creates object 8. Writer B takes over, and
- * weeks later its retention deletes the objects up to 500. A wakes and creates 8. So a run checks at intervals, and after every
- * pause, that the object before its newest one exists and that none follows. Readers never look below the oldest base.
- * That check depends on clocks, which is not enough if A is durable. So B marks 8 as a fence first, and nothing deletes it.
- * mergeBlock.ts explains why the names that a merge frees let no writer in.
+ * A name can also be free because its object was deleted. Suppose that writer A freezes before it creates object 8.
+ * Writer B takes over, and weeks later its retention deletes the objects up to 500. A wakes up and creates object 8. To
+ * detect this, a run checks at intervals, and after every pause, that the object before its newest object exists and
+ * that no object follows. The stray object is harmless, because readers never look below the oldest base.
+ *
+ * That check depends on clocks, which is not safe enough if A is durable. In that case B first marks object 8 as a
+ * fence, which is never deleted. mergeBlock.ts explains why a stale writer cannot use the names that a merge frees.
  */
 
 import { type Archive, createOrRecognize } from "@reefkv/archive/internal"
@@ -34,12 +37,18 @@ import { claimOf, forgetLog, readMarks, restoredName } from "./marks.ts"
 import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import type { WriterState } from "./WriterState.ts"
 
-/** The maximum bytes of changes in an object, unless it has only one. It can end in the middle of a transaction. */
+/**
+ * The maximum size of the changes in a log object, unless it has only a single change. An object can end in the middle
+ * of a transaction.
+ */
 export const objectBytesMax = 4 * 1_048_576
 const checkEveryMs = 10 * 60_000
-/** While objects are written, the run looks for missing ones at this interval. */
+/** How often the run checks for missing objects while it is writing objects. */
 const verifyEveryMs = 5_000
-/** Lists find every missing object, but each costs as much as an upload. They are due after either of these. */
+/**
+ * The check lists the log after `listEveryObjects` objects or after `listEveryMs`, whichever comes first. Only a
+ * listing finds every missing object, but it costs as much as an upload.
+ */
 const listEveryObjects = 150
 const listEveryMs = 3_600_000
 
@@ -57,7 +66,7 @@ interface Entry {
 }
 
 export class LogAppender implements Timeline {
-  /** In a new log it is a head with the number 0, which no object has. */
+  /** The head of the last log object. In a new log it is a placeholder with the number 0. */
   last: LogHead
   bases: ReadonlyArray<BaseEntry>
   /** The log has all changes up to this timestamp. It is above `last.to` if nothing has changed since. */
@@ -75,7 +84,10 @@ export class LogAppender implements Timeline {
   private readAtMs: number | undefined
   private readonly parts: WriterParts
   private readonly run: string
-  /** The claims of earlier runs, if the archive has lost objects. They can be above the end of its log. */
+  /**
+   * Set if the archive has lost objects: the names of the earlier runs' claims, which this run removes. Their numbers
+   * can be beyond the end of the log.
+   */
   private claimsBeforeDamage: ReadonlyArray<string> | undefined
   private verified: { readonly number: number; readonly atMs: number }
   private listed: { readonly number: number; readonly atMs: number }
@@ -111,12 +123,15 @@ export class LogAppender implements Timeline {
       : atMs + verifyEveryMs - this.parts.state.monotonicMs()
   }
 
-  /** The clock was set since the last object. A restore needs to know that, also if no data has changed. */
+  /**
+   * True if the clock offset has changed since the last log object. A restore needs to know that, even if no data has
+   * changed.
+   */
   get hasNewClockOffset(): boolean {
     return !isSameOffset(this.spans.at(-1)?.leadMs ?? 0, this.last.spans?.at(-1)?.leadMs ?? 0)
   }
 
-  /** Returns a new timestamp, and notes its date and the running time for the next object. */
+  /** Returns a new timestamp, and records its date and the writer's running time for the next log object. */
   readonly readTime = Effect.fnUntraced({ self: this }, function* () {
     const { endpoint, state } = this.parts
     const { leadMs: clockOffset = Effect.succeed(0), timestamp } = endpoint.data
@@ -131,12 +146,15 @@ export class LogAppender implements Timeline {
     return ts
   })
 
-  /** The archive has lost objects. Call it before the `skipTo` that begins the run. */
+  /** Records that the archive has lost objects. Call it before the `skipTo` that begins the run. */
   onDamage(earlierClaims: ReadonlyArray<string>): void {
     this.claimsBeforeDamage = earlierClaims
   }
 
-  /** Ends the run if the archive has lost objects, or has another writer. A thorough check also lists objects that it has seen before. */
+  /**
+   * Ends the run if the archive has lost objects, or has another writer. With `isThorough`, the check also lists the
+   * objects that earlier checks have already seen.
+   */
   readonly verify = Effect.fnUntraced({ self: this }, function* ({ isThorough }: { readonly isThorough: boolean }) {
     const { archive, state } = this.parts
     const { number } = this.last
@@ -152,7 +170,10 @@ export class LogAppender implements Timeline {
     this.verified = { number, atMs: state.monotonicMs() }
   })
 
-  /** Writes at least one object. The last one has the catalog. */
+  /**
+   * Appends the changes in as many objects as they need, and in at least one. The last of these objects carries the
+   * catalog.
+   */
   readonly append = Effect.fnUntraced({ self: this }, function* ({ catalog, changes = [], to }: Omit<Entry, "from">) {
     let first = 0
     let bytes = 0
@@ -169,7 +190,7 @@ export class LogAppender implements Timeline {
     yield* this.create({ changes: first === 0 ? changes : changes.slice(first), to, catalog })
   })
 
-  /** Ends the current bases where the log is complete, and lets the log continue at `ts`. */
+  /** Writes a gap into the log: marks the current bases as ending at `untilTs`, and continues the log at `ts`. */
   skipTo(ts: bigint, reason: string): Effect.Effect<void, WriterError> {
     const end = { timestamp: this.untilTs, reason }
     if (this.claimsBeforeDamage !== undefined && !this.hasWritten) this.damagedAt = ts
@@ -208,13 +229,14 @@ export class LogAppender implements Timeline {
       const attempt = Effect.gen({ self: this }, function* () {
         if (isFence) yield* createOrRecognize(archive, fenceName(number), new Uint8Array())
         if ((yield* createOrRecognize(archive, logName(number), bytes)) === "other") {
-          // If the object is damaged or has another key, that is the error to report.
+          // Read the other object first. If it is damaged or has another encryption key, that is the error to report.
           yield* readLogObject(archive, number)
           return yield* this.lost(number)
         }
         yield* this.checkNeighbors(number, isFence)
       })
-      // Without the condition, a request that arrives late would replace a newer claim, and the database would look older.
+      // Write the claim with a compare-and-set. Otherwise a delayed request could overwrite a newer claim, and the
+      // database would look like an older copy.
       const claim = claimOf(head)
       const onlyIf = hasWritten ? claimOf(last) : { ...claim, text: "" }
       yield* state.retrying("log", endpoint.records.update({ put: [claim], onlyIf }), isFinal)
@@ -242,16 +264,18 @@ export class LogAppender implements Timeline {
   private readonly checkNeighbors = Effect.fnUntraced({ self: this }, function* (number: number, isFence: boolean) {
     const { archive, state } = this.parts
     const { checkedAt } = this
-    // The monotonic clock stands still while a machine is suspended, and the wall clock can be set back.
+    // Measure the age by both clocks. The monotonic clock stands still while a machine is suspended, and the wall clock
+    // can be set back.
     const now = { wallMs: yield* Clock.currentTimeMillis, monotonicMs: state.monotonicMs() }
     const ageMs = checkedAt && Math.max(now.wallMs - checkedAt.wallMs, now.monotonicMs - checkedAt.monotonicMs)
     if (ageMs !== undefined && ageMs < Math.min(checkEveryMs, state.options.keepMs)) return
     const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, Math.max(0, number - 2)), 3))
     const isAlone = number > 1 && !found.includes(number - 1) && !found.includes(number + 1)
-    // Between merged neighbors, the object may be the fence against the run before.
+    // An object without single neighbours is stray only if its predecessor is not in a merged object either. Otherwise
+    // it may be the fence against the previous run, and must stay.
     const isStray = isAlone && (yield* findMissing(archive, number - 1, number - 1)) < number
-    // The object would otherwise look like the end of a damaged log, if the whole archive was deleted.
-    // Without the right to delete, the next run treats it as that.
+    // Delete a stray object. If the whole archive was deleted, it would otherwise look like the end of a damaged log.
+    // Without the permission to delete it stays, and the next run does treat the log as damaged.
     if (isStray && !isFence)
       yield* Effect.catchIf(
         archive.delete(logName(number)),
@@ -269,7 +293,8 @@ export class LogAppender implements Timeline {
     const restored = marks.restoredText(head.log) === undefined ? [] : [restoredName(head.log)]
     const remove = [...new Set([...marks.fencedBy(head), ...(this.claimsBeforeDamage ?? []), ...restored])]
     if (remove.length > 0) yield* endpoint.records.update({ remove })
-    // An archive that was emptied has a new log, and nothing needs the hold of the old one.
+    // End the GC holds of earlier logs in this archive. An archive that was emptied has a new log, and nothing needs
+    // the old hold.
     for (const { log } of marks.positionsIn(archive)) if (log !== head.log) yield* forgetLog(endpoint, log)
   })
 }

@@ -1,7 +1,8 @@
 /**
- * Tells whether the raw keys still equal those of one base or raw copy. The log has no raw writes, so the writer reads the raw keys and compares
- * their checksums with the base's manifest. That costs a write nothing, and also finds the writes of programs without a writer.
- * A store answers without a scan for a region that has had no write since the last comparison.
+ * Detects whether the raw keys have changed since a base or raw copy. The log contains no raw writes, so the writer
+ * reads the raw keys and compares their checksums with the manifest. This adds no cost to writes, and also finds the
+ * writes of programs that run no backup. A store skips the scan for a region that has had no write since the last
+ * comparison.
  */
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -18,10 +19,16 @@ import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { makeSink } from "./makeSink.ts"
 
-/** Changed raw keys cause a raw copy after this time. For a large copy it is longer, so that they cause at most `bytesPerHourMax`. */
+/**
+ * The minimum interval between comparisons, and so between raw copies. The interval is longer for a large copy, so that
+ * raw copies upload at most `bytesPerHourMax`.
+ */
 const compareEveryMsMin = 10 * 60_000
 const bytesPerHourMax = 64 * 1_048_576
-/** An empty database can be the target of a restore, whose raw keys should not wait. */
+/**
+ * The shorter interval for a database that was empty at its base. It can be the target of a restore, whose raw keys
+ * should reach the archive soon.
+ */
 const compareEmptyEveryMs = 10_000
 
 export class RawKeys {
@@ -40,31 +47,37 @@ export class RawKeys {
     this.files = files.filter(({ kind }) => isRaw(kind))
     this.sentTs = BigInt(timestamp)
     this.comparedTs = this.sentTs
-    // A restored database has other regions, whose ids and indexes can be the same by chance.
+    // Use the recorded Raft log positions only in the cluster that wrote them. A restored database has other regions,
+    // whose ids and indexes can be the same by chance.
     if (cluster === String(endpoint.clusterId)) for (const file of this.files) this.marks.set(file, file.mark)
     const hours = files.reduce((sum, { bytes, kind }) => sum + (kind === "txn" ? 0 : bytes), 0) / bytesPerHourMax
     const isEmpty = base.items === 0 && base.raw === undefined
     this.everyMs = isEmpty ? compareEmptyEveryMs : Math.max(compareEveryMsMin, hours * 3_600_000)
   }
 
-  /** `neededTs`: a flush waits until `sentTs` has reached it. */
+  /**
+   * True if a comparison should start now. `neededTs` is the timestamp that a waiting flush needs `sentTs` to reach.
+   */
   isDue(ts: bigint, neededTs: bigint): boolean {
     if (this.isComparing || this.hasChanged) return false
     return neededTs > this.sentTs || physicalMsOf(ts) - physicalMsOf(this.comparedTs) >= this.everyMs
   }
 
-  /** Sets `hasChanged`, or advances `sentTs` to `ts`. */
+  /**
+   * Compares the raw keys with the manifest. Sets `hasChanged` if they differ, and otherwise advances `sentTs` to `ts`.
+   */
   compare(ts: bigint, neededTs: bigint): Effect.Effect<void> {
     this.isComparing = true
     this.comparedTs = ts
     const work = Effect.gen({ self: this }, function* () {
-      // A base in the middle of a restore would have only a part of its keys.
+      // Skip the comparison during a restore, unless a flush needs it. A copy that is taken then would have only some
+      // of the restored keys.
       if (neededTs <= this.sentTs && (yield* readRestoreMark(this.endpoint)) !== undefined) return
       if (yield* this.areSame()) this.sentTs = ts
       else this.hasChanged = true
     })
     return work.pipe(
-      // Keys that cannot be read count as changed. The base then reports the cause if it lasts.
+      // Treat keys that cannot be read as changed. If the error persists, the raw copy that follows reports it.
       Effect.catch(({ message }) => {
         this.hasChanged = true
         return Effect.logDebug(`the raw keys could not be compared with the base: ${message}`)
@@ -90,7 +103,7 @@ export class RawKeys {
   private readonly isSame = Effect.fnUntraced({ self: this }, function* (data: KindData<DataKind>, file: FileEntry) {
     const mark = this.marks.get(file)
     const reading = yield* readRange(data, rangeOf(file), 0n, mark && { mark, timestamp: 0n })
-    // Raw keys have no versions, so a store gives only the changes if there are none.
+    // Raw keys have no versions, so a store can answer with only the changes in just one case: nothing has changed.
     if (reading.hasChangesOnly) return true
     const found = yield* writeDataFile(makeSink(file.name), file.name, reading.chunks)
     if (found?.crc32 !== file.crc32 || found.bytes !== file.bytes) return false

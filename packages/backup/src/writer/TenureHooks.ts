@@ -2,19 +2,22 @@ import type { Holder } from "../log/Holder.ts"
 import type { Timeline } from "../log/Timeline.ts"
 
 export type Takeover =
-  /** The database had the archive's newest state at `untilTs`. */
+  /** Continue the log without a gap. The database had the archive's newest state at `untilTs`. */
   | { readonly type: "continue"; readonly untilTs: bigint }
   | { readonly type: "gap"; readonly reason: string }
   | { readonly type: "refuse"; readonly message: string }
 
-/** How a handover steers the writer of a database with `restoreIfEmpty`. */
+/** The callbacks by which a handover controls the writer of a database with `restoreIfEmpty`. */
 export interface TenureHooks {
-  /** For a database that has followed the log. Its result replaces the rules of takeover.ts. */
+  /**
+   * Decides how a database that has followed the log continues it. A result takes precedence over the rules of
+   * takeover.ts.
+   */
   readonly takeover: ((timeline: Timeline) => Takeover | undefined) | undefined
   /** The field `holder` of the object that the writer is about to create. */
   holderFor(number: number): Holder
-  /** True if the writer must create an object at once, also without changes. */
+  /** True if the writer must create a log object at once, even without changes. */
   isObjectDue(): boolean
-  /** The writer has created the last object of this timeline. */
+  /** Called after the writer has created a log object, with the timeline that ends in it. */
   onObject(timeline: Timeline): void
 }

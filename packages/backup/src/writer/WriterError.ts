@@ -1,12 +1,16 @@
-/** Which failures end a writer. It retries all others, because an outage ends and an operator can repair credentials. */
+/**
+ * Decides which failures end a writer. The writer retries all other failures, because an outage ends and an
+ * administrator can repair credentials.
+ */
 import type { ArchiveError } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
 import { Schema } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
 
 /**
- * This run must not add to the archive. After `overtaken` the writer joins the archive again, because the run has written nothing.
- * It does so after `damaged` too, which means that objects are missing.
+ * The error that ends a run of a writer, which must not append to the archive any more. For two reasons the writer then
+ * starts a new run: `overtaken`, where another writer came first and this run has written nothing, and `damaged`, where
+ * objects are missing.
  */
 export class Fenced extends Schema.TaggedError<Fenced>()("Fenced", {
   reason: Schema.Literals(["overtaken", "damaged", "replaced", "refused", "lost-commits"]),

@@ -1,4 +1,7 @@
-/** What the fibers of one writer share: the facts behind its status, the waiting calls of `flush`, and one way to wait and retry. */
+/**
+ * The state that the fibers of one writer share: the facts behind its status, the waiting calls of `flush`, and helpers
+ * for waiting and retrying.
+ */
 import type { CommitBarrier } from "@reefkv/client/internal/embedded"
 import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Deferred, Effect, Random, Result } from "effect"
@@ -10,28 +13,39 @@ import type { TenureHooks } from "./TenureHooks.ts"
 
 const firstPauseMs = 200
 const pauseMsMax = 10_000
-/** No write of a durable database succeeds while its log or its feed fails, or while it has no base. */
+/**
+ * The maximum backoff of a durable database while its writes are blocked. It is short because no write succeeds while
+ * the log or the commit feed fails, or while there is no base.
+ */
 const durablePauseMsMax = 1_000
-/** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
+/**
+ * An operation on the log that takes longer than this is reported as a problem. A network volume whose server is
+ * unreachable can hang without an error.
+ */
 const silenceMsMax = 60_000
-/** A flush gives a merge this much time. Otherwise the log of containers with short lives would never be merged. */
+/**
+ * How long a flush waits for a merge that is due. Without this wait, the log of short-lived containers would never be
+ * merged.
+ */
 const mergeWaitMsMax = 2_000
 
 export interface WriterOptions {
-  /** For how long a time stays restorable. */
+  /** The retention period: how far into the past a restore must be possible. */
   readonly keepMs: number
-  /** The age at which a base gets a successor. The default is a day, which is too long for the simulator. */
+  /** The age of a base at which a new base is taken. The default is a day; the simulator needs a shorter time. */
   readonly baseEveryMs?: number
-  /** The size of a block of the log that is merged, at most `mergedObjectsMax`. The simulator needs a small one. */
+  /**
+   * The number of log objects that are merged into one, at most `mergedObjectsMax`. The simulator needs a small number.
+   */
   readonly objectsPerMerge?: number
-  /** The time between two objects of the log, unless one is full. */
+  /** The interval between two log objects. An object that is full is written sooner. */
   readonly intervalMs?: number | undefined
   /** Called when the state, the problem or the restorable times have changed. */
   readonly onStatus?: (status: BackupStatus) => void
   readonly onTimeline?: (timeline: Timeline) => void
   readonly onEvent?: (event: WriterEvent) => void
   readonly tenure?: TenureHooks
-  /** With the option `durable`, commits wait there for this writer. */
+  /** Set with the option `durable`. Commits wait at this barrier until the writer has sent them. */
   readonly barrier?: CommitBarrier | undefined
 }
 
@@ -52,7 +66,7 @@ export class WriterState {
   /** The time of the oldest commit that the log does not have, as far as the writer knows. */
   behindSinceMs: number | undefined
   hasUnsentRawKeys = false
-  /** True while a merge is due, and the current run has finished none. */
+  /** Returns true while a merge is due and the current run has not finished any merge yet. */
   owesMerge = (): boolean => false
   private readonly to: string
   private readonly clock: Clock.Clock
@@ -77,14 +91,14 @@ export class WriterState {
   monotonicMs(): number {
     return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
   }
-  /** The time of the database's timestamps. The clock of this machine may differ. */
+  /** The current time according to the database's timestamps. The clock of this machine may differ. */
   nowMs(): number {
     return this.monotonicMs() + this.offsetMs
   }
   onTimestamp(ts: bigint): void {
     const stepMs = physicalMsOf(ts) - this.nowMs()
     this.offsetMs += stepMs
-    // Neither a clock offset of the database nor a step of its time is a lag.
+    // Shift the saved times too, so that a clock offset of the database or a jump of its time does not show as lag.
     this.startedMs += stepMs
     if (this.behindSinceMs !== undefined) this.behindSinceMs += stepMs
   }
@@ -127,7 +141,7 @@ export class WriterState {
     this.wake()
   }
 
-  /** A restore has all commits up to `ts`. It is undefined while the log continues no base. */
+  /** Reports that a restore would now get all commits up to `ts`. Pass undefined while the log continues no base. */
   onRestorable(ts: bigint | undefined): void {
     const { barrier } = this.options
     if (barrier === undefined) return
@@ -154,7 +168,7 @@ export class WriterState {
     this.report()
   }
 
-  /** The first reason stays. */
+  /** Marks the writer as stopped, and fails the waiting flushes. If it is called again, the first reason is kept. */
   stop(reason: string): void {
     if (this.stoppedBecause !== undefined) return
     this.stoppedBecause = reason
@@ -168,7 +182,10 @@ export class WriterState {
     for (const { done } of flushes) Deferred.doneUnsafe(done, failure)
   }
 
-  /** Fails the calls that wait for the log, and pauses. A new call of `flush` ends the pause, and gets the result of a new attempt. */
+  /**
+   * Reports that the commit feed has met damage, fails the waiting flushes, and backs off. A new call of `flush` ends
+   * the backoff, and gets the result of a new attempt.
+   */
   onFeedDamage(problem: string, failures: number): Effect.Effect<void> {
     const { flushCalls } = this
     this.behindSinceMs ??= this.nowMs()
@@ -189,24 +206,26 @@ export class WriterState {
     )
   }
 
-  /** Ends the pauses after failures. */
+  /** Ends all backoffs, so that failed work is retried at once. */
   readonly retryNow = (): void => {
     this.flushCalls++
     this.wake()
   }
 
-  /** Lets each `waitUntil` test its condition. */
+  /** Makes each pending `waitUntil` test its condition. */
   readonly wake = (): void => {
     for (const check of [...this.waiters]) check()
   }
 
-  /** Returns when the condition holds after a `wake`, or after `msMax`. */
+  /**
+   * Waits until the condition holds, or for at most `msMax`. The condition is tested at the start and on each `wake`.
+   */
   waitUntil(condition: () => boolean, msMax: number): Effect.Effect<void> {
     const met = Effect.callback<void>((resume) => {
       const check = (): void => {
         if (!condition()) return
         this.waiters.delete(check)
-        // The caller of `wake` can be in the middle of a store's message.
+        // Resume asynchronously, because `wake` can be called while a store's message is being handled.
         resume(Effect.yieldNow)
       }
       this.waiters.add(check)
@@ -217,7 +236,7 @@ export class WriterState {
     return Effect.suspend(() => (msMax <= 0 || condition() ? Effect.void : bounded))
   }
 
-  /** The pause after the given number of failures in a row. A call of `flush` ends it. */
+  /** Backs off after the given number of consecutive failures. A call of `flush` ends the backoff. */
   readonly pause = Effect.fnUntraced({ self: this }, function* (failures: number) {
     const { flushCalls } = this
     const blocksWrites = this.isFailing("log") || this.isFailing("feed") || (this.isFailing("base") && !this.hasBase)

@@ -1,6 +1,7 @@
 /**
- * The main loop of a writer. Each round takes a timestamp, reads the commits up to it, and appends them to the log. A round
- * without changes writes nothing, and only shows that the log is still complete.
+ * The main loop of a writer. Each round takes a timestamp, reads the commits up to it, and appends them to the log. A
+ * round without changes normally writes nothing, and only advances the time up to which the log is known to be
+ * complete.
  */
 
 import { KvError } from "@reefkv/client"
@@ -14,23 +15,29 @@ import { CatchUp } from "./CatchUp.ts"
 import { type LogAppender, objectBytesMax, type WriterParts } from "./LogAppender.ts"
 import { keptBases } from "./retention.ts"
 
-/** Between two rounds of an idle database. */
+/** The interval between two rounds while the database is idle. */
 const idleRoundMs = 15_000
-/** A round waits this long for the stores. It then sends the commits that are complete. */
+/**
+ * How long a round waits for the commit feed to reach its timestamp. After that, it sends the commits that are complete
+ * so far.
+ */
 const patienceMs = 1_000
-/** The commits that are complete have callers that wait. */
+/** The shorter wait of a durable database, whose callers are waiting for the commits that are already complete. */
 const durablePatienceMs = 100
 const stalledMs = 30_000
 const stalled = "the stores do not send their commits: a region has no leader, or a transaction is stuck"
 
-/** Fails with KvError `too-old` if the log cannot be continued without a gap. */
+/** Runs the loop. Fails with the KvError `too-old` if the log cannot be continued without a gap. */
 export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, isRestored: boolean) {
   const { endpoint, state } = parts
   const { barrier, intervalMs = backupIntervalMs.default } = state.options
   const { openCommitFeed } = endpoint.data
   if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
   const feed = yield* openCommitFeed(log.untilTs, state.wake)
-  /** The feed has room for several times as much. */
+  /**
+   * When this many bytes of commits are waiting, they are sent without waiting for the interval. The feed can buffer
+   * several times as much.
+   */
   const sentAtBytes = batchSize(yield* Memory, objectBytesMax)
   const schedule = new BaseSchedule(parts, log)
   yield* schedule.readCurrentBase({ isRestored })
@@ -47,10 +54,13 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     schedule.hasNews ||
     [...state.flushes].some(({ ts }) => ts === undefined)
   let sentMs = Number.NEGATIVE_INFINITY
-  /** Since when the writer waits for the stores' next commits. */
+  /** When the writer began to wait for the stores' next commits. */
   let readingSinceMs = state.monotonicMs()
   let catchUp = new CatchUp()
-  /** A flush then writes an object also without new changes, so that each time before the flush can be restored. */
+  /**
+   * True if an object was written since the last flush. The next flush then writes an object even without new changes,
+   * so that every time before the flush can be restored.
+   */
   let hasWrittenSinceFlush = false
 
   for (;;) {
@@ -67,7 +77,8 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     const isCurrent = untilTs >= ts
     const hasAdvanced = isCurrent || untilTs > log.untilTs
     const readMs = state.monotonicMs() - readingSinceMs
-    // A region without a leader or a long transaction holds the feed up too, but then the feed is not full.
+    // Measure the speed of catching up only if the feed was full. Otherwise the lag has another cause, such as a region
+    // without a leader or a long transaction.
     if (isCurrent) catchUp = new CatchUp()
     else if (hasAdvanced && wasFull) catchUp.onPiece(physicalMsOf(untilTs) - physicalMsOf(log.untilTs), readMs)
     if (hasAdvanced) state.onSuccess("feed")
@@ -77,7 +88,8 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
       sentMs = state.monotonicMs()
     }
 
-    // A range deletion during the base fails the feed before it has passed the end of the base.
+    // Add a base to the catalog only once the feed has passed the base's last read. A range deletion during the base
+    // makes the feed fail before that point.
     const added = finished !== undefined && untilTs >= finished.endTs ? finished : undefined
     const all = added === undefined ? log.bases : yield* schedule.catalogWith(added)
     const kept = keptBases(all, { nowMs: physicalMsOf(ts), ranMs: log.ranMs }, state.options.keepMs)

@@ -1,4 +1,7 @@
-/** The start of a run: it decides whether this database may continue the archive, and from where. marks.ts explains the rule. */
+/**
+ * Starts a run of a writer: decides whether this database may continue the archive, and from where. marks.ts explains
+ * the rule.
+ */
 import { checkConditions } from "@reefkv/archive/internal"
 import { Clock, Effect, Random, Result } from "effect"
 import { manifestName } from "../base/Manifest.ts"
@@ -16,16 +19,18 @@ import { type Marks, readMarks } from "./marks.ts"
 import { planTakeover } from "./takeover.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
-/** On a slow line, the check of a new archive must leave time for the first flush. */
+/**
+ * The time limit for testing the server of a new archive. On a slow link, the test must leave time for the first flush.
+ */
 const overlapCheckMsMax = 4_000
 
 export interface Joined {
   readonly log: LogAppender
-  /** Why the log cannot continue where it ends, if that is so. */
+  /** Set if the log must continue after a gap. The text is the reason. */
   readonly gap: string | undefined
-  /** What to tell the user after the first object, if the archive has lost objects. */
+  /** Set if the archive has lost objects: the warning to show after the run's first log object. */
   readonly loss?: string
-  /** The database was restored from the archive, and has not written to it yet. */
+  /** True if the database was restored from the archive, and has not written to it yet. */
   readonly isRestored: boolean
 }
 
@@ -36,8 +41,9 @@ const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
 const refuse = (message: string) => new Fenced({ reason: "refused", message })
 
 /**
- * Another writer of this database can add objects after this one has read the log. It then removes the claim of the object that was
- * the last one, or writes a first base. Both would look like a reason to refuse the archive.
+ * Fails with `overtaken` if the log has grown since it was read, so that the writer tries again. Another writer of this
+ * database may have continued it, and then removed the claim of the previous last object, or written a first base.
+ * Either would wrongly look like a reason to refuse the archive.
  */
 const failIfOvertaken = Effect.fnUntraced(function* ({ archive }: WriterParts, last: LogHead) {
   if (((yield* findLastNumber(archive)) ?? 0) <= last.number) return
@@ -52,18 +58,20 @@ const beforeFirst = (log: string): LogHead => ({
   ...{ from: 0n, to: 0n, logBytes: 0, baseLogBytes: 0, catalogAt: 0 }
 })
 
-/** The archive has no log. */
+/** Begins a new log in an archive that has no log. */
 const beginLog = Effect.fnUntraced(function* (parts: WriterParts, marks: Marks): Effect.fn.Return<Joined, WriterError> {
   const { archive, endpoint } = parts
   const last = beforeFirst(yield* randomId)
   const isManual = yield* hasPrefix(archive, manifestName)
   const hasBases = yield* hasPrefix(archive, basesPrefix)
-  // An empty folder is no loss if only other machines have written under its path.
+  // The archive has lost this database's backup if the database has written a log there. An empty folder is not a loss
+  // if that log was written on another machine, under the same path.
   const hasLost = (hasBases ? marks.positionsNamed(archive) : marks.positionsIn(archive)).some(({ log }) =>
     marks.knows(log)
   )
   yield* failIfOvertaken(parts, last)
-  // A restore could not tell which backup is meant, and retention would delete the bases of another database.
+  // Refuse an archive that holds other backups. A restore could not tell which backup is meant, and retention would
+  // delete the bases of another database.
   if (isManual) return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
   if (hasBases && !hasLost) {
     return yield* refuse(`${archive.name} has bases of a backup, but its log is missing: name another archive`)
@@ -77,11 +85,11 @@ const beginLog = Effect.fnUntraced(function* (parts: WriterParts, marks: Marks):
 
 interface LogEnd {
   readonly number: number
-  /** Undefined if the last object cannot be read. */
+  /** The head of the last log object, or undefined if that object cannot be read. */
   readonly head: LogHead | undefined
-  /** The newest one that can be read. */
+  /** The newest timeline that can be read. */
   readonly timeline: Timeline | undefined
-  /** Why the last object, or the one with its catalog, cannot be read. */
+  /** Why the last object, or the object with its catalog, cannot be read. */
   readonly damage?: string | undefined
 }
 
@@ -90,7 +98,7 @@ const endAt = (timeline: Timeline): LogEnd => {
   return { number: last.number, head: last, timeline, damage: catalogDamage }
 }
 
-/** Undefined if the archive has no log. */
+/** Reads the end of the log, even if it is damaged. Returns undefined if the archive has no log. */
 const readEnd = Effect.fnUntraced(function* ({
   archive
 }: WriterParts): Effect.fn.Return<LogEnd | undefined, WriterError> {
@@ -104,12 +112,15 @@ const readEnd = Effect.fnUntraced(function* ({
   if (number === undefined) return undefined
   const object = yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.undefined)
   const found = yield* Effect.catchIf(findTimeline(archive), isDamage, () => Effect.undefined)
-  // The first read has raced with the retention of another writer.
+  // There is no damage after all: the first read has raced with the retention of another writer.
   if (found !== undefined && found.damage === undefined) return endAt(found.timeline)
   return { number, head: object, timeline: found?.timeline, damage: read.failure.message }
 })
 
-/** The log has no complete base, and is another database's. The result is undefined if that database may still complete it. */
+/**
+ * Takes over another database's log that has no complete base. Returns undefined if that database may still complete
+ * its base.
+ */
 const replaceAbandoned = Effect.fnUntraced(function* (
   parts: WriterParts,
   timeline: Timeline
@@ -117,7 +128,8 @@ const replaceAbandoned = Effect.fnUntraced(function* (
   const { archive } = parts
   if ((yield* Clock.currentTimeMillis) < (yield* findAbandonedAtMs(archive, timeline))) return undefined
   const log = new LogAppender(parts, yield* randomId, timeline, timeline.last.to)
-  // The remains may be the only copy of the other database's rows, so retention spares them.
+  // Mark the log as damaged, so that retention keeps its remains. They may be the only copy of the other database's
+  // rows.
   log.onDamage([])
   const loss = `the database that wrote to ${archive.name} before has not completed its first base, so its data cannot be restored. A new backup begins`
   return { log, gap: "a base was interrupted", loss, isRestored: false }
@@ -137,7 +149,8 @@ const continueLog = Effect.fnUntraced(function* (
   const isSameKeyspace = head === undefined || head.keyspace === endpoint.data.form.keyspace?.name
   const hasClaim = isSameKeyspace && (head === undefined ? claimed >= number : marks.hasClaimed(head))
   const takeover = hasClaim ? undefined : timeline && (yield* planTakeover(parts, marks, timeline))
-  // The newest objects were deleted if the database has sent later ones. A run claims one number more than it has created.
+  // The end of the log was deleted if the database has claimed higher numbers than the log has. A claim can be ahead by
+  // one, because a run claims a number before it creates the object.
   const isCut = hasClaim
     ? claimed > number + 1
     : takeover === undefined &&
@@ -174,7 +187,8 @@ const continueLog = Effect.fnUntraced(function* (
     const loss = `${archive.name} has lost objects, so the backup begins again with a new base. \`ctl backup verify\` shows which earlier times can be restored`
     return { log, gap: lossReason, loss, isRestored }
   }
-  // A database that has released the archive holds no old versions, but knows that it has not written since.
+  // Let the handover decide too. A database that has released the archive no longer holds old versions, but knows that
+  // it has not written since.
   const start = takeover ?? parts.state.options.tenure?.takeover?.(timeline)
   const untilTs = start?.type === "continue" ? start.untilTs : hasClaim ? marks.untilTsAfter(last) : last.to
   if (hasClaim && start === undefined && !isRestored) yield* checkSentCommits(parts, marks, timeline, untilTs)
@@ -190,7 +204,7 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
     return yield* new BackupError({ message })
   }
   const end = yield* readEnd(parts)
-  // The marks are read after the log, so that they have the claim of its last object.
+  // Read the marks after the log, so that they include the claim of the log's last object.
   const marks = yield* readMarks(endpoint)
   const joined = yield* end === undefined ? beginLog(parts, marks) : continueLog(parts, marks, end)
   yield* checkConditions(archive)

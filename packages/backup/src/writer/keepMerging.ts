@@ -1,6 +1,6 @@
 /**
- * Merges the log behind its writer, one block of numbers after the other. The archive alone shows how far that has come, so a
- * container continues the work of the one before.
+ * Merges the older objects of the log in the background, one block of consecutive numbers at a time. The progress is
+ * derived from the archive alone, so a new container continues the work of its predecessor.
  */
 import { Effect, Option, Stream } from "effect"
 import { listMerged, mergedObjectsMax } from "../log/mergedObjects.ts"
@@ -8,7 +8,10 @@ import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { checkCredentials, type MergeMemory, mergeBlock } from "./mergeBlock.ts"
 import { isFinal } from "./WriterError.ts"
 
-/** The newest objects stay single, because followers and the search for the last object look there. */
+/**
+ * This many of the newest objects are never merged, because followers and the search for the last object look for
+ * single objects there.
+ */
 const newestObjects = 16
 
 export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: WriterParts, log: LogAppender) {
@@ -26,7 +29,8 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
   const resume = Effect.gen(function* () {
     for (const from of [Math.max(0, log.last.number - 3 * size), 0]) {
       const newest = yield* Stream.runLast(listMerged(archive, from))
-      // A kill may have interrupted the work on that block.
+      // Resume with the last merged block itself, because the process may have been killed before it finished that
+      // block.
       if (Option.isSome(newest)) return startOfBlock(newest.value.last)
     }
     return 1
@@ -37,7 +41,8 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
     state.wake()
     yield* state.waitUntil(isDue, Number.POSITIVE_INFINITY)
     const block = nextBlock()
-    // Credentials may allow only the folders of bases and of single objects. The backup is complete without merged ones.
+    // Only warn if the merge is denied. Credentials may allow only the folders of bases and of single objects, and the
+    // backup is complete without merged objects.
     const attempt = Effect.catchIf(
       mergeBlock(archive, log, block, memory),
       (error) => error._tag === "ArchiveError" && error.reason === "denied",

@@ -1,4 +1,7 @@
-/** Notices that objects were deleted from an archive, and finds what it can still restore. Only `ctl backup verify` reads all objects. */
+/**
+ * Detects that objects were deleted from an archive, and finds what the archive can still restore. These are spot
+ * checks: only `ctl backup verify` reads all objects.
+ */
 import type { Archive } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
 import { manifestName } from "../base/Manifest.ts"
@@ -8,7 +11,7 @@ import type { BaseEntry } from "../log/LogObject.ts"
 import { findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, currentBaseOf, endOf, type Timeline } from "../log/Timeline.ts"
 
-/** A check lists at most so many of the newest objects. */
+/** The maximum number of the newest log objects that a check lists. */
 const checkedObjectsMax = 250
 
 export const lossReason = "objects of the archive were deleted or damaged"
@@ -16,7 +19,10 @@ export const lossReason = "objects of the archive were deleted or damaged"
 export const hasPrefix = (archive: Archive, prefix: string) =>
   Effect.map(Stream.runCollect(archive.list(prefix, { limit: 1 })), (found) => found.length > 0)
 
-/** Notices an archive that was emptied, and a bucket's rule that deletes old objects. */
+/**
+ * True if the base's manifest and its first log object still exist. This detects an archive that was emptied, and a
+ * bucket's lifecycle rule that deletes old objects.
+ */
 export const isPresent = Effect.fnUntraced(function* (archive: Archive, { firstLog, timestamp }: BaseEntry) {
   return (
     (yield* hasPrefix(archive, basePrefix(timestamp) + manifestName)) &&
@@ -27,14 +33,17 @@ export const isPresent = Effect.fnUntraced(function* (archive: Archive, { firstL
 const hasObject = (archive: Archive, name: string) =>
   Effect.scoped(archive.read(name)).pipe(
     Effect.map((content) => content !== undefined),
-    // The object exists then, although this writer cannot read it.
+    // An object that is damaged or has another encryption key still exists.
     Effect.catchIf(
       ({ reason }) => reason === "damaged" || reason === "wrong-key",
       () => Effect.succeed(true)
     )
   )
 
-/** Looks for the newest base and for one single object. It only reads, because S3 bills a list like twelve reads. */
+/**
+ * A cheap check that the newest base and the log object `number` exist. It uses reads instead of listings, because S3
+ * bills a listing like twelve reads.
+ */
 export const looksIntact = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, number: number) {
   const base = currentBaseOf(timeline)
   const hasBase = base === undefined || (yield* hasObject(archive, basePrefix(base.timestamp) + manifestName))
@@ -48,8 +57,8 @@ const hasNewestRawCopy = (archive: Archive, { raw, timestamp }: BaseEntry) => {
 }
 
 /**
- * Looks for the newest base, and for the objects from `sinceNumber` on. It takes a few lists. `continued` means that another writer
- * has added objects, and its retention may have deleted others.
+ * Checks with a few listings that the newest base exists, and the log objects from `sinceNumber` on. The result
+ * `continued` means that another writer has added objects, whose retention may also have deleted objects.
  */
 export const checkTimeline = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, sinceNumber = 0) {
   const { catalogAt, number } = timeline.last
@@ -72,8 +81,8 @@ const reachOf = Effect.fnUntraced(function* (archive: Archive, { last }: Timelin
 })
 
 /**
- * The bases that the archive still has, each with the end of its log. A month can have millions of objects, so the search for
- * missing ones stops at the newest base whose log is whole.
+ * Returns the bases that the archive still has, each with the timestamp at which its log ends. The search for missing
+ * objects goes back only to the newest base whose log is complete, because a month can have millions of objects.
  */
 export const remainingBases = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline) {
   const remaining: Array<BaseEntry> = []

@@ -1,13 +1,16 @@
 /**
- * Checks that a database which has written the archive's last object still has the commits that it has sent. The marks cannot show
- * that, because they are in the scheduler's files, and the store's files can be an older copy or can have lost their journals.
+ * Checks that the database which wrote the archive's last object still has the commits that it has sent. The writer's
+ * marks (marks.ts) cannot show that, because they are in the scheduler's files. The store's files can be an older copy,
+ * or can have lost their journals, independently of those.
  *
- * The invariant: if the log is complete up to a timestamp, then a read at that timestamp finds each key as the log's last change
- * has left it. A store syncs a commit before the writer sees it, and GC changes no read that it still allows. So this holds after
- * any crash, and it needs no record that an earlier release would not keep.
+ * The check relies on this invariant: if the log is complete up to a timestamp, then a read at that timestamp finds
+ * each key as the log's last change has left it. The invariant holds after any crash, because a store syncs a commit
+ * before the writer sees it, and GC changes no read that it still allows. It needs no extra record, which an earlier
+ * release would not keep.
  *
- * A store that is set back loses its newest commits. So the check goes back through the log until it has found a put that must still
- * be there. It compares commit timestamps, because a put can repeat an older value. If the log has no change, it compares the base.
+ * A store that is rolled back loses its newest commits. The check therefore goes back through the log until it finds a
+ * put that must still be in the store. It compares commit timestamps rather than values, because a put can repeat an
+ * older value. If the log has no change, it compares the base instead.
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
@@ -29,7 +32,7 @@ import { makeSink } from "./makeSink.ts"
 import { lostCommitsName, type Marks } from "./marks.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
-/** These three bound the work at the start of a writer if the log ends with deletes, or has no change. */
+/** These three limits bound the work at a writer's start if the log ends with many deletes, or has no change. */
 const objectsMax = 8
 const keysMax = 1_024
 const baseBytesMax = 16 * 1_048_576
@@ -43,14 +46,17 @@ interface Witness {
   readonly text: string
 }
 
-/** The newest object from `first` to `newest` that has changes. An idle database can have written many objects without any. */
+/**
+ * Finds the newest log object from `first` to `newest` that has changes. It uses a binary search on `logBytes`, because
+ * an idle database can have written many objects without changes.
+ */
 const findChanges = Effect.fnUntraced(function* (
   read: (number: number) => Effect.Effect<LogObject, WriterError>,
   first: number,
   newest: number
 ): Effect.fn.Return<LogObject | undefined, WriterError> {
   if (newest < first) return undefined
-  // No object after `high` has changes, and `low` is before the one that is sought.
+  // Invariant: no object after `high` has changes, and `low` is before the object that is sought.
   let high = yield* read(newest)
   let low = first - 1
   for (let step = 1; high.changes.length === 0; step *= 2) {
@@ -62,7 +68,10 @@ const findChanges = Effect.fnUntraced(function* (
   return high
 })
 
-/** The last change of the newest keys, back to a put. Undefined if the log has no change since its last gap. */
+/**
+ * Returns the last change of the most recently changed keys, going back through the log until it finds a put. Returns
+ * undefined if the log has no change since its last gap.
+ */
 const newestChanges = Effect.fnUntraced(function* (
   archive: Archive,
   { known = [], last }: Timeline,
@@ -76,10 +85,11 @@ const newestChanges = Effect.fnUntraced(function* (
   for (let [objects, newest] = [0, last.number]; objects < objectsMax; objects++) {
     const object: LogObject | undefined = yield* findChanges(read, firstLog, newest)
     if (object === undefined && objects === 0) return undefined
-    // A restored database and a standby have the changes of their predecessor at other timestamps.
+    // Stop at the objects of another database. A restored database or a standby has applied those changes at other
+    // commit timestamps.
     if (object === undefined || object.cluster !== last.cluster) break
     for (const change of object.changes.toReversed()) {
-      // The log can end inside a large transaction.
+      // Skip changes after `last.to`, because the log can end inside a large transaction.
       if (change.commitTs > last.to || found.has(mapKey(change.key))) continue
       found.set(mapKey(change.key), change)
       if (change.value !== undefined || found.size === keysMax) return [...found.values()]
@@ -124,7 +134,10 @@ const witnessesOf = Effect.fnUntraced(function* (
   return manifest?.cluster === last.cluster ? manifest.files.filter(({ kind }) => kind === "txn").map(ofFile) : []
 })
 
-/** Fails with `too-old` if a range deletion has removed keys after `untilTs`, which reads at that timestamp then lack too. */
+/**
+ * Fails with `too-old` if a range deletion has removed keys after `untilTs`. Such keys are missing from reads at
+ * `untilTs` too, so their absence proves no loss.
+ */
 const checkHistory = Effect.fnUntraced(function* (
   { openCommitFeed, timestamp }: ClusterData,
   untilTs: bigint
@@ -137,7 +150,7 @@ const checkHistory = Effect.fnUntraced(function* (
   yield* feed.take
 }, Effect.scoped)
 
-/** What the store lacks, if anything. */
+/** Returns a description of something that the archive has and the store lacks, or undefined if nothing is missing. */
 const findLost = Effect.fnUntraced(function* (
   parts: WriterParts,
   timeline: Timeline,
@@ -148,14 +161,18 @@ const findLost = Effect.fnUntraced(function* (
   const areInStore = yield* Effect.forEach(witnesses, ({ isInStore }) => isInStore, { concurrency: readsAtOnce })
   const lost = witnesses[areInStore.indexOf(false)]
   if (lost === undefined) return undefined
-  // One damaged replica may have answered. This check halts it, and the second read goes to the next leader.
+  // Read again after a check for damage, because a single damaged replica may have answered. The check halts that
+  // replica, so the second read goes to the next leader.
   yield* checkRange(txn, lost.range, untilTs)
   if (yield* lost.isInStore) return undefined
   yield* checkHistory(parts.endpoint.data, untilTs)
   return lost.text
 })
 
-/** The log is complete up to `untilTs`. Fails with Fenced if the store lacks commits that the archive has. */
+/**
+ * Fails with Fenced if the store lacks commits that the archive has. `untilTs` is the timestamp up to which the log is
+ * complete.
+ */
 export const checkSentCommits = Effect.fnUntraced(function* (
   parts: WriterParts,
   marks: Marks,
@@ -170,12 +187,14 @@ export const checkSentCommits = Effect.fnUntraced(function* (
   const recorded = marks.lostCommits(log)
   const lost = yield* Effect.catchIf(
     findLost(parts, timeline, txn, untilTs),
-    // A store that knows its damage copies none of it, so its log may go on. After GC or a range deletion, the log gets a gap.
+    // These errors leave the check without a result, and do not stop the writer. A store that knows of its damage sends
+    // no damaged data, so its log may continue. After GC or a range deletion, the log gets a gap instead.
     (error) =>
       error._tag === "KvError"
         ? error.reason === "too-old" || error.code === "history-collected" || storeDamageIn(error) !== undefined
         : error._tag !== "Fenced" && isDamage(error),
-    // The hold on old versions ends a day after a refusal, so an earlier result decides if there is no new one.
+    // Without a new result, the recorded result still applies. That matters because the GC hold ends a day after a
+    // refusal, and the check can then no longer run.
     () => Effect.succeed(recorded)
   )
   if (lost !== recorded) yield* records.set(lostCommitsName(log), lost)

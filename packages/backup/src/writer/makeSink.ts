@@ -2,7 +2,10 @@ import { type Archive, chunksOf, joinChunks } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
 import { manifestName } from "../base/Manifest.ts"
 
-/** An archive that keeps nothing but a manifest. */
+/**
+ * An archive that discards everything except a manifest. It is used to compute the checksums of data without storing
+ * it.
+ */
 export const makeSink = (name: string): Archive => {
   let manifest: Uint8Array | undefined
   return {

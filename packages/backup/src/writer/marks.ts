@@ -1,14 +1,16 @@
 /**
- * How a database knows its place in an archive. The marks are records of the database (endpoint/BackupRecords.ts):
+ * The marks by which a database knows its position in an archive. They are records of the database
+ * (endpoint/BackupRecords.ts):
  *
- *   log/<id>/run/<run>    the number of the last object that this run of a writer has begun to create
- *   log/<id>/position     an object, and the timestamp up to which the log is complete with it, because nothing changed afterwards
- *   log/<id>/restored     the database was restored from this archive, and has not written to it yet (takeover.ts)
- *   log/<id>/lost-commits what the store lacks although the database has sent it (lostCommits.ts)
+ * - `log/<id>/run/<run>`: a claim, the number of the last object that this run of a writer has begun to create.
+ * - `log/<id>/position`: a log object, and the later timestamp up to which nothing has changed since that object.
+ * - `log/<id>/restored`: the database was restored from this archive, and has not written to it yet (takeover.ts).
+ * - `log/<id>/lost-commits`: what the store lacks although the database has sent it (lostCommits.ts).
  *
- * A run claims a number after it has read the object's changes, and before it creates the object. So a database has all data of
- * the archive exactly if it has a claim for the last object. An empty or foreign database has no claim of that run, and an older
- * copy of the database has a lower one. Each run writes only its own claim, so two writers need no lock for the marks.
+ * A run claims a number after it has read the object's changes, and before it creates the object. A database therefore
+ * has all data of the archive if and only if it has a claim for the last object. An empty or foreign database has no
+ * claim of that object's run, and an older copy of the database has a lower claim. Each run writes only its own claim,
+ * so two writers need no lock for the marks.
  */
 import { createHash } from "node:crypto"
 import type { Archive } from "@reefkv/archive/internal"
@@ -17,7 +19,7 @@ import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
 import type { LogHead } from "../log/LogObject.ts"
 
-/** A hold ends this long after its last renewal. */
+/** How long the writer's hold on old versions lasts after its last renewal. */
 export const holdMs = 86_400_000
 
 type WithRecords = Pick<BackupEndpoint, "records">
@@ -25,11 +27,17 @@ type WithRecords = Pick<BackupEndpoint, "records">
 const Position = Schema.fromJsonString(
   Schema.Struct({
     log: Schema.String,
-    /** A checksum of the archive's name and place. With it a writer finds its hold while the archive is away. */
+    /**
+     * A checksum of the archive's name and place (`Archive.place`). It lets a writer find its hold while the archive is
+     * unreachable.
+     */
     archive: Schema.String,
-    /** A checksum of the name alone, if the archive has a place. Release 0.10 ignores it, so its writers leave this hold alone. */
+    /**
+     * A checksum of the name alone, if the archive has a place. Release 0.10 ignores this field, so its writers leave
+     * this hold alone.
+     */
     path: Schema.optional(Schema.String),
-    /** The checksum of the object. */
+    /** The checksum of the log object that the position refers to. */
     sha256: Schema.String,
     untilTs: Schema.BigIntFromString
   })
@@ -40,7 +48,10 @@ const runsPrefix = (log: string): string => `log/${log}/run/`
 const positionName = (log: string): string => `log/${log}/position`
 export const restoredName = (log: string): string => `log/${log}/restored`
 export const lostCommitsName = (log: string): string => `log/${log}/lost-commits`
-/** The timestamp of the newest base, if a restore has found damage in it or in its log. The writer then takes a new base. */
+/**
+ * Returns the name of the record that a restore writes if it has found damage in a base or its log. The record holds
+ * the timestamp of the newest base, and makes the writer take a new base.
+ */
 export const damagedBaseName = (log: string): string => `log/${log}/damaged-base`
 const idOf = ({ name, place = "" }: Pick<Archive, "name" | "place">): string =>
   createHash("sha256")
@@ -53,7 +64,10 @@ export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(lo
 export const holdOf = (log: string, ts: bigint) => ({ id: log, ts, ttlSeconds: BigInt(holdMs / 1_000) })
 const noHoldOf = (log: string) => ({ id: log, ts: 0n, ttlSeconds: 0n })
 
-/** Records that the log is complete up to `untilTs` with the object `last`, and moves the hold to `heldTs`. */
+/**
+ * Returns the record changes which say that the log is complete up to `untilTs` with the object `last`, and which move
+ * the GC hold to `heldTs`.
+ */
 export const positionAt = (
   archive: Archive,
   { log, sha256 }: LogHead,
@@ -93,12 +107,15 @@ export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) 
     knows: (log: string): boolean => claimsIn(log).length > 0,
     /** The timestamp up to which the log is complete with this object. */
     untilTsAfter: (head: LogHead): bigint => positions.find(({ sha256 }) => sha256 === head.sha256)?.untilTs ?? head.to,
-    /** Also those of the archives with this name in other places. */
+    /** Returns the positions in all archives with this name, including the archives on other machines. */
     positionsNamed: ({ name }: Pick<Archive, "name">) =>
       positions.filter(({ archive, path = archive }) => path === idOf({ name })),
     positionsIn: (archive: Pick<Archive, "name" | "place">) =>
       positions.filter((position) => position.archive === idOf(archive)),
-    /** The names of the claims of the runs that can write no more, because the given object of another run exists. */
+    /**
+     * Returns the record names of the claims whose runs are fenced: they can write no more, because `head`, an object
+     * of another run, exists.
+     */
     fencedBy: (head: LogHead): ReadonlyArray<string> =>
       claimsIn(head.log)
         .filter(({ text }) => Number(text) <= head.number)
@@ -111,13 +128,17 @@ export type Marks = Effect.Success<ReturnType<typeof readMarks>>
 /** True if the database has written to any archive, or was restored from one. */
 export const hasMarks = ({ records }: WithRecords) => Effect.map(records.list("log/"), ({ length }) => length > 0)
 
-/** Ends the hold of a log. The claims stay, so the database may continue the archive later, after a gap. */
+/**
+ * Ends the GC hold of a log, and deletes its position. The claims stay, so the database may continue the archive later,
+ * after a gap.
+ */
 export const forgetLog = ({ records }: WithRecords, log: string) =>
   records.update({ remove: [positionName(log)], hold: noHoldOf(log) })
 
 /**
- * Ends the database's holds on old versions for the archives with this name, without contacting them. Returns false if it had none.
- * The holds of the `running` writers stay. A writer reports its log exactly if its archive has a place.
+ * Ends the database's GC holds for the archives with this name, without contacting them. Returns false if there was no
+ * such hold. The holds of the `running` writers are kept. A running writer's `log` is set if and only if its archive
+ * has a place (`Archive.place`).
  */
 export const forgetArchive = Effect.fnUntraced(function* (
   endpoint: WithRecords,
