@@ -1,4 +1,7 @@
-/** Runs one seed of one workload: start, trouble, settle, verdict. The first violation that a checker finds ends the run. */
+/**
+ * Runs one seed of one workload: starts the cluster, runs load and faults, lets the cluster settle, and makes the final
+ * checks. The first violation that a checker finds ends the run.
+ */
 import type { DiskCall } from "@reefkv/sim-world/internal"
 import { guarded, Trace, World } from "@reefkv/sim-world/internal"
 import { Run } from "./Run.ts"
@@ -27,7 +30,10 @@ export interface RunHooks {
   readonly traceLines?: number
   /** Called before the run begins, to add observers. They must not draw random numbers or schedule events. */
   readonly watch?: (run: Run) => void
-  /** Called after the run with the disk calls of each store and of the scheduler. They end where a stored byte changed. */
+  /**
+   * Called after the run with the recorded disk calls of each store and of the scheduler. A disk's recording ends at
+   * its first bit flip.
+   */
   readonly disks?: (calls: ReadonlyMap<string, ReadonlyArray<DiskCall>>) => void
 }
 

@@ -1,4 +1,7 @@
-/** Bugs in rerun locks and in the queues for locks. */
+/**
+ * Bugs in rerun locks (the locks that a transaction takes when it is retried after a conflict), and in the wait queues
+ * of locks.
+ */
 import type { MutantsByName } from "./Mutant.ts"
 
 export const inRerunLocks: MutantsByName = {

@@ -96,7 +96,7 @@ export const inServices: MutantsByName = {
     workload: "mix",
     in: "makeIdAllocator",
     from: 'yield* log.write([{ type: "idWindow", end: newEnd }], { sync: true })',
-    // The stores would report the ids that they know.
+    // Also disable the guard that would hide the bug: stores report the highest id that they know to the scheduler.
     also: [{ in: "witnessedIds", from: "!ids.isPast(highestId)", to: "highestId < 0" }]
   },
   "stale-heartbeat-accepted": {

@@ -300,7 +300,8 @@ export const inStores: MutantsByName = {
     in: "refuseRange",
     from: "store.garbage.refusal(region) ??"
   },
-  // Each of three guards prevents the harm: a recent message from each follower, its agreement, and the report of a broken connection.
+  // This mutant removes three guards, because each alone prevents the harm: the leader needs a recent message from each
+  // follower, each follower's agreement, and no report of a broken connection.
   "sleeps-without-a-store": {
     what: "a group hibernates when most members have agreed, even if a store is down",
     workload: "scenario/hibernate_store_down",
@@ -333,7 +334,8 @@ export const inStores: MutantsByName = {
     in: "publishDestroyed",
     from: "store.logDestroys.push(peer.regionId)"
   },
-  // A store writes that commit index at once, and again with the next entries, so both writes are removed.
+  // A store writes the commit index of a conf change immediately, and again with the next entries. This mutant removes
+  // both writes.
   "commit-lost-with-power": {
     what: "after a power loss a peer does not know that a conf change was committed",
     workload: "scenario/safeguard/two-memberships-behind",

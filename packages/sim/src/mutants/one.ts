@@ -9,7 +9,10 @@ import type { Found } from "./hunt.ts"
 import { mutants } from "./mutants.ts"
 import { plantMutant } from "./plant.ts"
 
-/** Most seeds per mutant. If none of them finds it, its workload is not specific enough. */
+/**
+ * The maximum number of seeds to try per mutant. If no seed finds the bug, the mutant's workload is not specific
+ * enough.
+ */
 const seedsMax = 300
 
 const [name = "", workloadName, seedsText] = process.argv.slice(2)

@@ -13,7 +13,7 @@ type Planted = Omit<Mutant, "what" | "workload"> & Partial<Mutant>
 export const changedBy = ({ name, also = [], ...patch }: Planted): ReadonlyMap<string, string> => {
   const changed = new Map<string, string>()
   try {
-    // From the end of a file to its start, so that the remaining positions stay valid.
+    // Apply the edits from the end of a file to its start, so that the remaining positions stay valid.
     for (const { file, start, end, to } of [patch, ...also].map(editOf).sort((a, b) => b.start - a.start)) {
       const source = changed.get(file) ?? sourceOf(file)
       changed.set(file, source.slice(0, start) + to + source.slice(end))
@@ -24,14 +24,20 @@ export const changedBy = ({ name, also = [], ...patch }: Planted): ReadonlyMap<s
   return changed
 }
 
-/** Must run before the first import of the changed files. False if the mutant does not exist. */
+/**
+ * Plants the mutant with this name, and returns false if there is none. Must be called before the first import of the
+ * files that the mutant changes.
+ */
 export const plantMutant = (name: string): boolean => {
   const mutant = mutants.find((one) => one.name === name)
   if (mutant !== undefined) plant(mutant)
   return mutant !== undefined
 }
 
-/** The same for a bug that a test outside the simulator must find. */
+/**
+ * Plants the given bug, which need not be in the list of mutants. Tests outside the simulator use this too. Must be
+ * called before the changed files are imported.
+ */
 export const plant = (mutant: Planted): void => {
   plugin({
     name: `mutant ${mutant.name}`,

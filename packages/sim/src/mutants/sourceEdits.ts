@@ -4,14 +4,17 @@ import type { Patch } from "./Mutant.ts"
 
 /** A part of a file, and its replacement. */
 export interface SourceEdit {
-  /** Under `packages/`. */
+  /** The file's path, relative to `packages/`. */
   readonly file: string
   readonly start: number
   readonly end: number
   readonly to: string
 }
 
-/** Throws unless the text occurs exactly once in the declaration. The error names other declarations that contain it. */
+/**
+ * Locates a patch in the source. Throws unless the patch's text occurs exactly once in its declaration. If the text is
+ * missing, the error names other declarations that contain it.
+ */
 export const editOf = ({ in: name, from, to = "" }: Patch): SourceEdit => {
   const declarations = declarationsNamed(name)
   const edits = declarations.flatMap((declaration) => occurrences(from, declaration))
