@@ -32,8 +32,8 @@ export interface Call {
   /** The deadline from `grpc-timeout`, in milliseconds since the epoch; undefined if the client did not set one. */
   readonly deadlineEpochMs: number | undefined
   /**
-   * The call's part of the memory for replies. The server counts the responses that it has not sent. A handler reserves large
-   * responses here before it builds them, and counts those that it queues itself.
+   * The call's account in the memory budget for replies. The server charges unsent responses to it. A handler reserves
+   * memory here before it builds a large response, and charges the responses that it queues itself.
    */
   readonly replies?: ReplyAccount | undefined
 }
@@ -47,7 +47,10 @@ export interface Reply<Response> {
 
 /** Sends the responses of a stream. After `end`, `fail` or a cancelled call, all methods do nothing. */
 export interface Sink<Response> {
-  /** False: the transport's buffer is full. Wait for `writable` before sending more, if possible. */
+  /**
+   * Sends a response. Returns false if the transport's buffer is full; wait for `writable` before sending more, if
+   * possible.
+   */
   write(response: Response): boolean
   end(): void
   fail(code: number, message: string): void
@@ -69,7 +72,7 @@ export interface Inbound<Request> {
   message(request: Request): void
   /** The client sends no further requests. */
   halfClosed(): void
-  /** The call ended without this handler ending it (see the head of the file); a response can no longer be sent. */
+  /** The call ended without this handler ending it (see the header comment); a response can no longer be sent. */
   cancelled(): void
   /** The transport's buffer has space again, after `Sink.write` returned false. */
   writable?(): void
@@ -91,7 +94,7 @@ interface BindingOf<Kind extends string, Start> {
   readonly kind: Kind
   readonly path: string
   readonly start: Start
-  /** The largest message, instead of the server's limit. */
+  /** The largest request message of this method. It overrides the server's limit. */
   readonly receiveBytesMax?: number
 }
 
@@ -173,7 +176,10 @@ interface CanFail {
   fail(code: number, message: string): void
 }
 
-/** Limits the nested messages, strings and byte fields of a request. 64 MiB could hold 33 million empty ones, which take gigabytes. */
+/**
+ * The most nested messages, strings and byte fields in one request. Without this limit, a request of 64 MiB could hold
+ * 33 million empty fields, which take gigabytes once decoded.
+ */
 const REQUEST_PARTS_MAX = 2 ** 21
 
 /** Decodes the request. If it is invalid, fails the call and returns undefined. */
@@ -187,7 +193,10 @@ const decodeOr = <T>(codec: Codec<T>, bytes: Uint8Array, call: CanFail): T | und
   }
 }
 
-/** Encodes the response, which must be sent at once. If it is too large or a number does not fit its field, fails the call and returns undefined. */
+/**
+ * Encodes the response into a shared buffer, so the result must be sent at once. If the response is too large, or a
+ * number does not fit its field, fails the call and returns undefined.
+ */
 const encodeOr = <T>(codec: Codec<T>, message: T, call: CanFail): Uint8Array | undefined => {
   try {
     return encodeBorrowed(codec, message)

@@ -16,9 +16,9 @@ export class Calls implements CallOwner {
   private readonly refusalOf: ((call: Call) => string | undefined) | undefined
   /** See HELD_BYTES_MAX in GrpcServer.ts. */
   heldBytes = 0
-  /** The responses that have not been sent completely. ReplyMemory bounds them. */
+  /** The bytes of responses that have not been sent completely. ReplyMemory bounds them. */
   unsentBytes = 0
-  /** Calls without a status. */
+  /** The calls that have not yet ended with a gRPC status. */
   private readonly openCalls = new Set<ServerCall>()
   /** The number of HTTP/2 streams with a call, including those that still send responses. */
   private streams = 0

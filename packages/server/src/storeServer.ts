@@ -79,9 +79,14 @@ import { makeOtherStores } from "./store/transport/otherStores.ts"
 
 /** The store has answered all requests when the gRPC server closes; this is the time to send the last answers. */
 const SEND_ANSWERS_MS = 1_000
-/** Connections that wait while the store starts; more are turned away and come again. */
+/**
+ * The most connections that may wait while the store starts. Further connections are closed, and their clients retry.
+ */
 const WAITING_CONNECTIONS_MAX = 1_024
-/** How long a store that has run before waits for its scheduler. When a whole cluster restarts, that is up by then. */
+/**
+ * How long a store that has run before waits for its scheduler, before it starts without it. When a whole cluster
+ * restarts, the scheduler is normally up within this time.
+ */
 const ALONE_AFTER_MS = 5_000
 
 export interface StoreServerOptions {
@@ -93,20 +98,23 @@ export interface StoreServerOptions {
    * wildcard host. Port 0 stands for the bound port.
    */
   readonly advertiseAddress?: string | undefined
-  /** Without it there is no status port. */
+  /** The address of the status port. If absent, there is no status port. */
   readonly status?: { readonly host: string; readonly port: number } | undefined
   readonly labels?: ReadonlyArray<metapb.StoreLabel>
   /** The address of the node that runs the store. An empty store replaces that node's previous store. */
   readonly nodeAddress?: string | undefined
-  /** That of the node's member. While it leads, a client's first read needs no request for its timestamp. */
+  /**
+   * Returns the timestamp allocator of the scheduler in the same node, while that scheduler leads. A client's first
+   * read then needs no separate request for its timestamp.
+   */
   readonly localTso?: (() => Pick<SchedulerServiceShape, "tsoUnsafe"> | undefined) | undefined
-  /** Default: permanent. */
+  /** Whether the store is a permanent member of the cluster, which is the default, or an extra store. */
   readonly tenure?: metapb.Tenure | undefined
   /** The version of the program, for operators. It has no effect. */
   readonly release?: string
   /**
-   * Fixed for the life of a data directory: it decides what is stored. Default: that of the directory, else that of the cluster,
-   * else DUAL (V1TTL on an engine without raw families).
+   * The API version, which determines how keys are stored, and is fixed for the life of a data directory. The default
+   * is the directory's version, else the cluster's version, else DUAL (V1TTL on an engine without raw families).
    */
   readonly apiVersion?: ApiVersion | undefined
   readonly store?: StoreConfig
@@ -139,14 +147,18 @@ export const layer = (
 ): Layer.Layer<StoreServer | Router | Store, StoreServerError, Engine | RaftLog | SchedulerClient> =>
   Layer.effectContext(
     Effect.flatMap(Effect.context<Engine | RaftLog>(), (given) =>
-      // Only a factory says that its engine is not durable. The owner of these services may keep them for another start.
+      // Treat the provided engine as durable, because its owner may keep it for another start. Only an engine factory
+      // can declare that an engine is not durable.
       makeStoreServer(options, { kind: Context.get(given, Engine).stats().kind, durable: true }, () =>
         Effect.succeed(Context.pick(Engine, RaftLog)(given))
       )
     )
   )
 
-/** As `layer`, but it opens the files itself, after all checks. So a refused start changes no byte of them. */
+/**
+ * Like `layer`, but opens the files itself, and only after all checks have passed. A refused start therefore changes no
+ * byte of the files.
+ */
 export const layerInDirectory = (
   options: StoreServerOptions,
   factory: EngineFactory,
@@ -172,7 +184,10 @@ type OpenEngines = (
 
 const withPort = (address: string, port: number): string => `${address.slice(0, address.lastIndexOf(":"))}:${port}`
 
-/** The status port of a node, or one that listens on all addresses, is on the same host as the port for clients. */
+/**
+ * Returns the status address to advertise. It uses the host of the client address if the store is part of a node, or if
+ * the status port listens on all interfaces.
+ */
 const statusAt = ({ host, port }: OnePort, address: string, isOfNode: boolean): string =>
   isOfNode || isWildcard(host) ? withPort(address, port) : formatAddress(host, port)
 
@@ -248,7 +263,8 @@ const makeStoreServer = Effect.fnUntraced(function* (
       const admit = admitStore(peek, scheduler, meta, wanted ?? "DUAL")
       if (stored === undefined) {
         yield* admit
-        // An absent scheduler must not hide an error in opening the files. The check is repeated below.
+        // Limit the wait, so that an absent scheduler does not hide an error in opening the files. The check is
+        // repeated below.
         if (isDirectoryUsable) yield* Effect.timeoutOption(checkNewStoreKind(scheduler, meta), ALONE_AFTER_MS)
         return
       }
@@ -288,7 +304,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     Effect.provideService(SchedulerClient, { ...scheduler, storeHeartbeat })
   )
   yield* keepAddresses({ addresses, engine, router, scheduler })
-  // From here on the store measures them, so that the first request of /metrics has values.
+  // The first call turns on the router's duration histograms, so that the first request of /metrics already has values.
   router.durations()
   const tikv = yield* makeTikvService({
     clients: access.clients,
@@ -320,7 +336,8 @@ const makeStoreServer = Effect.fnUntraced(function* (
     serving = false
     health.setServing(false)
   }
-  // A store without its loop refuses everything: clients should learn it from its health and go elsewhere.
+  // Report the store as unhealthy when its loop ends. It then refuses every request, so clients should use other
+  // stores.
   yield* Effect.forkScoped(Effect.andThen(Effect.exit(store.stopped), Effect.sync(stopServing)))
   statusHandler = routesHandler(
     statusRoutes({

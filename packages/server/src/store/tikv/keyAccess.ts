@@ -17,7 +17,10 @@ import {
 import type { Client } from "../../access/Client.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
-/** How far the scheduler's clock may be ahead of this store's. Later timestamps are not from the scheduler. See `Needs.rollbackTs`. */
+/**
+ * How far the scheduler's clock may be ahead of this store's clock. A timestamp further in the future cannot have come
+ * from the scheduler, so a rollback at it requires write access; see `Needs.rollbackTs`.
+ */
 const ROLLBACK_AHEAD_MS_MAX = 60_000
 
 /**
@@ -43,7 +46,8 @@ export const denialOf = <Request extends CommandRequest, Response>(
   }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
   const unreadable = checked && client.refusalOfKeys(apiVersion, "read", checked.keys, checked.ranges)
-  // It may be a range of which the client sees a part. Its own reads check that part, or are refused.
+  // Skip the validation of keys that the client may not read. They may be a range of which the client sees only a part.
+  // The client's own reads then validate that part, or are refused.
   if (unreadable !== undefined) checked?.skip()
   if (!isWholeRegion) {
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
@@ -83,7 +87,7 @@ export const deniedReply =
     return "why" in denial ? command.refused(denial.why) : denial.reply
   }
 
-/** The region's transactional keys, as in requests. A region cannot grow, so they hold for as long as the request runs. */
+/** Returns the region's range of transactional keys, encoded as in requests. */
 const rangeOf = (api: ApiVersion, { endKey, startKey }: metapb.Region): KeyRange => ({
   start: requestBound(api, startKey),
   end: requestBound(api, endKey)

@@ -31,11 +31,12 @@ interface Status {
 }
 type StatusOf = (response: Response, library: GrpcLibrary) => Status | undefined
 
-/** The text of a raw read's refusal, which is its only pair. */
+/** Returns the error text if a raw read was refused. A refusal is sent as a single pair that holds an error. */
 const refusalIn = (response: Response): string | undefined => {
   const list = encodedListOf(response)
   if (list !== undefined && list.count !== 1) return undefined
-  // The encoded list of a raw read holds pairs. Reading the property instead would make the encoder work twice.
+  // Decode a copy of the pre-encoded list of pairs. Reading the response's property instead would make the encoder
+  // encode the list again.
   const pairs = (list?.decode() as Response["pairs"]) ?? response.pairs ?? response.kvs
   return pairs?.[0]?.error?.abort
 }
@@ -67,14 +68,20 @@ const byMethod: ReadonlyMap<string, StatusOf> = new Map([
   ["RawScan", ofRawScan]
 ])
 
-/** RaftEntryTooLarge is the one region error that all of TiKV's clients return at once, with its message. */
+/**
+ * Marks a "reply too large" error as RaftEntryTooLarge. That is the only region error that all of TiKV's clients report
+ * with its message, instead of retrying.
+ */
 export const markIfTooLarge = (response: object): void => {
   const { regionError } = response as Response
   if (regionError?.message.startsWith(REPLY_TOO_LARGE) !== true) return
   Object.assign(regionError, { raftEntryTooLarge: { regionId: 0, entrySize: 0 } })
 }
 
-/** For a unary call: `reply`, but it fails the call instead of sending a response that the client would misread. */
+/**
+ * Wraps the `reply` of a unary call, so that the call fails instead of sending a response that the client would
+ * misread.
+ */
 export const replyForClient = <Sent>(methodName: string, call: Call, reply: Reply<Sent>): Reply<Sent> => {
   if (isOwnClient(call)) return reply
   const statusOf = byMethod.get(methodName)
@@ -92,8 +99,12 @@ export const replyForClient = <Sent>(methodName: string, call: Call, reply: Repl
 }
 
 /**
- * For client-go's BatchCommands stream, where a status would fail all other commands too. The client takes a response without
- * a member (undefined) for a failed RPC. It returns only one region error at once and with its message: RaftEntryTooLarge.
+ * Replaces a reply that client-go would misread on a BatchCommands stream. A gRPC status is not an option there,
+ * because it would fail all other commands too.
+ *
+ * An undetermined commit becomes undefined, a response without a oneof member, which client-go treats as a failed RPC.
+ * A refused raw read becomes RaftEntryTooLarge, the only region error that client-go reports with its message instead
+ * of retrying.
  */
 export const batchReplyForGo = (reply: BatchReply): BatchReply | undefined => {
   switch (reply.case) {

@@ -15,7 +15,7 @@ import type { TikvLimits } from "./TikvCalls.ts"
 
 const { methods } = services.Tikv
 
-/** The part of TikvCalls that a member of a group of schedulers has too. */
+/** The subset of TikvCalls that these streams need. A member of a scheduler group provides it too. */
 interface RaftCalls {
   count(name: string): void
   readonly parts: {

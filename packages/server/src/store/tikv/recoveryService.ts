@@ -19,7 +19,10 @@ export const recoveryBindings = Effect.fnUntraced(function* (parts: {
 }): Effect.fn.Return<ReadonlyArray<Binding>, never, Scope.Scope> {
   const { clusterId, router, scheduler } = parts
   const binder = yield* makeEffectBinder()
-  /** Unlike clients of data, a caller must name the cluster: the change cannot be undone. */
+  /**
+   * Runs a recovery request. Unlike ordinary requests, it must carry the right cluster id, because the change cannot be
+   * undone.
+   */
   const recover = (named: ClusterId, request: Effect.Effect<RecoveryRequest, GrpcError>) =>
     named === clusterId
       ? Effect.map(Effect.flatMap(request, router.recover), responseOf)

@@ -1,6 +1,6 @@
 /**
- * All storage commands as unary methods, for clients without BatchCommands (Rust, Java) and for methods that it does
- * not support.
+ * All storage commands as unary methods. They serve clients that do not use BatchCommands (Rust, Java), and the methods
+ * that BatchCommands does not support.
  */
 
 import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"

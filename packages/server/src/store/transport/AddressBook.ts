@@ -24,7 +24,10 @@ export interface NoAddress {
 }
 const noAddress = (message: string): NoAddress => ({ _tag: "NoAddress", message })
 
-/** `told`: true if the scheduler has just returned this address. */
+/**
+ * The result of a lookup. `told` is true if the address comes from the scheduler, and false if it is only the last
+ * known address.
+ */
 interface Found {
   readonly address: string
   readonly told: boolean
@@ -35,9 +38,12 @@ export interface AddressBook {
   addressOf(storeId: StoreId): Effect.Effect<string, NoAddress>
   /** A connection to the address failed: ask the scheduler at the next lookup. */
   forget(storeId: StoreId): Effect.Effect<void>
-  /** The last known addresses, for the time without a scheduler. */
+  /** The last known addresses, which are used while the scheduler is unavailable. */
   readonly last: ReadonlyMap<StoreId, string>
-  /** Takes them from the scheduler's list. Stores that are not in it stay: a scheduler that lost its data lists only some. */
+  /**
+   * Updates the addresses from the scheduler's list of stores. Stores that are missing from the list are kept, because
+   * a scheduler that has lost its data lists only some stores.
+   */
   learn(stores: ReadonlyArray<metapb.Store>): void
 }
 
@@ -53,7 +59,10 @@ export const makeAddressBook = Effect.fnUntraced(function* (
 ): Effect.fn.Return<AddressBook> {
   /** The last known addresses, the oldest first. */
   const last = new Map(saved)
-  /** Listed by the scheduler, and not used since. An election must not wait for a scheduler that has died with the leader. */
+  /**
+   * The stores whose address came from `learn` and has not been used since. Their next lookup does not ask the
+   * scheduler, so that an election does not wait for a scheduler that died together with the region's leader.
+   */
   const listed = new Set<StoreId>()
   const remember = (storeId: StoreId, address: string): void => {
     last.set(storeId, address)

@@ -12,7 +12,7 @@ import { sendSnapshotTo } from "./sendSnapshot.ts"
 export interface GrpcTransportOptions {
   /** Fails a snapshot after this time without progress. A store leaves it out, because it has that timeout itself. */
   readonly snapshotTimeoutMs?: number
-  /** Default: a new, empty one. */
+  /** The addresses of the other stores. Default: a new, empty address book. */
   readonly addresses?: AddressBook
   /** How links connect, and their limits for tests; see RaftLink. */
   readonly link?: Pick<RaftLinkOptions, "connect" | "messagesMax" | "bytesMax" | "frameBytesMax">
@@ -29,12 +29,13 @@ export const make = Effect.fnUntraced(function* (
 ): Effect.fn.Return<GrpcTransportService, never, Router | SchedulerClient | Scope.Scope> {
   const router = yield* Router
   const scheduler = yield* SchedulerClient
-  // Links are opened when they are first needed, after the store and its gRPC server were built. Finalizers run in reverse
-  // order, so in the caller's scope the links would close first, and accepted requests could not be committed any more.
+  // Create the links' scope now. Links are opened on first use, after the store and its gRPC server were built, and
+  // finalizers run in reverse order. In the caller's scope the links would therefore close first, and accepted requests
+  // could no longer be committed.
   const scope = yield* Scope.fork(yield* Effect.scope)
   const addresses = options.addresses ?? (yield* makeAddressBook(scheduler))
   const links = new Map<StoreId, RaftLink>()
-  // Forking a link's loop needs the context it runs in, captured once: `send` is called outside of Effect.
+  // Capture the context for forking the links' loops, because `send` is called outside of Effect.
   const context = yield* Effect.context<never>()
 
   const linkTo = (toStoreId: StoreId): RaftLink => {
@@ -57,7 +58,8 @@ export const make = Effect.fnUntraced(function* (
         ({ message }) => new TransportError({ reason: "unreachable", message })
       )
       const sending = { timeoutMs: options.snapshotTimeoutMs, clusterId: router.clusterId?.(), onSent }
-      // The store interrupts a transfer that stalls, so the address is also forgotten then.
+      // Forget the address on any failure. That includes an interruption, which is how the store ends a stalled
+      // transfer.
       yield* Effect.onError(sendSnapshotTo(address, head, chunks, sending), () => addresses.forget(toStoreId))
     }),
     link: (storeId) => links.get(storeId),

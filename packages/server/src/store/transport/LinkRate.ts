@@ -1,13 +1,22 @@
 /**
- * Measures a slow link's rate from the spacing of arrivals (packet train dispersion). A full link delivers pieces evenly, and
- * further apart than they were sent.
+ * Measures a slow link's rate from the spacing of arrivals (packet train dispersion). A saturated link delivers pieces
+ * at even intervals, and further apart than they were sent.
  */
 
-/** A pause of the receiver can cause one long gap, and two pauses two, but hardly more without a bunch between them. */
+/**
+ * How many even gaps in a row count as a measurement. Pauses of the receiver can cause one or two long gaps, but rarely
+ * more without a burst of arrivals in between.
+ */
 const evenGapsMin = 3
-/** Closer arrivals are a bunch: a busy receiver has confirmed them together, or a traffic shaper has passed a burst. */
+/**
+ * Arrivals closer than this are a burst, and say nothing about the rate: a busy receiver has confirmed them together,
+ * or a traffic shaper has let them through at once.
+ */
 const gapMsMin = 1
-/** A link can become faster, which a busy receiver then hides. */
+/**
+ * How long a measurement is valid. It must expire because the link may become faster, and a busy receiver can prevent a
+ * new measurement.
+ */
 export const rateAgeMsMax = 30_000
 
 export class LinkRate {
@@ -15,7 +24,7 @@ export class LinkRate {
   private evenGaps = 0
   private last = { sentMs: 0, arrivedMs: Number.NEGATIVE_INFINITY, bytesPerMs: 0 }
 
-  /** Takes the pieces in the order in which they were sent. */
+  /** Records the arrival of a piece. Pieces must be added in the order in which they were sent. */
   add(bytes: number, sentMs: number, arrivedMs: number): void {
     const { last } = this
     const gapMs = arrivedMs - last.arrivedMs
@@ -27,7 +36,7 @@ export class LinkRate {
     this.last = { sentMs, arrivedMs, bytesPerMs }
   }
 
-  /** Infinite without a recent measurement. */
+  /** Returns the measured rate, or Infinity if there is no recent measurement. */
   bytesPerMsAt(nowMs: number): number {
     return nowMs - this.measured.atMs <= rateAgeMsMax ? this.measured.bytesPerMs : Number.POSITIVE_INFINITY
   }

@@ -39,7 +39,7 @@ export interface LinkCounters {
 }
 
 export interface RaftLink {
-  /** Returns at once. */
+  /** Sends or queues the messages, without waiting. */
   send(messages: ReadonlyArray<raft_serverpb.RaftMessage>): void
   readonly state: () => LinkState
   readonly waiting: () => number
@@ -77,7 +77,10 @@ export const makeRaftLink = Effect.fnUntraced(function* (
   let queue: Array<Frame> = []
   let queuedMessages = 0
   let queuedBytes = 0
-  /** The Router was notified of this overflow; it is notified again only after the queue has been empty. */
+  /**
+   * True once the Router has been notified of a queue overflow. It is notified again only after the queue has been
+   * empty.
+   */
   let overflowTold = false
 
   const clear = (): void => {

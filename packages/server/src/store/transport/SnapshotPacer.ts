@@ -12,19 +12,34 @@ import { LinkRate } from "./LinkRate.ts"
 /** The delay that a snapshot may add to other traffic. It is far below the election timeout. */
 export const queueMsMax = 100
 const windowBytesMin = 2 * 1024
-/** HTTP/2 flow control allows no more than this. */
+/** The largest window. HTTP/2 flow control would not allow more bytes in flight anyway. */
 const windowBytesMax = 1024 * 1024
-/** Progress is seen in steps of at most this size. */
+/** The largest piece, and so the largest step in which progress is reported. */
 const pieceBytesMax = 64 * 1024
-/** A probe leaves the link idle for a round trip, so a tolerable delay is probed only once in this many. */
+/**
+ * A probe lets the window drain, and then times a ping on the empty link. That leaves the link idle for a round trip,
+ * so while the delay is tolerable, probes are this many round trips apart.
+ */
 const probeRoundTrips = 32
-/** Answers count as simultaneous within these shares of their round trip, or of their delay beyond `queueMsMax`. */
+/**
+ * The ping responses of a window count as simultaneous if they arrive within a short time. That time is the larger of
+ * these two fractions: of the round trip, and of the delay beyond `queueMsMax`.
+ */
 const togetherShare = { ofRoundTrip: 1 / 50, ofExcess: 1 / 10 }
-/** The window's growth after simultaneous answers. It is less than double, because a busy process can hide a slow link. */
+/**
+ * The factor by which the window grows after simultaneous ping responses, which indicate a busy process. It is less
+ * than 2, because a busy process can hide a slow link.
+ */
 const busyGrowth = 1.5
-/** The share of the window that a probe keeps while others cause long delays, which make its comparison unreliable. */
+/**
+ * The smallest fraction of the window that is kept after a probe whose empty ping was also slow. Such delays have other
+ * causes than the snapshot, and make the probe unreliable.
+ */
 const keptShareMin = 0.75
-/** Until the link's rate is measured, a busy receiver gets extra bytes up to what the link is known to carry in this time. */
+/**
+ * Bounds the extra window for a busy receiver while the link's rate is not measured. The window may hold what the link
+ * has been shown to carry in this time.
+ */
 const busyQueueMsMax = 2 * queueMsMax
 
 export interface PacedLink {
@@ -37,7 +52,7 @@ export interface PacedLink {
 
 interface Piece {
   readonly bytes: number
-  /** The unconfirmed bytes when it was written, including its own. */
+  /** The number of unconfirmed bytes when this piece was written, including the piece itself. */
   readonly inFlightBytes: number
   readonly sentMs: number
   readonly roundTripMs: Deferred.Deferred<number>
@@ -53,7 +68,7 @@ export class SnapshotPacer {
   private nextProbeMs = 0
   /** The share of the window that remains without the extra bytes for a busy receiver. */
   private plainShare = 1
-  /** The highest rate that answers have confirmed. */
+  /** The highest rate that ping responses have confirmed. */
   private provenBytesPerMs = 0
   private leastRoundTripMs = Number.POSITIVE_INFINITY
 
@@ -63,7 +78,7 @@ export class SnapshotPacer {
     this.onSent = onSent
   }
 
-  /** Only one call may run at a time. */
+  /** Writes the bytes in pieces, and waits whenever the window is full. Only one call may run at a time. */
   write(bytes: Uint8Array): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       for (let at = 0; at < bytes.length; ) {
@@ -113,8 +128,9 @@ export class SnapshotPacer {
       if (fittingBytes > this.windowBytes) this.resize(Math.min(fittingBytes, this.windowBytes + piece.bytes))
       const isProbeDue = queuedMs >= queueMsMax / 2 && this.link.nowMs() >= this.nextProbeMs
       if (queuedMs <= queueMsMax && !isProbeDue) return
-      // Other traffic or a busy process can cause the delay too, and yielding to that would starve the snapshot. So compare
-      // the window's mean round trip with that of a ping that has none of our bytes in front of it.
+      // Probe whether the snapshot itself causes the delay. Other traffic or a busy process can cause it too, and
+      // backing off for those would starve the snapshot. Compare the window's mean round trip with the round trip of a
+      // ping that has no snapshot bytes ahead of it.
       const later = this.unconfirmed.splice(0)
       let loadedMs = roundTripMs / (later.length + 1)
       let bytesPerMs = piece.inFlightBytes / roundTripMs
@@ -129,21 +145,24 @@ export class SnapshotPacer {
       const emptyMs = yield* Deferred.await(this.ping(0))
       this.leastRoundTripMs = Math.min(this.leastRoundTripMs, emptyMs)
       this.nextProbeMs = this.link.nowMs() + probeRoundTrips * this.leastRoundTripMs + queueMsMax
-      // The next window leaves all at once, so all of it waits in the queue.
+      // The target time for transmitting the next window. That window is sent in one burst, so all of it waits in the
+      // queue.
       const burstMs = Math.min(emptyMs + queueMsMax / 2, 0.75 * queueMsMax)
       const isForeign = loadedMs <= emptyMs + queueMsMax / 4
-      // The turns of a busy process vary, so the empty ping is often faster by chance. But a full link spaces its answers
-      // out, while a busy process answers the whole window at once.
+      // Detect a busy process separately, because its delays vary, and the empty ping is often faster by chance. A
+      // saturated link spaces the responses out, whereas a busy process answers the whole window at once.
       const { ofExcess, ofRoundTrip } = togetherShare
       const isBusy = spreadMs < Math.max(ofRoundTrip * roundTripMs, ofExcess * (queuedMs - queueMsMax))
       const isNoisy = emptyMs - this.leastRoundTripMs > queueMsMax
       const factorMin = isBusy ? busyGrowth : isNoisy ? keptShareMin : 0
       this.provenBytesPerMs = Math.max(this.provenBytesPerMs, bytesPerMs)
-      // The longer queue is needed only to find the link's rate.
+      // Once the link's rate is measured, it limits the extra bytes. The longer queue of `busyQueueMsMax` is needed
+      // only until then.
       const measuredBytes = this.linkRate.bytesPerMsAt(this.link.nowMs()) * burstMs
       const provenBytes = Math.min(measuredBytes, this.provenBytesPerMs * busyQueueMsMax)
       const fittedBytes = isForeign ? 2 * this.windowBytes : bytesPerMs * burstMs
-      // A busy receiver also hides a slow link, so the extra bytes must not double beyond their bound.
+      // Exclude the extra bytes for a busy receiver from this part of the window. A busy receiver can hide a slow link,
+      // so the extra bytes must not be doubled beyond their bound.
       const plainBytes = Math.max(windowBytesMin, this.plainShare * fittedBytes)
       this.resize(Math.max(plainBytes, Math.min(provenBytes, Math.max(fittedBytes, factorMin * this.windowBytes))))
       this.plainShare = Math.min(1, plainBytes / this.windowBytes)

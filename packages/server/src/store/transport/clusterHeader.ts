@@ -1,7 +1,8 @@
 /**
- * A stream of Raft messages names its cluster in a request header. Every cluster counts its ids from 1, so a store at a reused
- * address may have the very store, region and peer ids that the messages of another cluster are for. A stream without the
- * header is accepted: TiKV and earlier releases send none.
+ * A stream of Raft messages names its cluster in a request header, so that a store can reject messages from another
+ * cluster. The ids in the messages are not enough: every cluster counts its ids from 1, so a store at a reused address
+ * may have the same store, region and peer ids. A stream without the header is accepted, because TiKV and earlier
+ * releases send none.
  */
 import type { Call } from "@reefkv/grpc"
 import type { ClusterId } from "@reefkv/wire"

@@ -20,7 +20,8 @@ export const makeOtherStores = Effect.fnUntraced(function* (
       RcMap.get(channels, storeId).pipe(
         Effect.flatMap((channel) => channel.unary(method, request, { timeoutMs: ANSWER_MS })),
         Effect.scoped,
-        // The store may have a new address, which the links for Raft find out.
+        // Close the channel after a failure, because the store may have moved. The Raft links refresh its address in
+        // the address book.
         Effect.catch(() => Effect.as(RcMap.invalidate(channels, storeId), undefined))
       )
   }

@@ -1,5 +1,5 @@
 /**
- * Divides the messages of one pass into as few frames as a size limit allows, in order. Sizes are estimated from the
+ * Divides a batch of Raft messages into as few frames as a size limit allows, in order. Sizes are estimated from the
  * fields that can be large (entries, contexts, snapshot manifests). Encoding each message twice for an exact size would
  * cost too much.
  */

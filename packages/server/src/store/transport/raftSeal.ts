@@ -22,7 +22,9 @@ const { BatchRaft, Snapshot } = services.Tikv.methods
 export const sealedBatchRaft = { ...BatchRaft, request: sealed(BatchRaft.request) }
 export const sealedSnapshot = { ...Snapshot, request: sealed(Snapshot.request) }
 
-/** The same method; `onBroken` is called when a message has a wrong or missing checksum, before the stream ends. */
+/**
+ * Wraps a method so that `onBroken` is called when a message has a wrong or missing checksum, before the stream ends.
+ */
 export const watchSeals = <Q, M extends { readonly request: Codec<Q> }>(method: M, onBroken: () => void): M => ({
   ...method,
   request: {

@@ -1,7 +1,9 @@
 /**
- * Keeps the addresses of the other stores on disk, so that a store that starts without a scheduler finds its peers. Followers
- * send nothing to each other before an election, so the addresses are listed ahead of need: at the start, when a region has a
- * peer on an unknown store, and at intervals for stores that have moved.
+ * Keeps the addresses of the other stores on disk, so that a store that starts without a scheduler finds its peers.
+ *
+ * Followers send nothing to each other before an election, so they would not have looked up each other's addresses. The
+ * list of stores is therefore fetched in advance: at the start, when a region has a peer on an unknown store, and
+ * periodically in case a store has moved.
  *
  * The record is `store/addresses` in the column family `raft`: JSON, a list of pairs of store id and address.
  */
@@ -12,13 +14,19 @@ import { Effect, Latch, Schema, type Scope } from "effect"
 import type { AddressBook } from "./AddressBook.ts"
 
 const LIST_EVERY_MS = 30_000
-/** The shortest pause between two lists, and so between two attempts while the scheduler does not answer. */
+/**
+ * The shortest pause between two requests for the list of stores. It is also the retry interval while the scheduler
+ * does not answer.
+ */
 const PAUSE_MS = 1_000
 
 const key = new TextEncoder().encode("store/addresses")
 const Record = Schema.fromJsonString(Schema.Array(Schema.Tuple([Schema.Int, Schema.String])))
 
-/** A record that cannot be read counts as empty: the scheduler has the same addresses. */
+/**
+ * Loads the saved addresses. An unreadable record counts as empty, because the scheduler can supply the addresses
+ * again.
+ */
 export const loadAddresses = (engine: EngineService): Effect.Effect<ReadonlyArray<readonly [StoreId, string]>> =>
   Effect.try(() => {
     const bytes = engine.latest.get("raft", key)
@@ -29,7 +37,10 @@ export const loadAddresses = (engine: EngineService): Effect.Effect<ReadonlyArra
     )
   )
 
-/** Call it when the store has started: a directory without the store's ident must stay empty. */
+/**
+ * Starts refreshing and saving the addresses in the background. Call this only after the store has started, because
+ * nothing may be written to a directory before the store's ident.
+ */
 export const keepAddresses = Effect.fnUntraced(function* ({
   addresses,
   engine,
@@ -64,7 +75,7 @@ export const keepAddresses = Effect.fnUntraced(function* ({
       if (error._tag === "EngineError") {
         return Effect.logWarning(`the addresses of other stores cannot be saved: ${error.message}`)
       }
-      // The scheduler's client logs why it has no answer.
+      // Retry without logging, because the scheduler client has already logged the failure.
       return Effect.sync(() => isDue.openUnsafe())
     })
     yield* Effect.sleep(PAUSE_MS)
