@@ -30,7 +30,6 @@ import type { StoreState } from "../state/StoreState.ts"
 import { applyCompactLog } from "./compactLog.ts"
 import { applyConfChange, publishConfChange } from "./confChange.ts"
 import { applyComputeHash, applyVerifyHash, publishComputeHash, publishVerifyHash } from "./consistency/replica.ts"
-import { sampleOverwrite } from "./measure.ts"
 import { applyAbortMerge, applyCommitMerge, publishAbortMerge, publishCommitMerge } from "./merge/commit.ts"
 import { applyPrepareMerge, applyRollbackMerge, publishFreeze } from "./merge/prepare.ts"
 import { applySplit, publishSplit } from "./split.ts"
@@ -199,20 +198,14 @@ const applyWrites = (
       if (command.type === "delete" && command.safePoints !== undefined) {
         store.safePoints.raise(command.safePoints, "log", pass.batch)
       }
-      applyCommand(store, pass, apply, command, index)
+      applyCommand(pass, apply, command, index)
     }
     store.writeObserver?.onApply(region.id, commands, pass.batch)
   }
   return undefined
 }
 
-const applyCommand = (
-  store: StoreState,
-  pass: ApplyPass,
-  { peer, region }: PeerApply,
-  command: WriteCommand,
-  index: number
-): void => {
+const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: WriteCommand, index: number): void => {
   const { batch } = pass
   switch (command.type) {
     case "put":
@@ -238,7 +231,6 @@ const applyCommand = (
   peer.report.keysWritten++
   peer.report.keysInWindow++
   peer.size.onWrite(command)
-  if (command.type === "put") sampleOverwrite(store, peer, command)
 }
 
 /**

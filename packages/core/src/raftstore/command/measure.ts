@@ -3,8 +3,6 @@
  * by sizes, and the engine's estimate can be several times too high or too low. Two full regions would then be merged
  * and split again, or an empty region would never be merged.
  */
-import type { WriteCommand } from "../contract/Router.ts"
-import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startSplitCheck } from "./split.ts"
@@ -33,21 +31,4 @@ export const measureOneQuiet = (store: StoreState): void => {
     startSplitCheck(store, peer, "size")
     return
   }
-}
-
-/** Call it before the put reaches the engine. Followers sample too, because any of them can become the leader. */
-export const sampleOverwrite = (store: StoreState, peer: Peer, put: Extract<WriteCommand, { type: "put" }>): void => {
-  // This spares embedded databases and single nodes, which have nothing to balance.
-  if (peer.region.peers.length === 1) return
-  const { overwrites } = peer.size
-  const bytes = put.key.length + put.value.length
-  if (!overwrites.onPut(bytes, store.config.regionSplitBytes)) return
-  let old: Uint8Array | undefined
-  try {
-    old = store.engine.latest.get(put.cf, put.key)
-  } catch (error) {
-    // An unreadable old value must not stop the write that replaces it. The put then counts as growth.
-    if (!isFailedRead(error) && !isProvenDamage(error)) throw error
-  }
-  overwrites.onLookup(old === undefined ? 0 : put.key.length + old.length, bytes)
 }

@@ -79,7 +79,7 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
     keysRead: peer.report.keysRead,
     interval,
     // Report at least 1 byte, because PD reads 0 as "unknown" and keeps the size from the previous heartbeat.
-    approximateSize: Math.max(1, peer.size.likelyBytes),
+    approximateSize: Math.max(1, peer.size.bytes),
     approximateKeys: peer.size.keys,
     ...(loadSplitKey && { loadSplitKey })
   })

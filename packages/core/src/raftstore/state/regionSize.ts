@@ -5,12 +5,10 @@
  * A put adds its key and value, even if it replaces an older value. A delete subtracts nothing. So the estimate grows too fast:
  * this can cause an unnecessary scan, but a region that became too large is not missed. A scan replaces the estimate by the
  * exact size. Many deletes cause a scan too, because the scheduler balances by size. Replicas have different estimates.
- * The scheduler gets `likelyBytes`, which leaves out overwrites.
  */
 import type { RangeEstimate } from "@reefkv/engine"
 import type { WriteCommand } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
-import { OverwriteSampler } from "./OverwriteSampler.ts"
 
 type SplitLimits = Pick<StoreConfig, "regionMaxBytes" | "regionSplitBytes" | "regionMaxKeys" | "regionSplitKeys">
 
@@ -24,7 +22,6 @@ export class RegionSize {
   keys: number
   /** False after a scan, until the next write. */
   estimated: boolean
-  readonly overwrites = new OverwriteSampler()
   /** Bytes and keys put since the last scan. */
   private grownBytes = 0
   private grownKeys = 0
@@ -58,10 +55,6 @@ export class RegionSize {
   static sum(a: RegionSize, b: RegionSize): RegionSize {
     const size = new RegionSize(a.bytes + b.bytes, a.keys + b.keys, true)
     size.deletedKeys = a.deletedKeys + b.deletedKeys
-    // `onMeasured` relies on the overwrites being a part of `grownBytes`.
-    size.grownBytes = a.grownBytes + b.grownBytes
-    size.overwrites.add(a.overwrites)
-    size.overwrites.add(b.overwrites)
     return size
   }
 
@@ -87,7 +80,6 @@ export class RegionSize {
     if (laterBytes < 0 || laterKeys < 0) return
     this.bytes = exact.bytes + laterBytes
     this.keys = exact.keys + laterKeys
-    this.overwrites.onMeasured(laterBytes / Math.max(1, this.grownBytes))
     this.grownBytes = laterBytes
     this.grownKeys = laterKeys
     this.deletedKeys -= since.deletedKeys
@@ -108,10 +100,6 @@ export class RegionSize {
   }
   mark(): SizeMark {
     return { grownBytes: this.grownBytes, grownKeys: this.grownKeys, deletedKeys: this.deletedKeys }
-  }
-  /** The size for the scheduler, without overwrites. Splits depend on `bytes`, because a sample can be wrong. */
-  get likelyBytes(): number {
-    return this.bytes - this.overwrites.replacedBytes
   }
   get isMeasured(): boolean {
     return this.measured

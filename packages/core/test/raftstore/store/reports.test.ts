@@ -5,7 +5,6 @@ import { Effect } from "effect"
 import type { StoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
 import { startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
-import { inLoop, peerOn } from "../support/threeStores.ts"
 import { bytes } from "../support/values.ts"
 
 /** A store and all heartbeats that it has sent. */
@@ -152,22 +151,5 @@ test("a store with a fast disk reports PD's healthy score", () =>
       const { ofStore, store } = yield* reporting({})
       yield* store.until("a heartbeat of the store", () => ofStore.length > 0)
       expect(ofStore.at(-1)?.slowScore).toBe(1)
-    })
-  ))
-
-test("the reported size leaves out the puts that a lookup has found to be overwrites", () =>
-  runTest(
-    Effect.gen(function* () {
-      const { store, ofRegion } = yield* reporting({ regionHeartbeatIntervalMs: 500 })
-      for (let i = 0; i < 3; i++) yield* store.write("a", "v".repeat(1_000))
-      // An only replica looks nothing up, so the test reports two of the three puts as overwrites.
-      yield* inLoop(store, () => {
-        const { overwrites } = peerOn(store).size
-        overwrites.onPut(2_000, 2 ** 30)
-        overwrites.onLookup(2_000, 2_000)
-      })
-      const before = ofRegion.length
-      yield* store.until("a heartbeat", () => ofRegion.length > before, 600)
-      expect(ofRegion.at(-1)?.approximateSize).toBe(peerOn(store).size.bytes - 2_000)
     })
   ))
