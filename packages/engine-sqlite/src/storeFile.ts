@@ -26,7 +26,7 @@ export interface FileRole extends FileSchema {
   readonly applicationId: number
   /** A query that returns a row if the file has any data. */
   readonly anyRow: () => string
-  /** Called last when a file is created. */
+  /** Adds the table of digests, as the last step of creating a file. */
   readonly addDigests?: (db: Database.Database) => void
 }
 
@@ -71,8 +71,8 @@ const misfitLog = (wal: string, { name }: FileRole, misfit: string): EngineError
   })
 
 /**
- * Returns undefined if the file does not exist, and throws EngineError if it cannot be opened in this role. It only reads, but
- * SQLite may create a write-ahead log and its index for that.
+ * Inspects an existing file. Returns undefined if the file does not exist, and throws EngineError if it cannot be
+ * opened in this role. This function only reads, but SQLite may create the `-wal` and `-shm` files.
  */
 export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): FileInfo | undefined => {
   if (!isPresent(path)) return undefined
@@ -86,7 +86,8 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
   if (holdsLock) assertWritable(path, role)
   let db: Database.Database | undefined
   try {
-    // Without the lock, the file's owner may be writing. It has made this check itself.
+    // Check the write-ahead log only while holding the lock. Otherwise the file's owner may be writing to it, and that
+    // owner has already made this check.
     const misfit = holdsLock && walSize > 0 ? walMisfit(path) : undefined
     if (misfit !== undefined) throw misfitLog(wal, role, misfit)
     prepareLogFiles(path)
@@ -100,9 +101,9 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
 }
 
 /**
- * Throws if the file is not writable. SQLite would open it read-only without an error, and fail at the first write. Closing
- * the descriptor releases the POSIX locks of this process on the file; there are none yet, because this process holds the
- * lock file.
+ * Throws if the file is not writable. SQLite would open it read-only without an error, and fail at the first write.
+ * Closing the descriptor would release this process's POSIX locks on the file. That is harmless: the caller holds the
+ * lock file, so no connection has the file open yet.
  */
 const assertWritable = (path: string, role: FileRole): void => {
   try {
@@ -142,14 +143,17 @@ const isEmpty = (db: Database.Database, path: string, role: FileRole): boolean =
   try {
     return anyRow.get() === undefined
   } catch (cause) {
-    // A table whose first page is corrupt may have had rows. Like any corrupt page, it fails only the reads that need
-    // it.
+    // Count the file as non-empty, because a table whose first page is corrupt may have had rows. The store still
+    // opens; as with any corrupt page, only the reads that need the page fail.
     if (role === dataRole && toEngineError(cause, "reading", path).reason === "corrupt") return false
     throw cause
   }
 }
 
-/** Creates the file under a temporary name and renames it when it is complete. Without a `pairId` it makes a new one. */
+/**
+ * Creates the file under a temporary name, and renames it when it is complete. Returns the pair id, which is newly
+ * generated if `pairId` is undefined.
+ */
 export const createFile = (path: string, role: FileRole, pairId: string | undefined): string => {
   const id = createDraft(path, role, pairId)
   try {
@@ -161,8 +165,8 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
 }
 
 /**
- * Like `createFile` for each role, with one sync of the directory. A power loss can leave only one of the files. That
- * file is empty, so the next start creates its partner.
+ * Creates the file of each role like `createFile`, but syncs the directory only once. A power loss may therefore leave
+ * only one of the two files. That file is empty, so the next start creates the other.
  */
 export const createFiles = (directory: string, roles: ReadonlyArray<FileRole>, pairId: string | undefined): void => {
   let id = pairId

@@ -1,13 +1,16 @@
 /**
- * Notices a write-ahead log that does not continue its SQLite file. SQLite cannot tell: it lays the pages of any valid log over the
- * file, and its next checkpoint destroys the newer ones. So this reads both files itself (sqlite.org/fileformat2.html).
+ * Detects a write-ahead log that does not belong to the current state of its SQLite file. SQLite cannot detect this: it
+ * applies the pages of any valid log, and its next checkpoint overwrites the file's newer pages. This module therefore
+ * parses both files itself (sqlite.org/fileformat2.html).
  *
- * A checkpoint syncs the log before it writes to the file. So after any crash, a page of the file is never newer than the log's
- * last version of it. If it is, the log is left from an earlier copy of the directory, or the disk has lost the end of the log.
- * The files do not show which, and only in the first case is the file complete without its log.
+ * A checkpoint syncs the log before it writes to the file. After a crash, a page in the file is therefore never newer
+ * than the last version of that page in the log. A newer page has two possible causes: the log is left over from an
+ * earlier copy of the directory, or the disk has lost the end of the log. The files do not reveal which cause applies,
+ * and only in the first case is the file complete without its log.
  *
- * The commit counter (commitCounter.ts) says which of the two is newer. Releases up to 0.8 do not raise it, so the progress of the
- * journal and the file's header are compared too. Those notice most older logs, but not all.
+ * The commit counter (commitCounter.ts) shows whether the file or the log is newer. Releases up to 0.8 do not increment
+ * it, so the journal progress and the database header are compared too. These two comparisons detect most stale logs,
+ * but not all.
  */
 
 import { closeSync, openSync, readSync } from "node:fs"
@@ -15,19 +18,22 @@ import { type CommitCounter, counterName, parseCounter } from "./commitCounter.t
 import { pageBytes } from "./options.ts"
 import { frameBytes, frameHeadBytes, walHeadBytes } from "./WriteAheadLog.ts"
 
-/** `store_info` has one page. Only a pointer map, and the table of migrations with its index, can come before it. */
+/**
+ * The pages that may contain `store_info`, which takes one page. Only the schema, a pointer map, and the table of
+ * migrations with its index can come before it.
+ */
 const firstPages = [1, 2, 3, 4, 5]
 const progressNames = ["last_batch", "last_record"]
 const indexLeaf = 10
 const signature = "SQLite format 3\0"
-/** Places in the first page. */
+/** The byte offsets of fields in the database header, on the first page. */
 const [changeCounterAt, pageCountAt, freeCountAt, schemaCookieAt] = [24, 28, 36, 40]
 /** A file has one page of the pointer map for each run of this many pages. */
 const pagesPerMap = Math.floor(pageBytes / 5) + 1
 
 /** The state after the log's last valid commit. */
 interface Committed {
-  /** The newest versions of `firstPages`, as far as the log has them. */
+  /** The newest version of each of `firstPages` that the log contains. */
   readonly pages: ReadonlyMap<number, Buffer>
   readonly pageCount: number
   readonly hasOnlyFirstPage: boolean
@@ -42,7 +48,10 @@ const withFile = <A>(path: string, use: (fd: number) => A): A => {
   }
 }
 
-/** Stops at the first invalid frame, as SQLite does. All supported processors are little-endian. */
+/**
+ * Reads the write-ahead log up to its last valid commit. Like SQLite, it stops at the first invalid frame. Checksums
+ * are computed as little-endian, because all supported processors are.
+ */
 const readLog = (fd: number): Committed | undefined => {
   const words = new Int32Array(frameBytes / 4)
   const bytes = Buffer.from(words.buffer)
@@ -74,7 +83,10 @@ const readLog = (fd: number): Committed | undefined => {
   return committed
 }
 
-/** The last journal record that this version of `store_info` names. Undefined for any other page. */
+/**
+ * Returns the last journal record that a page of `store_info` records. Returns undefined if the page belongs to another
+ * table.
+ */
 const progressIn = (page: Buffer | undefined): number | undefined => {
   if (page?.[0] !== indexLeaf) return undefined
   const rows = new Map<string, string>()
@@ -88,13 +100,16 @@ const progressIn = (page: Buffer | undefined): number | undefined => {
   return rows.has("pair_id") ? Math.max(...progressNames.map((name) => Number(rows.get(name) ?? 0))) : undefined
 }
 
-/** Unlike `progressIn` it skips long rows. Undefined for any other page than that of `store_info`. */
+/**
+ * Returns the commit counter in a page of `store_info`, or undefined if the page belongs to another table. Unlike
+ * `progressIn`, it skips long rows instead of giving up.
+ */
 const counterIn = (page: Buffer | undefined): CommitCounter | undefined => {
   if (page?.[0] !== indexLeaf) return undefined
   for (let i = 0; i < page.readUInt16BE(3) && 10 + 2 * i <= pageBytes; i++) {
     const cell = page.subarray(page.readUInt16BE(8 + 2 * i))
     const valueAt = 4 + counterName.length
-    // The keys in other tables are blobs, which have even types.
+    // Match only a text key. The keys in other tables are blobs, whose serial types are even.
     const isCounter = cell[1] === 3 && cell[2] === 13 + 2 * counterName.length
     if (isCounter && cell.toString("latin1", 4, valueAt) === counterName)
       return parseCounter(cell.toString("latin1", valueAt, 1 + cell[0]!))
@@ -102,7 +117,10 @@ const counterIn = (page: Buffer | undefined): CommitCounter | undefined => {
   return undefined
 }
 
-/** A `VACUUM` can move `store_info` to another page, so an interrupted checkpoint can leave two versions. */
+/**
+ * Returns the highest commit counter in the first pages. There can be two counters after an interrupted checkpoint,
+ * because a `VACUUM` can move `store_info` to another page.
+ */
 const newestCounter = (pageAt: (page: number) => Buffer | undefined): CommitCounter | undefined =>
   firstPages.flatMap((page) => counterIn(pageAt(page)) ?? []).sort((a, b) => b.commits - a.commits)[0]
 
@@ -113,20 +131,23 @@ const counterMisfit = (ofLog: CommitCounter, ofFile: CommitCounter): string | un
 }
 
 /**
- * The change counter does not grow with each commit. But a commit that leaves the schema alone and writes only the first page either
- * changes nothing (`restartWal` of 0.8), or drops free pages from the end of the file, with the pointer maps among them.
+ * True if the header `inLog` can follow the header `inFile` through commits that write only the first page. This test
+ * is needed because SQLite's change counter does not grow with each commit. Unless it changes the schema, such a commit
+ * either changes nothing (`restartWal` of release 0.8), or drops free pages and their pointer maps from the end of the
+ * file.
  */
 const followsAlone = (inLog: Buffer, inFile: Buffer): boolean => {
   const decrease = (at: number): number => inFile.readUInt32BE(at) - inLog.readUInt32BE(at)
   const [dropped, free] = [decrease(pageCountAt), decrease(freeCountAt)]
   if (decrease(schemaCookieAt) < 0 || (dropped === 0 && free === 0)) return true
-  // One more for the page with SQLite's lock bytes.
+  // Besides the free pages and their pointer maps, the page with SQLite's lock bytes may have been dropped.
   return free > 0 && dropped >= free && dropped - free <= Math.ceil(dropped / pagesPerMap) + 1
 }
 
 /**
- * Says why the log of the SQLite file at `path` does not fit it, or returns undefined. The log must exist. No connection may be open:
- * closing a descriptor releases the POSIX locks of this process on the file.
+ * Returns the reason why the write-ahead log does not match the SQLite file at `path`, or undefined if it matches. The
+ * log must exist. No connection may be open, because closing a descriptor releases this process's POSIX locks on the
+ * file.
  */
 export const walMisfit = (path: string): string | undefined => {
   const log = withFile(`${path}-wal`, readLog)
@@ -146,13 +167,14 @@ export const walMisfit = (path: string): string | undefined => {
   if (head.toString("latin1", 0, signature.length) !== signature) return undefined
   const first = log.pages.get(1)
   if (first === undefined) {
-    // A commit that changes the size writes the first page.
+    // The log lacks the first page, so it cannot have changed the file's size: any commit that does so writes the first
+    // page.
     const pageCount = head.readUInt32BE(pageCountAt)
     return log.pageCount === pageCount ? undefined : `the log is for ${log.pageCount} pages, the file has ${pageCount}`
   }
   const isOlder =
     first.readUInt32BE(changeCounterAt) < head.readUInt32BE(changeCounterAt) ||
-    // The log ends just before a `VACUUM` (space/fileSpace.ts).
+    // An older schema cookie shows a log that ends just before a `VACUUM` (space/fileSpace.ts).
     (logCounter !== undefined && first.readUInt32BE(schemaCookieAt) < head.readUInt32BE(schemaCookieAt)) ||
     (log.hasOnlyFirstPage && !followsAlone(first, head))
   return isOlder ? "the file has a newer header than the log" : undefined

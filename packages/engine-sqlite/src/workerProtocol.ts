@@ -18,7 +18,10 @@ import { MemTableWriter, type WriterStatements } from "./table/MemTableWriter.ts
 import { opsInGroups, readOps } from "./table/opsCodec.ts"
 import { checkpointFully, isSyncFailure, restartWal, WriteAheadLog } from "./WriteAheadLog.ts"
 
-/** A piece is decoded in small groups. The objects of a whole piece would outlive the worker's young generation, and be copied. */
+/**
+ * The number of operations that are decoded at a time. The objects for a whole piece would outlive the worker's young
+ * generation, and the garbage collector would have to copy them.
+ */
 const decodedOpsMax = 4 * putsAtOnce
 
 /** What a thread gets at its start. */
@@ -30,8 +33,8 @@ export interface WorkerFile {
 
 export type Work =
   /**
-   * Copies the write-ahead log into the file. If a reader prevents that, the answer `hasMore`. With `syncsFirst` the commits are durable
-   * even then.
+   * Copies the write-ahead log into the file. The answer has `hasMore` set if a reader has blocked the checkpoint. With
+   * `syncsFirst`, the commits are durable even in that case.
    */
   | {
       readonly type: "checkpoint"
@@ -40,26 +43,39 @@ export type Work =
       readonly restartsWal?: boolean
     }
   /**
-   * Writes the mark of journal/JournalMark.ts, in the transaction of a memtable if one is open. Otherwise a
-   * checkpoint follows, and the answer `hasMore` if a reader has held that back.
+   * Writes the journal mark (journal/JournalMark.ts). If a flush has a transaction open, the mark joins it. Otherwise a
+   * checkpoint follows, and the answer has `hasMore` set if a reader has blocked that checkpoint.
    */
   | { readonly type: "mark"; readonly record: number }
   | { readonly type: "checkPages" }
-  /** One step of space/checkDraft.ts. Only reads, so any thread can do it. The answer has `checkFrom` unless it was the last. */
+  /**
+   * Runs one step of space/checkDraft.ts. It only reads, so any thread can run it. The answer has `checkFrom` if more
+   * steps are needed.
+   */
   | { readonly type: "checkDraft" }
   /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
   | { readonly type: "verify"; readonly range: FamilyRange; readonly stepRanges: number }
-  /** `RunningDigest.buildNext`. Not between the first `write` of a memtable and its `commit`. Repeated while the answer `hasMore`. */
+  /**
+   * Runs `RunningDigest.buildNext`. Repeat the request while the answer has `hasMore` set. Must not be sent between the
+   * first `write` of a memtable and its `commit`.
+   */
   | { readonly type: "buildDigests"; readonly stepRanges: number }
   | { readonly type: "copy"; readonly to: string }
   /**
-   * Operations of a memtable, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the memtable's last batch, they end
-   * a part of the memtable (`MemTableWriter.commitPart`).
+   * Writes operations of a memtable, encoded as in opsCodec.ts. `isFirst` begins a transaction. If `partOf` is set to
+   * the memtable's last batch, the operations are then committed as a part of the memtable
+   * (`MemTableWriter.commitPart`).
    */
   | { readonly type: "write"; readonly ops: Uint8Array; readonly isFirst: boolean; readonly partOf?: number }
-  /** Before the first `write` of a memtable: `MemTableWriter.clearSome` with its deleted ranges. Repeated while the answer `hasMore`. */
+  /**
+   * Runs `MemTableWriter.clearSome` on a memtable's range deletions. Send it before the memtable's first `write`, and
+   * repeat it while the answer has `hasMore` set.
+   */
   | { readonly type: "clear"; readonly ops: Uint8Array; readonly partOf: number }
-  /** See space/fileSpace.ts and space/Draft.ts. Not between the first `write` of a memtable and its `commit`. */
+  /**
+   * This request and the next two reclaim disk space (space/fileSpace.ts, space/Draft.ts). They must not be sent
+   * between the first `write` of a memtable and its `commit`.
+   */
   | { readonly type: "shrink"; readonly bytes: number }
   | { readonly type: "vacuum" | "truncateLog" | "dropDraft" }
   | {
@@ -79,7 +95,7 @@ export type WorkerRequest = { readonly id: number; readonly digests?: DigestCont
 export interface Done extends Partial<CopyStep> {
   readonly type: "done"
   readonly next?: Uint8Array | undefined
-  /** For `dropDraft`: why a flush has deleted the draft already. */
+  /** In the answer to `dropDraft`: the error because of which a flush had already deleted the draft, if any. */
   readonly draftFailure?: string | undefined
 }
 
@@ -88,7 +104,7 @@ type Outcome =
   /** An error, sent between threads as code and message. */
   | { readonly type: "failed"; readonly code: string; readonly message: string }
 
-/** Any request can find rows that differ from their digest, or that cannot be read. */
+/** The answer to a request. Any answer can report, in `found`, rows that differ from their digest or cannot be read. */
 export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray<Finding> } & Outcome
 
 /** The error of a failed request, as it was thrown. */
@@ -105,7 +121,10 @@ export class FileServant {
   private readonly statements: () => WriterStatements
   private readonly path: string
   private draft: Draft | undefined
-  /** A dropped draft could not be deleted. It may be damaged, so flushes skip it until a copy deletes it. */
+  /**
+   * True if a draft was dropped but its file could not be deleted. The file may be corrupt, so flushes skip it until
+   * `copyNext` deletes it.
+   */
   private hasDroppedDraft = false
   private draftFailure: string | undefined
   private memtables: MemTableWriter | undefined
@@ -113,7 +132,10 @@ export class FileServant {
   private sourceChecker: RangeChecker | undefined
   private context: DigestContext | undefined
   private readonly found: Array<Finding> = []
-  /** Requests may have been sent before the store learned of a failed sync. They fail too. */
+  /**
+   * The first failed sync. Later requests fail with it too, because the store may have sent them before it learned of
+   * the failure.
+   */
   private syncFailure: unknown
 
   constructor(db: Database, path: string, statements: () => WriterStatements) {
@@ -123,7 +145,7 @@ export class FileServant {
     this.wal = new WriteAheadLog(path)
   }
 
-  /** Whether the next request depends on state that the servant of another thread would lack. */
+  /** True if the next request must run on this thread, because it depends on state that only this `FileServant` has. */
   get isPinned(): boolean {
     return this.db.inTransaction || this.hasDroppedDraft || this.syncFailure !== undefined
   }
@@ -158,7 +180,7 @@ export class FileServant {
         try {
           this.dropDraft()
         } catch (error) {
-          // Without an answer the flush would never end.
+          // Do not throw here, because the flush would wait forever for an answer.
           message += `; the cleanup has failed too (${codeOf(error)})`
         }
       }
@@ -175,7 +197,10 @@ export class FileServant {
     this.checking = undefined
   }
 
-  /** Has its own connection and empties its cache, because a cached page could hide what the disk has. */
+  /**
+   * Runs one step of a digest check. It uses a separate connection and empties that connection's cache afterwards,
+   * because a cached page could hide corruption on disk.
+   */
   private verify(range: FamilyRange, stepRanges: number): Uint8Array | undefined {
     if (this.checking === undefined) {
       const db = connect(this.path, { cacheBytes: checkCacheBytes, readonly: true })
@@ -256,7 +281,8 @@ export class FileServant {
   }
 
   /**
-   * A failure of the draft must not fail the memtable's flush. The next step of the copy reports it.
+   * Runs `work` on the draft, and deletes the draft if that fails. The error must not fail the memtable's flush, so the
+   * next step of the copy reports it instead.
    */
   private dropDraftOnFailure(work: () => void): void {
     try {
@@ -279,7 +305,8 @@ export class FileServant {
       if (draft === undefined) return { hasMore: true, hasCopied: true }
       const step = this.withDraft(draft, () => draft.copyNext(deleted, (copied) => this.vouchFor(copied), checkFrom))
       if (step.hasMore || draft.isAtItsPath()) return step
-      // The next step opens the file that is at the path, if that fits.
+      // The draft's identity cannot be confirmed. Close it, so that the next step opens and validates the file at its
+      // path.
       this.draft = undefined
       draft.close()
       return { ...step, hasMore: true }
@@ -303,7 +330,7 @@ export class FileServant {
     if (!this.hasDroppedDraft) this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
   }
 
-  /** Returns the last failure of a draft in a flush, once. */
+  /** Closes and deletes the draft. Returns, and then forgets, the last error that the draft caused during a flush. */
   private dropDraft(): string | undefined {
     const { draft, draftFailure } = this
     this.draftFailure = undefined
@@ -340,7 +367,7 @@ export class FileServant {
         checkPages(this.path)
         return
       case "vacuum":
-        // The new pages would look intact without the lost rows.
+        // Verify the file first. VACUUM would silently omit lost rows, and the result would look intact.
         checkPages(this.path)
         for (const cf of taggedFamilies) this.vouchFor(wholeFamily(cf))
         vacuum(this.db)

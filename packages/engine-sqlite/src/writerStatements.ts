@@ -24,7 +24,7 @@ import {
 } from "./generated/statements.ts"
 import type { WriterStatements } from "./table/MemTableWriter.ts"
 
-/** The statements on the table of digests alone. Opening a file needs no others. */
+/** Returns only the SQL for the table of digests, which is all that opening a file needs. */
 export const tableStatements = (): TableStatements => ({
   digests: {
     create: createDigests(),
@@ -38,7 +38,10 @@ export const tableStatements = (): TableStatements => ({
   allInfo: allInfo()
 })
 
-/** A worker thread gets these texts at its start, so that it does not load those of all other statements. */
+/**
+ * Returns the SQL that a worker thread needs. The thread receives it at its start, so that it does not have to load the
+ * modules with all other statements.
+ */
 export const writerStatements = (): WriterStatements => ({
   families: perFamily((cf) => ({
     puts: putRows(cf),

@@ -1,6 +1,9 @@
 /** The families of every engine. `raft` holds the store's own records (region states, apply states); the other three hold user data. */
 export const columnFamilies = ["default", "lock", "write", "raft"] as const
-/** Where a store of API version dual keeps raw values. Only an engine with `hasRawFamilies` is given them. */
+/**
+ * The families in which a store of API version dual keeps raw values. They are used only with an engine that sets
+ * `hasRawFamilies`.
+ */
 export const rawFamilies = ["raw", "raw_lock", "raw_write"] as const
 export const allFamilies = [...columnFamilies, ...rawFamilies] as const
 export type ColumnFamily = (typeof allFamilies)[number]

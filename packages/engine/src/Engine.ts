@@ -12,7 +12,10 @@ import type { EngineError } from "./EngineError.ts"
 import type { VisitCursor } from "./RowCursor.ts"
 import type { WriteBatch } from "./WriteBatch.ts"
 
-/** `[start, end)`; an empty `end` is +∞. If `start` is not below a non-empty `end`, the range is empty; no error. */
+/**
+ * The key range `[start, end)`. An empty `end` is +∞. If `start` is not below a non-empty `end`, the range is empty,
+ * which is not an error.
+ */
 export interface KeyRange {
   readonly start: Uint8Array
   readonly end: Uint8Array
@@ -21,13 +24,14 @@ export interface KeyRange {
 export interface ScanOptions extends KeyRange {
   /** The maximum number of entries to visit; must be ≥ 0. */
   readonly limit: number
-  /** From the last key below `end` down to `start`. */
+  /** Scan in descending order, from the last key below `end` down to `start`. */
   readonly reverse?: boolean
   /** Do not read the values: `visit` gets an empty array instead. */
   readonly keyOnly?: boolean
   /**
-   * Promises that the range contains only versions of one key: rows whose keys differ in their last `versionBytes` and
-   * nowhere else. No other keys of the family begin with their common prefix. An engine can keep such rows in memory.
+   * A promise by the caller that the range contains only the versions of one key. Versions are rows whose keys differ
+   * only in their last `versionBytes`, and no other key of the family may begin with their common prefix. The engine
+   * may then cache these rows in memory.
    */
   readonly versions?: boolean
 }
@@ -40,12 +44,14 @@ export const versionBytes = 8
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean | undefined | void
 
 /**
+ * Reads one state of the engine.
+ *
  * A durable engine throws "corrupt" instead of returning bytes that have changed on disk, and instead of reporting a
- * key with such damage as absent. For a corrupt value the error has `cf` and `key`, and every read of it throws until
+ * corrupt key as absent. For a corrupt value the error has `cf` and `key`, and every read of that value throws until
  * the key is written again or deleted; see checksum.ts. A scan with `keyOnly` does not check values.
  *
- * A read does not always notice a write that the disk has lost or misplaced. SQLite then returns outdated rows with
- * valid checksums, or misses rows. Only a comparison with its `Digests` finds that.
+ * A read does not always detect a write that the disk has lost or misplaced. SQLite then returns outdated rows with
+ * valid checksums, or misses rows. Only a comparison with the engine's `Digests` detects that.
  */
 export interface ReadView {
   /** The value, or undefined when the key is absent. An empty value is a value. Throws EngineError. */
@@ -79,7 +85,10 @@ export interface VersionRow {
   readonly value: Uint8Array
 }
 
-/** Computed from the first version of a key, and from values that do not change as long as this row exists. */
+/**
+ * A value that is computed from the first version of a key and cached with that row. It may also depend on other values
+ * that do not change as long as the row exists.
+ */
 export interface Derived {
   /** Its size in memory, without the row. */
   readonly bytes: number
@@ -93,9 +102,9 @@ export interface RangeEstimate {
 }
 
 /**
- * Skips about `count` entries at the start of a range without reading them. Returns the last key that it skipped, which
- * is in the range but may be deleted, and the estimated number of entries up to it. Undefined if the range has too few,
- * or if the estimate would be poor. Throws EngineError.
+ * Skips about `count` entries at the start of a range without reading them. Returns the last skipped key, which is in
+ * the range but may be deleted, and the estimated number of entries up to that key. Returns undefined if the range has
+ * too few entries, or if the estimate would be poor. Throws EngineError.
  */
 export type Skip = (cf: ColumnFamily, range: KeyRange, count: number) => Skipped | undefined
 export interface Skipped {
@@ -112,8 +121,8 @@ export interface EngineStats {
   readonly availableBytes: number | undefined
   readonly openSnapshots: number
   /**
-   * The part of `sizeBytes` that the engine expects to return to the file system, and the part that new data can reuse
-   * until then.
+   * `reclaimableBytes` is the part of `sizeBytes` that the engine expects to return to the file system. `reusableBytes`
+   * is the part that new data can reuse until then.
    */
   readonly reclaimableBytes?: number
   readonly reusableBytes?: number
@@ -122,8 +131,8 @@ export interface EngineStats {
 }
 
 /**
- * The space for new data. Free space inside the files counts only while half of the reserve is free on the disk,
- * because journals cannot use space inside the files.
+ * Returns the disk space available for new data. Free space inside the engine's files is included only while at least
+ * half of the reserve is free on the disk, because journals cannot use space inside the files.
  */
 export const roomOnDisk = ({ availableBytes, reusableBytes = 0 }: EngineStats, reserveBytes: number) =>
   availableBytes === undefined || availableBytes < reserveBytes / 2 ? availableBytes : availableBytes + reusableBytes
@@ -132,30 +141,35 @@ export interface VerifiedStep {
   /** The key at which the next step starts, or undefined if the range is finished. */
   readonly next: Uint8Array | undefined
   /**
-   * Errors with the reason "corrupt" and with `cf`. One with `range` is a mismatch: rows in that range may be missing, outdated, or
-   * back after their deletion, and reads do not notice. Its range can reach beyond the one that was asked for. One with `key` is a
-   * corrupt value, which also fails every read of it. One with `range` and `isUnreadable` names rows that could not be compared.
+   * The problems found in this step, as errors with the reason "corrupt" and with `cf`. There are three kinds:
+   *
+   * - An error with `range` is a digest mismatch. Rows in that range may be missing, outdated, or back after their
+   *   deletion, without reads detecting it. The range can extend beyond the requested range.
+   * - An error with `range` and `isUnreadable` names rows that could not be compared.
+   * - An error with `key` is a corrupt value. Every read of that value fails too.
    */
   readonly found: ReadonlyArray<EngineError>
 }
 
 /**
- * An engine's record of what its files should contain. Row checksums cannot reveal a write that the disk has lost, because the older
- * rows that remain have valid checksums. So the engine keeps a running digest for each small range of keys, and compares on request.
+ * An engine's record of what its files should contain. Row checksums cannot reveal a write that the disk has lost,
+ * because the older rows that remain have valid checksums. The engine therefore keeps a running digest for each small
+ * key range, and compares the rows with it on request.
  */
 export interface Digests {
   /**
-   * Compares the first rows of `range` in the files with their digests. A step reads a bounded amount of data, so that it
-   * does not hold up the calling thread. It fails only if it cannot tell, for example after an I/O error.
+   * Compares the first rows of `range` in the files with their digests. Each call reads a bounded amount of data, so
+   * that it does not block the calling thread for long. The call fails only if it cannot make the comparison, for
+   * example after an I/O error.
    *
-   * Overwriting or deleting single keys does not hide a mismatch. So a check that starts *after* a read and finds nothing also
-   * vouches for that read. Only a range delete clears a mismatch, for the keys that it covers.
+   * Overwriting or deleting single keys does not hide a mismatch. A check that starts *after* a read and finds nothing
+   * therefore also confirms that read. Only a range deletion clears a mismatch, for the keys that it covers.
    */
   readonly verify: (cf: ColumnFamily, range: KeyRange) => Effect.Effect<VerifiedStep, EngineError>
   /**
-   * The mismatches that the engine has found since it was opened, without the parts that range deletes have cleared. Reads no
-   * file. It also lists unreadable ranges (`isUnreadable`). Those are never stored, keep their digests, and leave the list when
-   * `verify` has compared them.
+   * Returns the mismatches found since the engine was opened, without the parts that range deletions have cleared.
+   * Reads no file. The list also contains unreadable ranges (`isUnreadable`). An unreadable range is not recorded on
+   * disk and keeps its digest; it leaves the list once `verify` has compared it.
    */
   readonly mismatches: () => ReadonlyArray<EngineError>
   /**
@@ -168,7 +182,7 @@ export interface Digests {
 export interface EngineService {
   /** "sqlite", "memory", …: the name in the configuration and in the marker file of a data directory. */
   readonly kind: string
-  /** The engine has `rawFamilies` besides `columnFamilies`. A store of API version dual needs them. */
+  /** True if the engine has `rawFamilies` besides `columnFamilies`. A store of API version dual needs them. */
   readonly hasRawFamilies?: boolean | undefined
   /**
    * The current state, for point reads without the cost of a snapshot. Consistent only until the next `yield*`: after that
@@ -181,54 +195,59 @@ export interface EngineService {
    */
   readonly snapshot: Effect.Effect<ReadView, EngineError, Scope.Scope>
   /**
-   * Applies the batch atomically over all column families. It is visible on return, and batches are applied in the order of
-   * the calls. With `sync`, this and every earlier write are durable on return. Without `sync` a crash may lose the last
-   * writes: each is lost as a whole, and only together with all later ones.
+   * Applies the batch atomically across all column families. The batch is visible on return, and batches are applied in
+   * call order. With `sync`, this write and every earlier write are durable on return. Without `sync`, a crash may lose
+   * the most recent batches, but never part of a batch, and never a batch without all later batches.
    *
-   * A batch can be written once; a second write is a defect. The engine may keep the arrays of the batch: do not change them.
+   * A batch can be written once; a second write is a defect. The engine may keep the arrays of the batch: do not change
+   * them.
    */
   write(batch: WriteBatch, options: { readonly sync: boolean }): Effect.Effect<void, EngineError>
   /** Makes every earlier write durable, also while another sync for the same writes is under way. */
   readonly sync: Effect.Effect<void, EngineError>
   /**
-   * For an engine that writes a file at each sync: true while that file would be small. Callers that can wait, such as log
-   * compaction, then sync later.
+   * Returns true while a sync would create only a small file. Callers that can wait, such as log compaction, then sync
+   * later. Only an engine that writes a new file at each sync implements this.
    */
   readonly prefersLaterSync?: () => boolean
   /**
-   * For an engine that reclaims disk space. Reclaiming must leave this much free, and speeds up when little more than
-   * this is free.
+   * Sets the disk space that reclaiming must leave free. Reclaiming speeds up when little more than this is free. Only
+   * an engine that reclaims disk space implements this.
    */
   readonly setReserve?: (bytes: number) => void
   /**
-   * For an engine with a data file: returns its path if something else has deleted, moved or replaced that file. Only
-   * the engine can tell, because it replaces the file itself when it reclaims disk space.
+   * Returns the path of the engine's data file if something else has deleted, moved or replaced that file. Only the
+   * engine can detect this, because it also replaces the file itself when it reclaims disk space.
    */
   readonly lostFile?: () => string | undefined
   /**
-   * For an engine whose damaged pages can lose rows without failing a read. Fails with "corrupt" if there is such a
-   * page. A backup runs this check first.
+   * Checks the pages of the engine's files, and fails with "corrupt" if a page is corrupt. A backup runs this check
+   * first. An engine implements it if a corrupt page can lose rows without failing a read.
    */
   readonly checkPages?: Effect.Effect<void, EngineError>
   /**
-   * For an engine that also checks its pages in its background work. Calls `listener` when such a check fails, and at
-   * once if one has failed already. The listener must repeat `checkPages`, and report the damage if it keeps failing.
+   * Registers a listener for failed page checks in the engine's background work. The listener is called at once if such
+   * a check has already failed. It must repeat `checkPages`, and report corruption if the check keeps failing.
    */
   readonly onFailedPageCheck?: (listener: () => void) => void
-  /** For an engine that can tell whether its files still have what it wrote. The store then checks that by itself. */
+  /**
+   * Present if the engine can verify that its files still contain what it wrote. The store then runs that verification
+   * automatically.
+   */
   readonly digests?: Digests
   /**
-   * For an engine that refuses all writes after its background work has found corrupt data. The engine calls `survives`
-   * first, and continues if that returns true. Without `canFlush` it keeps all further writes in its journal and in
-   * memory, so the store must limit them.
+   * Registers a callback for corrupt data that the engine's background work finds. By default the engine then refuses
+   * all writes; if `survives` returns true, it continues instead. If `canFlush` is false, the engine keeps all further
+   * writes in its journal and in memory, so the store must limit them.
    */
   readonly onDamage?: (survives: (error: EngineError, state: { readonly canFlush: boolean }) => boolean) => void
   /**
-   * For an engine that refuses all writes until its next start after a read has failed on one of its own threads. Calls
-   * `listener` once, so that a store which does not write learns of it too.
+   * Registers a listener for a failed read on one of the engine's own threads, after which the engine refuses all
+   * writes until it is restarted. The listener is called once, so that a store learns of the failure even if it does
+   * not write.
    */
   readonly onFatalRead?: (listener: (error: EngineError) => void) => void
-  /** Works on the latest state. An engine implements this only if it is much faster than a scan. */
+  /** Skips entries in the latest state; see `Skip`. An engine implements this only if it is much faster than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate
   /**
@@ -238,8 +257,8 @@ export interface EngineService {
    */
   splitKeys(range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array>
   /**
-   * Writes a complete copy, which can be opened, into the new directory `path`; fails if `path` exists. A store does not call it, so
-   * an engine may always fail.
+   * Writes a complete copy that can be opened into the new directory `path`. Fails if `path` exists. A store never
+   * calls this method, so an engine may leave it unsupported and always fail.
    */
   checkpoint(path: string): Effect.Effect<void, EngineError>
   readonly stats: () => EngineStats

@@ -1,4 +1,7 @@
-/** Syncs the data journal, and keeps its mark in `data.db` (journal/JournalMark.ts), which the worker thread may be writing to. */
+/**
+ * Syncs the data journal, and updates the mark in `data.db` which says that the file needs its journal
+ * (journal/JournalMark.ts). The worker thread may be writing to `data.db` at the same time.
+ */
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../DataFile.ts"
@@ -12,7 +15,7 @@ export interface DataMarkOptions {
   readonly path: string
   readonly file: () => DataFile
   readonly mayWrite: () => boolean
-  /** No mark is written before the first call of `start`. */
+  /** If true, no mark is written before the first call of `start`. */
   readonly isDeferred: boolean
   /** If false, the worker writes every mark after the first call of `start`. */
   readonly mayBlock: boolean
@@ -30,7 +33,10 @@ export class DataMark {
   private sent = 0
   private isDeferred: boolean
   private isStarted = false
-  /** A reader has kept the mark in the write-ahead log, and the worker has to repeat the checkpoint. */
+  /**
+   * True if a reader has blocked the checkpoint of the mark. The mark is then only in the write-ahead log, and the
+   * worker must retry the checkpoint.
+   */
   private isHeldBack = false
 
   constructor(options: DataMarkOptions) {
@@ -68,7 +74,10 @@ export class DataMark {
     return Effect.try({ try: () => this.update(), catch: this.options.toError })
   })
 
-  /** Repeats a checkpoint of the mark that a snapshot or a viewer has held back. Call it regularly after `start`. */
+  /**
+   * Retries the checkpoint of the mark if a snapshot or an external database viewer has blocked it. Call it regularly
+   * after `start`.
+   */
   readonly repeatCheckpoint: Effect.Effect<void, EngineError> = Effect.try({
     try: () => {
       this.update()
@@ -77,7 +86,10 @@ export class DataMark {
     catch: (cause) => this.options.toError(cause)
   })
 
-  /** A draft that has replaced the file can have an older mark. Throws if a sync fails. */
+  /**
+   * Updates the mark after a draft has replaced `data.db`, because the draft can have an older mark. Throws if a sync
+   * fails.
+   */
   onNewFile(): void {
     this.mark.forget()
     this.update()
@@ -87,7 +99,7 @@ export class DataMark {
     const { durable, mark, options } = this
     if (this.isDeferred || !mark.isDue(durable) || !options.mayWrite()) return
     if (options.file().worker.busy) {
-      // A flush holds the write lock until it ends, so the mark joins its transaction.
+      // A flush holds the write lock until it ends, so let the worker write the mark in the flush's transaction.
       if (this.sent < durable.firstOfFile) this.send()
     } else if (options.mayBlock || !this.isStarted) mark.update(durable)
     else {
@@ -105,7 +117,7 @@ export class DataMark {
   private checkpoint(): void {
     if (!this.options.mayWrite()) return
     this.isHeldBack = false
-    // A read on this thread before the mark was committed keeps its transaction open, which holds back the checkpoint.
+    // End this thread's read transaction. If it began before the mark was committed, it would block the checkpoint.
     this.options.file().endRead()
     this.request({ type: "checkpoint" })
   }

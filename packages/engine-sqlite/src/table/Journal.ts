@@ -1,16 +1,17 @@
 /**
- * The journal: every batch is written here before it is in a memtable, and read when the store is opened after a crash.
- * So a killed process loses nothing, and a sync makes all earlier batches durable.
+ * The journal of the data. Every batch is appended here before it goes into a memtable, and the journal is replayed
+ * when the store is opened after a crash. A killed process therefore loses nothing, and a sync makes all earlier
+ * batches durable.
  *
- * There are at most two memtables, and each has a file of its own, which starts again with the next memtable. A record
- * (journal/RecordFormat.ts) has the number of a batch and its operations (opsCodec.ts).
+ * There are at most two memtables, and each has its own journal file, which is reused by a later memtable. A record
+ * (journal/RecordFormat.ts) contains the number of a batch and its operations (opsCodec.ts).
  *
- * The SQLite file has the number of the last batch that it contains. `readJournal` returns the batches after it, and
- * ends at the first one that is missing or incomplete. So it does not matter which file reached the disk first, and
- * records of memtables that were written to the SQLite file are ignored.
+ * The SQLite file records the number of the last batch that it contains. `readJournal` returns the following batches,
+ * and stops at the first batch that is missing or incomplete. It therefore does not matter which journal file reached
+ * the disk first, and records of flushed memtables are ignored.
  *
- * After a crash the batches become memtables again, and the journal files stay in use: writing them to SQLite first
- * would take seconds.
+ * After a crash the batches are loaded into memtables again, and the journal files stay in use. Flushing the batches to
+ * SQLite first would delay the start by seconds.
  */
 import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError, WriteOp } from "@reefkv/engine"
@@ -37,12 +38,18 @@ export const format = new RecordFormat({
   isOverwritten: false,
   fixedBytes: 0
 })
-/** A sync that callers wait for has at most about this much to write, because `syncAhead` has written the rest. */
+/**
+ * `syncAhead` starts a background sync at this many unsynced bytes. A sync that callers wait for therefore has at most
+ * about this much to write.
+ */
 const unsyncedBytesMax = 4 * 1024 * 1024
 
 export const hasJournal = (path: string): boolean => hasRecords(path, format)
 
-/** The batches of one file. The SQLite engine has a segment for each memtable; the RocksDB engine has longer ones. */
+/**
+ * The batches of one journal file. The SQLite engine has one segment per memtable; the RocksDB engine's segments are
+ * longer.
+ */
 export interface JournalSegment {
   readonly firstBatch: number
   readonly lastBatch: number
@@ -51,7 +58,7 @@ export interface JournalSegment {
 
 interface MemTableFile {
   readonly file: RecordFile
-  /** Names the memtable whose batches the file has. */
+  /** The first batch of the memtable that uses this file, or undefined if the file is unused. */
   firstBatch: number | undefined
   unsyncedBytes: number
 }
@@ -74,7 +81,8 @@ export class Journal {
       const file = this.files.open(side, (opened) => {
         if (memtable === undefined) opened.start(0)
         else opened.resume(memtable.bytes, memtable.head)
-        // New batches get the numbers of the removed ones, which therefore must not return after a power loss.
+        // Sync an existing file at once. New batches reuse the numbers of the records that were just removed, so those
+        // records must not reappear after a power loss.
         const error = existed ? opened.log.syncNow() : undefined
         if (error !== undefined) throw error
       })
@@ -116,7 +124,10 @@ export class Journal {
     own.unsyncedBytes += writer.length
     this.lastBatch = memtable.lastBatch + 1
   }
-  /** Empties the files of memtables that are durable in the SQLite file: all but `memtables`. Returns the bytes that this frees. */
+  /**
+   * Empties every journal file that does not belong to one of `memtables`. The batches of the emptied files must be
+   * durable in the SQLite file. Returns the number of bytes freed.
+   */
   keepOnly(memtables: ReadonlyArray<JournalSegment>): number {
     const before = this.sizeBytes
     for (const own of [this.even, this.odd]) {
@@ -131,17 +142,20 @@ export class Journal {
     syncAhead(this.even)
     syncAhead(this.odd)
   }
-  /** Makes everything that was appended durable; with `here` on the calling thread. */
+  /** Makes all appended batches durable. If `here` is true, the sync runs on the calling thread. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
     const error = here ? this.files.syncNames() : this.files.failed
     return error === undefined ? Effect.andThen(sync(this.even, here), sync(this.odd, here)) : Effect.fail(error)
   }
-  /** Makes the batches of one memtable durable, on the calling thread. After false, `failed` has the reason. */
+  /**
+   * Makes the batches of one memtable durable, on the calling thread. Returns false on failure; `failed` then has the
+   * error.
+   */
   syncMemTable({ isOdd }: JournalSegment): boolean {
     if (this.files.syncNames() !== undefined) return false
     return Effect.runSync(Effect.isSuccess(sync(isOdd ? this.odd : this.even, true)))
   }
-  /** Like `syncMemTable`, but on a thread of the runtime's pool. Afterwards `failed` tells whether it has succeeded. */
+  /** Like `syncMemTable`, but on the runtime's thread pool. After `done` is called, check `failed` for the result. */
   syncMemTableLater({ isOdd }: JournalSegment, done: () => void): void {
     const own = isOdd ? this.odd : this.even
     own.unsyncedBytes = 0
@@ -156,7 +170,7 @@ export class Journal {
 const syncAhead = (own: MemTableFile): void => {
   if (own.unsyncedBytes < unsyncedBytesMax || own.file.log.busy) return
   own.unsyncedBytes = 0
-  // `failed` reports a failure.
+  // The callback can ignore an error, because `failed` reports it.
   own.file.log.start(() => undefined)
 }
 
@@ -165,12 +179,12 @@ const sync = (own: MemTableFile, here: boolean): Effect.Effect<void, EngineError
     const { log } = own.file
     if (log.failed !== undefined) return Effect.fail(log.failed)
     if (own.unsyncedBytes === 0 && !log.busy) return Effect.void
-    // This sync covers all records up to now. Later ones need another one.
+    // This sync covers all records appended so far.
     own.unsyncedBytes = 0
     return here ? log.syncHere : log.sync
   })
 
-/** The batches of a memtable in one of the files, as in opsCodec.ts. */
+/** The batches of one memtable, as read from its journal file. Each batch is encoded as in opsCodec.ts. */
 export interface JournalMemTable {
   readonly isOdd: boolean
   readonly firstBatch: number
@@ -181,15 +195,17 @@ export interface JournalMemTable {
 }
 
 /**
- * The memtables after batch `last`, the newest first. The SQLite file depends on the batches up to `needed`. Throws EngineError if
- * one of these is missing, and for a journal of another store or version.
+ * Reads the memtables after batch `last` from the journal, newest first. The SQLite file depends on the batches up to
+ * `needed`. Throws EngineError if such a batch is missing, or if the journal belongs to another store or format
+ * version.
  */
 export const readJournal = (path: string, pairId: string, last: number, needed = 0): ReadonlyArray<JournalMemTable> => {
   const files = readJournalFiles(path, format, pairId).map((file) => ({
     ...file,
     records: file.records.filter(({ number }) => number > last)
   }))
-  // A file starts again only when its batches are durable in the SQLite file. So the older of two files never begins after a gap.
+  // A journal file is reused only after its batches are durable in the SQLite file. If both files have new batches, no
+  // batch before the older file's first one can therefore be missing.
   const firsts = files.flatMap(({ records }) => records[0]?.number ?? [])
   const durable = firsts.length === 2 ? Math.max(needed, Math.min(...firsts) - 1) : needed
   const memtables: Array<JournalMemTable> = []
@@ -202,7 +218,8 @@ export const readJournal = (path: string, pairId: string, last: number, needed =
     memtables.unshift({ isOdd: side === 1, firstBatch, batches, bytes: bytes.subarray(0, records.at(-1)!.next), head })
     firstBatch += records.length
   }
-  // Both names are durable before any batch is, and the missing file may have had later batches.
+  // Both journal files must exist, because both are durably created before any batch is durable. A missing file may
+  // have held later batches.
   if (needed > last && !sides.every((side) => isPresent(journalPath(path, side)))) throw incompleteJournal(path, format)
   return memtables
 }

@@ -17,16 +17,25 @@ import { failureOf, type WorkerAnswer } from "../workerProtocol.ts"
 import type { NumberedMemTable } from "./NumberedMemTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
 
-/** A piece keeps the calling thread busy for about a millisecond, and the worker for ten. */
+/**
+ * The size of one message to the worker. Encoding a piece takes the calling thread about a millisecond, and writing it
+ * takes the worker about ten.
+ */
 const pieceBytes = 512 * 1024
-/** One piece is written while the next one waits, so that the worker does not wait for the calling thread. */
+/**
+ * The number of pieces in flight. One is written while the next is queued, so that the worker never waits for the
+ * calling thread.
+ */
 const piecesAhead = 2
-/** Syncs of the raft log wait behind the sync of a part. */
+/**
+ * The number of pieces per commit. It is small because a sync of the Raft log has to wait for the sync of such a
+ * commit.
+ */
 const piecesPerPart = 2
 
 /**
- * Shared memory is freed only when both threads have collected it, and the worker rarely does. So flushes reuse the
- * same buffers.
+ * Allocates the shared buffers for the pieces, which successive flushes reuse. Shared memory is freed only after both
+ * threads have garbage-collected it, which the worker rarely does.
  */
 export const makePieceBuffers = (): ReadonlyArray<SharedArrayBuffer> =>
   Array.from({ length: piecesAhead }, () => new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
@@ -35,21 +44,27 @@ export interface MemTableFlushOptions {
   readonly buffers: ReadonlyArray<SharedArrayBuffer>
   readonly worker: Pick<FileWorker, "request">
   readonly memtable: NumberedMemTable
-  /** Asked before the end of each part. If it returns false, the transaction continues. */
+  /** Called before a part of the memtable is committed. If it returns false, the transaction stays open instead. */
   readonly mayCommitPart: () => boolean
   /** Called after each piece, with the share of the memtable that is written. */
   readonly onProgress: (share: number) => void
-  /** Called once: the memtable is in the file and durable, or `failure` says why not. A failed flush can be retried. */
+  /**
+   * Called once when the flush ends. If `failure` is undefined, the memtable is durable in the file. A failed flush can
+   * be retried.
+   */
   readonly onEnd: (failure: Error | undefined) => void
 }
 
 interface Piece {
   readonly ops: Uint8Array
-  /** The share of the memtable's keys in this piece and those before it. */
+  /** The fraction of the memtable's keys that are in this piece or an earlier piece. */
   readonly share: number
 }
 
-/** Each piece is valid until `piecesAhead` more are read. Its memory is shared with the worker, so sending it copies nothing. */
+/**
+ * Encodes the memtable as pieces. A piece's buffer is reused after `piecesAhead` more pieces. The buffers are shared
+ * with the worker, so sending a piece copies nothing.
+ */
 function* piecesOf({ buffers, memtable: { families } }: MemTableFlushOptions): Generator<Piece> {
   const writers = buffers.map((buffer) => new OpsWriter(buffer))
   const allKeys = allFamilies.reduce((sum, cf) => sum + families[cf].sorted.count, 0)
@@ -75,14 +90,15 @@ function* piecesOf({ buffers, memtable: { families } }: MemTableFlushOptions): G
   yield { ops: writer.written(), share: 1 }
 }
 
-/** First deletes large ranges, in parts of their own. */
+/** Flushes a memtable. Large range deletions are done first, in separate commits. */
 export const flushMemTable = (options: MemTableFlushOptions): void => {
   const { mayCommitPart, onEnd, onProgress, memtable, worker } = options
   const ranges = new OpsWriter()
   for (const cf of allFamilies)
     for (const { end, start } of memtable.families[cf].ranges.ranges) ranges.deleteRange(cf, start, end)
   const ops = ranges.written().slice()
-  // Without a thread `request` answers before it returns, and each part would deepen the call stack.
+  // Loop instead of recursing. Without a worker thread, `request` calls back synchronously, and each part would deepen
+  // the call stack.
   let isAsking = false
   let isDue = false
   const clear = (): void => {
@@ -100,7 +116,8 @@ export const flushMemTable = (options: MemTableFlushOptions): void => {
     if (answer.type === "failed") onEnd(failureOf(answer))
     else if (answer.hasMore !== true) writePieces(options)
     else {
-      // Each `onProgress` ends a read transaction, so the write-ahead log is copied whole, and then used again from its beginning.
+      // `onProgress` ends the engine's read transaction. The checkpoint can then copy the whole write-ahead log, and
+      // SQLite can restart the log from its beginning.
       onProgress(0)
       worker.request({ type: "checkpoint" }, (checkpoint) => {
         if (checkpoint.type === "failed") return onEnd(failureOf(checkpoint))
@@ -126,7 +143,8 @@ const writePieces = (options: MemTableFlushOptions): void => {
     onEnd(failureOf(answer))
   }
   const send = () => {
-    // Without a thread `request` answers before it returns, so this loop calls itself.
+    // Guard against reentry. Without a worker thread, `request` calls back synchronously, and the callback calls
+    // `send`.
     if (isSending) return
     isSending = true
     while (!hasEnded && !allSent && underWay < piecesAhead) {

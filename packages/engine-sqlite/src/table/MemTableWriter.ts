@@ -1,6 +1,7 @@
 /**
- * Writes a memtable to the SQLite file, in transactions of several calls: first the deleted ranges of a column family, then its
- * entries in key order. Runs on the worker thread, so it must not import Effect: that takes 16 MB for each thread.
+ * Writes a memtable to the SQLite file, in transactions that span several calls. For each column family, the range
+ * deletions come first, and then the entries in key order. Runs on the worker thread, so it must not import Effect,
+ * which would take 16 MB per thread.
  */
 
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
@@ -21,7 +22,7 @@ interface KeyRow {
   readonly sum: number
 }
 
-/** Prepared when they are needed. */
+/** The statements that are prepared only when they are needed. */
 type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom" | "rowsOfRange"
 type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 
@@ -39,7 +40,10 @@ export type WriterStatements = RowStatements & {
   readonly copyFile: string
 }
 
-/** A corrupt key could end the deletion of a range early, so that rows of the range would remain. */
+/**
+ * Throws if the key of a row next to a deleted range is corrupt. Such a key could end the deletion early, and leave
+ * rows of the range behind.
+ */
 const assertRight = (row: KeyRow | undefined): void => {
   if (row === undefined || (isBytes(row.key) && isSumOfKey(row.sum, row.key))) return
   throw wrongContent("a key is corrupt: its checksum does not match")
@@ -62,7 +66,10 @@ export class MemTableWriter {
     this.setInfo = db.prepare(statements.setInfo)
   }
 
-  /** If this or a commit throws, the caller must call `rollback`. */
+  /**
+   * Writes operations in the current transaction, or in a new transaction if `isFirst` is true. If `write` or a commit
+   * throws, the caller must call `rollback`.
+   */
   write(ops: ReadonlyArray<WriteOp>, isFirst: boolean): void {
     this.wal.open()
     if (isFirst) this.rows.digest.begin()
@@ -74,8 +81,8 @@ export class MemTableWriter {
   }
 
   /**
-   * If the deleted ranges `ops` have many rows, commits the deletion of the first rows as a part of their memtable
-   * (`commitPart`), and returns true. Otherwise changes nothing.
+   * Does one step of a large range deletion. If the ranges in `ops` contain many rows, deletes the first rows, commits
+   * that as a part of the memtable (see `commitPart`), and returns true. Otherwise changes nothing and returns false.
    */
   clearSome(ops: ReadonlyArray<WriteOp>, lastBatch: number): boolean {
     const step = this.firstOf(ops)
@@ -102,8 +109,8 @@ export class MemTableWriter {
         continue
       }
       if (bytes! > left.bytes) [, , last] = sums.get(start, ...ends, Math.ceil((rows * left.bytes) / bytes!))!
-      // A corrupt key is left to the deletion of the whole range. With such a key as their bound, the steps might never
-      // end.
+      // If the step's last key is corrupt, stop stepping and let the flush delete the whole range. Steps that are
+      // bounded by a corrupt key might never end.
       const isInside = (key: Uint8Array) =>
         Buffer.compare(key, start) >= 0 && ends.every((end) => Buffer.compare(key, end) < 0)
       if (!(last instanceof Uint8Array && isInside(last))) return undefined
@@ -112,7 +119,10 @@ export class MemTableWriter {
     return undefined
   }
 
-  /** Does nothing and returns false, unless these are `putsAtOnce` puts of one column family. */
+  /**
+   * Writes `ops` with one statement and returns true, if they are exactly `putsAtOnce` puts to one column family.
+   * Otherwise does nothing and returns false.
+   */
   private putAll(ops: ReadonlyArray<WriteOp>): boolean {
     const { cf } = ops[0]!
     if (ops.length < putsAtOnce || !ops.every((op) => op.type === "put") || ops.some((op) => op.cf !== cf)) return false
@@ -130,7 +140,7 @@ export class MemTableWriter {
   commitPart(lastBatch: number): void {
     this.setInfo.run("needed_batch", String(lastBatch))
     this.rows.digest.commit()
-    // The checkpoint does not sync while a snapshot holds it back.
+    // Sync explicitly, because a checkpoint that a snapshot blocks does not sync.
     this.wal.sync()
     this.db.pragma("wal_checkpoint(PASSIVE)")
     this.rows.digest.begin()
@@ -164,7 +174,10 @@ export class MemTableWriter {
     return this.db.prepare<[Uint8Array], KeyRow>(this.texts[cf][side]).get(key)
   }
 
-  /** Later pieces still arrive after a piece has failed. They must not be written without the failed piece. */
+  /**
+   * Throws if no transaction is open. Pieces that were already sent still arrive after an earlier piece has failed, and
+   * must not be written without it.
+   */
   private assertBegun(): void {
     if (this.db.inTransaction) return
     throw Object.assign(new Error("an earlier part of the memtable was not written"), { code: "SQLITE_ABORT" })

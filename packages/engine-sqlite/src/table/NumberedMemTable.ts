@@ -4,7 +4,7 @@ import { MemTable, type Writes } from "@reefkv/engine/table"
 export class NumberedMemTable extends MemTable {
   /** Number of the first batch; the batches of a memtable are numbered without gaps. */
   readonly firstBatch: number
-  /** Memtables use two journal files in turn. */
+  /** Selects the memtable's journal file. Successive memtables alternate between the two files. */
   readonly isOdd: boolean
 
   constructor(firstBatch: number, isOdd: boolean, writes?: Writes) {

@@ -1,10 +1,10 @@
 /**
- * The memtables in front of the SQLite file.
+ * Manages the memtables in front of the SQLite file.
  *
- * - The worker writes a frozen memtable to the file (MemTableFlush.ts), and then copies the write-ahead log into the file.
- * - Meanwhile the next memtable may grow to half of `tableBytes`. Each piece that the worker has written admits some more writes. So
- *   a write waits for a few pieces, not for a whole memtable.
- * - After a failed flush, writes continue until the active memtable is full, because the journal keeps them.
+ * - The worker flushes a frozen memtable to the file (MemTableFlush.ts), and then runs a checkpoint.
+ * - Meanwhile the next memtable may grow to half of `tableBytes`. Each piece that the worker has written admits more
+ *   writes, so a write waits for a few pieces at most, not for the whole flush.
+ * - After a failed flush, writes continue until the active memtable is full, because the journal keeps them safe.
  */
 import type { EngineError, ReadView, WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
@@ -19,20 +19,25 @@ import { NumberedMemTable } from "./NumberedMemTable.ts"
 import { readOps } from "./opsCodec.ts"
 
 /**
- * Sizes of the active memtable, in `tableBytes`, up to which writes are admitted during a flush: before its first piece
- * is in the file, before its last one, and after that. The worker reports no progress before the first piece, because
- * it runs the checkpoint of the previous memtable, and after the last piece, because it commits. Without spare room,
- * all writes would stall during these two phases.
+ * Backpressure during a flush: the size up to which the active memtable accepts writes, as a fraction of `tableBytes`.
+ * The limit starts at `sizeFirst`, rises with the flush's progress to `sizeWritten`, and is `sizeMax` after the last
+ * piece.
+ *
+ * The worker reports no progress before the first piece, while it checkpoints the previous memtable, or after the last
+ * piece, while it commits. Without the allowance at both ends, all writes would stall during these two phases.
  */
 const sizeFirst = 0.05
 const sizeWritten = 0.45
 export const sizeMax = 0.5
 /**
- * A memtable from the journal counts as full from this size on. A program that never closes its embedded store would otherwise read a
- * large journal at each start.
+ * A memtable recovered from the journal counts as full from this fraction of `tableBytes` on. A program that never
+ * closes its embedded store would otherwise replay a large journal at each start.
  */
 const sizeRecovered = 1 / 32
-/** A flush that meets an unreadable page is repeated at once, because its failure stops the store. */
+/**
+ * The maximum number of attempts at a flush that hits an unreadable page. The flush is retried at once, because its
+ * failure stops the store.
+ */
 const flushAttemptsMax = 3
 
 export interface SqliteMemTablesOptions {
@@ -44,14 +49,14 @@ export interface SqliteMemTablesOptions {
   readonly lastBatch: number
   /** Called for each failure of the worker. */
   readonly toError: (cause: Error) => EngineError
-  /** The memtables together with the files. */
+  /** Returns a view of the latest state, which includes both the memtables and the file. */
   readonly latest: () => ReadView
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** Called when the frozen memtable is in the file, before it is dropped. */
   readonly onFlushed: () => void
   /** A hook that can delay a flush. It must call `start` once. */
   readonly beforeFlush?: (memtable: NumberedMemTable, start: () => void) => void
-  /** True if the file may have a part of this memtable without the rest. Default: never. */
+  /** Returns true if a part of this memtable may be committed to the file without the rest. By default it may not. */
   readonly mayCommitPart?: (memtable: NumberedMemTable) => boolean
   /** Called after each request that may have run a checkpoint. */
   readonly onCheckpointed: () => void
@@ -59,7 +64,10 @@ export interface SqliteMemTablesOptions {
 
 export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   private readonly options: SqliteMemTablesOptions
-  /** The last batch of `flushEarly`. Such a memtable leaves the memory that it has not used to the next one. */
+  /**
+   * The last batch of the memtable that `flushEarly` flushed most recently. That memtable was not full, so the next
+   * memtable may use its unused memory.
+   */
   private earlyBatch = -1
   /** The share of the frozen memtable that the worker has written. */
   private progress = 0
@@ -68,7 +76,10 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   /** The buffers of the last flush, if it succeeded. After a failure the worker may still read them. */
   private spareBuffers: ReadonlyArray<SharedArrayBuffer> | undefined
 
-  /** `journal` has the memtables after a crash, the newest first. They are copied, and must not be kept: they hold whole files. */
+  /**
+   * `journal` contains the memtables recovered after a crash, newest first. Their data is copied. Do not keep a
+   * reference to them, because they hold whole journal files in memory.
+   */
   constructor(options: SqliteMemTablesOptions, journal: ReadonlyArray<JournalMemTable> = []) {
     const { firstShare = 1, lastBatch, tableBytes } = options
     const pool = new BlockPool(tableBytes)
@@ -88,7 +99,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     return this.flush()
   }
 
-  /** No further flush starts until each call has had its `resume`. */
+  /** Prevents new flushes from starting, until `resume` has been called once for each `pause`. */
   pause(): void {
     this.pauses++
     this.isPaused = true
@@ -99,7 +110,10 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     this.gate.letIn()
   }
 
-  /** For a file that cannot take the frozen memtable: the active one takes all further writes, so none waits for a flush. */
+  /**
+   * Removes the size limit of the active memtable, so that no write waits for a flush. Use it when the frozen memtable
+   * can no longer be flushed.
+   */
   liftLimit(): void {
     this.isUnlimited = true
   }
@@ -157,7 +171,8 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
         this.spareBuffers = buffers
         onFlushed()
         worker.request({ type: "checkpoint" }, (answer) => {
-          // The memtable is durable in the write-ahead log, and the next checkpoint copies it again. Only a failed sync stops the engine.
+          // A failed checkpoint loses nothing: the memtable is durable in the write-ahead log, and the next checkpoint
+          // copies it. Only a failed sync stops the engine.
           const failure = failureOf(answer)
           if (failure !== undefined && !isUnreadablePage(failure)) toError(failure)
           onCheckpointed()

@@ -12,7 +12,7 @@ import { assertBytes, ByteWriter } from "../journal/ByteWriter.ts"
 const types = ["put", "delete", "deleteRange", "deleteFrom"] as const
 /** Bytes of an operation besides its keys and its value. */
 const opHeadBytes = 9
-/** See `Writes.copyKey`. */
+/** `Writes.copyKey` may overwrite this many bytes after the end of a key. */
 const keyPaddingBytes = 3
 const nothing = new Uint8Array(0)
 const typeBits = 0b1100
@@ -76,7 +76,10 @@ export class OpsWriter extends ByteWriter {
   }
 }
 
-/** The operations in `bytes`, as views of them. Throws if they are not what an OpsWriter has written. */
+/**
+ * Decodes the operations in `bytes`. Their keys and values share memory with `bytes`. Throws if the bytes were not
+ * written by an OpsWriter.
+ */
 export const readOps = (bytes: Uint8Array): Array<WriteOp> => [...opsInGroups(bytes, Number.POSITIVE_INFINITY)][0]!
 
 /** As `readOps`, in groups of `size`. The last group is shorter, and may be empty. */
