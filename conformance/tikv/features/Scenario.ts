@@ -34,4 +34,4 @@ export const runScenario = async (cluster: TikvCluster, name: string, run: Scena
   deepEqual(events.filter(isProblem), [])
 }
 
-export const textOf = (bytes: Uint8Array | undefined): string | undefined => bytes && Buffer.from(bytes).toString()
+export const decodeUtf8 = (bytes: Uint8Array | undefined): string | undefined => bytes && Buffer.from(bytes).toString()

@@ -1,7 +1,7 @@
 /** Raw keys, without any transaction. */
 import { deepEqual, equal, match, ok } from "node:assert/strict"
 import { until } from "../PdApi.ts"
-import { type Context, textOf } from "./Scenario.ts"
+import { type Context, decodeUtf8 } from "./Scenario.ts"
 
 export const rawKeys = async ({ cluster, db: { raw }, name }: Context): Promise<void> => {
   const [a, b, c] = [`${name}a`, `${name}b`, `${name}c`]
@@ -10,7 +10,7 @@ export const rawKeys = async ({ cluster, db: { raw }, name }: Context): Promise<
   equal((await raw.compareAndSwap(b, "1", "2")).swapped, true)
   equal((await raw.compareAndSwap(b, undefined, "3")).swapped, false)
   await raw.delete(c)
-  deepEqual((await raw.getMany([a, b, c])).map(textOf), ["1", "2", undefined])
+  deepEqual((await raw.getMany([a, b, c])).map(decodeUtf8), ["1", "2", undefined])
   deepEqual((await Array.fromAsync(raw.scan({ ...range, reverse: true }).strings())).flat(), [b, "2", a, "1"])
   equal((await raw.checksum(range)).totalKvs, 2)
   if (cluster.options.apiVersion === "V2") {

@@ -6,7 +6,7 @@ import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
 import { reasonOf } from "../checks.ts"
 import { connectOptionsOf } from "../clients.ts"
 import { until, waitTimeoutMs } from "../PdApi.ts"
-import { type Scenarios, textOf } from "./Scenario.ts"
+import { decodeUtf8, type Scenarios } from "./Scenario.ts"
 
 const serializable = { isolation: "serializable" } as const
 const counted = { key: [Number], value: unchecked<{ n: number }>(), index: ["n"] } as const
@@ -139,10 +139,10 @@ export const transactions: Scenarios = {
     await race(10, (db, i) =>
       db.raw.transaction(async (tx) => {
         if (i % 3 === 0) await tx.lock(keys)
-        for (const key of keys) tx.put(key, `${Number(textOf(await tx.getForUpdate(key)) ?? 0) + 1}`)
+        for (const key of keys) tx.put(key, `${Number(decodeUtf8(await tx.getForUpdate(key)) ?? 0) + 1}`)
       })
     )
-    deepEqual((await db.raw.snapshot().getMany(keys)).map(textOf), ["10", "10", "10"])
+    deepEqual((await db.raw.snapshot().getMany(keys)).map(decodeUtf8), ["10", "10", "10"])
     const inserting = db.raw.transaction(async (tx) => {
       await tx.lock(keys)
       tx.insert(`${name}0`, "again")
@@ -168,11 +168,11 @@ export const transactions: Scenarios = {
     // TiKV serves many gets of one batch by other code.
     const snapshot = db.raw.snapshot()
     await race(20, async () =>
-      deepEqual((await Promise.all(keys.map((key) => snapshot.get(key)))).map(textOf), ["", undefined])
+      deepEqual((await Promise.all(keys.map((key) => snapshot.get(key)))).map(decodeUtf8), ["", undefined])
     )
-    deepEqual((await db.raw.snapshot({ fromReplicas: true }).getMany(keys)).map(textOf), ["", undefined])
+    deepEqual((await db.raw.snapshot({ fromReplicas: true }).getMany(keys)).map(decodeUtf8), ["", undefined])
     const locked = await db.raw.transaction((tx) => tx.lock(keys).then(() => tx.getMany(keys)))
-    deepEqual(locked.map(textOf), ["", undefined])
-    equal(textOf(await db.raw.transaction((tx) => tx.getForUpdate(name))), "")
+    deepEqual(locked.map(decodeUtf8), ["", undefined])
+    equal(decodeUtf8(await db.raw.transaction((tx) => tx.getForUpdate(name))), "")
   }
 }

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto"
 import { collection, unchecked } from "reefkv"
 import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
 import { take } from "../checks.ts"
-import { type Scenarios, textOf } from "./Scenario.ts"
+import { decodeUtf8, type Scenarios } from "./Scenario.ts"
 
 export const watches: Scenarios = {
   "a watch of a contended row, and again from its history": async ({ db, name, race }) => {
@@ -53,7 +53,7 @@ export const watches: Scenarios = {
     const changes = watch[Symbol.asyncIterator]()
     for (const value of values) {
       await db.raw.transaction((tx) => tx.put(key, value))
-      equal(textOf((await changes.next()).value.value), value)
+      equal(decodeUtf8((await changes.next()).value.value), value)
     }
     await changes.return?.()
   },

@@ -3,7 +3,7 @@ import { equal, ok } from "node:assert/strict"
 import type { Database } from "reefkv"
 import { check, reasonOf, runPart, take } from "../checks.ts"
 import { connectTo, startCluster } from "../clients.ts"
-import { textOf } from "../features/Scenario.ts"
+import { decodeUtf8 } from "../features/Scenario.ts"
 import { until } from "../PdApi.ts"
 
 const key = "note"
@@ -24,12 +24,12 @@ const awaitRefusal = async (db: Database, timestamp: bigint): Promise<void> => {
     outcome = await db.raw
       .snapshot({ timestamp })
       .get(key)
-      .then(textOf, ({ code }) => code)
+      .then(decodeUtf8, ({ code }) => code)
     return outcome !== "old"
   })
   equal(outcome, "history-collected")
   equal(await reasonOf(take(1, db.raw.watch({ prefix: key, since: timestamp }))), "too-old")
-  equal(textOf(await db.raw.snapshot().get(key)), "new")
+  equal(decodeUtf8(await db.raw.snapshot().get(key)), "new")
 }
 
 const checkOn = async (apiVersion: "V1" | "V2"): Promise<void> => {

@@ -21,7 +21,7 @@ export interface Origin {
   readonly local: string
 }
 
-export const textOf = ({ code }: Chunk, { end, start }: Statement): string => code.slice(start, end)
+export const statementCode = ({ code }: Chunk, { end, start }: Statement): string => code.slice(start, end)
 
 /** The chunks `paths`, and all that they load without `import()`. */
 export const withDependencies = (chunks: Chunks, paths: Iterable<string>): ReadonlySet<Chunk> => {
@@ -85,7 +85,7 @@ export const neededAtStart = (chunks: Chunks, roots: ReadonlyArray<Chunk>): Need
   const use = (chunk: Chunk, local: string, hasBytes: () => boolean): void => {
     const origin = originOf(chunks, chunk, local)
     if (origin === undefined) return
-    const text = textOf(origin.chunk, origin.statement)
+    const text = statementCode(origin.chunk, origin.statement)
     const aliased = aliasDeclaration.exec(text)?.[1]
     if (aliased !== undefined) use(origin.chunk, aliased, hasBytes)
     need(origin.chunk, origin.statement, byteFunctionsOf(text) === undefined || hasBytes())
@@ -98,7 +98,7 @@ export const neededAtStart = (chunks: Chunks, roots: ReadonlyArray<Chunk>): Need
     roots.map(({ path }) => path)
   )) {
     for (const statement of chunk.statements) {
-      const namespace = /^__export\(([\w$]+),/.exec(textOf(chunk, statement))?.[1]
+      const namespace = /^__export\(([\w$]+),/.exec(statementCode(chunk, statement))?.[1]
       if (statement.declares.length === 0 && namespace === undefined) need(chunk, statement, true)
       for (const name of namespace === undefined ? statement.assigns : [namespace]) {
         const changed = chunk.declarations.get(name)
@@ -108,7 +108,7 @@ export const neededAtStart = (chunks: Chunks, roots: ReadonlyArray<Chunk>): Need
   }
   for (const root of roots) for (const local of root.exports.values()) use(root, local, () => true)
   for (const [chunk, statement] of due) {
-    const text = textOf(chunk, statement)
+    const text = statementCode(chunk, statement)
     const leftOut: ReadonlyArray<string> = (withoutBytes.has(statement) && byteFunctionsOf(text)) || []
     for (const local of statement.uses) {
       if (!leftOut.includes(local) && !statement.declares.includes(local))

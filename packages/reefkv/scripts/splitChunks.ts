@@ -16,7 +16,7 @@ import {
   type Chunks,
   neededAtStart,
   originOf,
-  textOf,
+  statementCode,
   withDependencies
 } from "./neededAtStart.ts"
 import { type Import, type Statement, topLevelOf } from "./topLevel.ts"
@@ -95,7 +95,7 @@ const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part
     }
     for (const statement of chunk.statements) {
       const part = needed.statements.has(statement) ? main : rest
-      const text = textOf(chunk, statement)
+      const text = statementCode(chunk, statement)
       const late: ReadonlyArray<string> = (needed.withoutBytes.has(statement) && byteFunctionsOf(text)) || []
       part.statements.set(statement, late.length === 0 ? text : text.replace(/,\s+(encode|decode): [\w$]+/g, ""))
       for (const name of statement.uses) (late.includes(name) ? rest : part).uses.add(name)

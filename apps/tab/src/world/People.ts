@@ -19,7 +19,7 @@ const trafficKeys = 200
 const garbageEveryMs = 4_000
 const historyMs = 5_000
 
-export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+export const decodeUtf8 = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
 export class People {
   /** Commands of the console without an answer. */
@@ -87,7 +87,7 @@ export class People {
         const { error, notFound, regionError, value } = decode(kvrpcpb.GetResponse, ended.bytes)
         if (regionError !== undefined) return end("error", `refuses: ${regionError.message}`)
         if (error !== undefined) return end("error", "the key is locked by a transaction")
-        end("answer", notFound ? "no such key" : textOf(value))
+        end("answer", notFound ? "no such key" : decodeUtf8(value))
       })
     })
   }

@@ -13,7 +13,7 @@ import { Renewal, secretsOf } from "./Renewal.ts"
 import { meaningOf } from "./refusals.ts"
 import { hidden, quoted } from "./secrets.ts"
 import { bucketUrl, isRegion, type S3Settings } from "./settings.ts"
-import { rootOf, textOf, type XmlElement } from "./xml.ts"
+import { childText, rootOf, type XmlElement } from "./xml.ts"
 
 export const attemptsMax = 4
 /** A request to a server that never answers fails after this time, plus the pauses and the time for its body. */
@@ -143,7 +143,7 @@ export class Bucket {
       if (success !== undefined) return success
       const root = rootOf(answer.body)
       const error = root?.name === "Error" ? root : undefined
-      const code = textOf(error, "Code") ?? ""
+      const code = childText(error, "Code") ?? ""
       const expected = request.onRefusal?.(status, code)
       if (expected !== undefined) return expected
       this.learn(answer, error, yield* Clock.currentTimeMillis)
@@ -154,7 +154,7 @@ export class Bucket {
       if (isOfCredentials && mayRenew && (yield* Effect.mapError(this.renewal.replace(credentials), named))) {
         return yield* this.attempt(request, failures, false)
       }
-      const said = error ? quote(`${code}: ${textOf(error, "Message") ?? ""}`) : "without a valid answer of S3"
+      const said = error ? quote(`${code}: ${childText(error, "Message") ?? ""}`) : "without a valid answer of S3"
       const problem = `${url.origin} answered ${status} ${said.replace(/[.: ]+$/, "")}${advice ? `. ${advice}` : ""}`
       return yield* this.failure(region === this.region ? reason : "unreachable", action, problem)
     })
@@ -197,9 +197,9 @@ export class Bucket {
   }
 
   private learn({ headers, status }: Answer, error: XmlElement | undefined, nowMs: number): void {
-    const region = headers.get("x-amz-bucket-region") ?? textOf(error, "Region") ?? ""
+    const region = headers.get("x-amz-bucket-region") ?? childText(error, "Region") ?? ""
     if ([301, 307, 400].includes(status) && isRegion(region)) this.region = region
     const serverMs = Date.parse(headers.get("date") ?? "")
-    if (textOf(error, "Code") === "RequestTimeTooSkewed" && !Number.isNaN(serverMs)) this.skewMs = serverMs - nowMs
+    if (childText(error, "Code") === "RequestTimeTooSkewed" && !Number.isNaN(serverMs)) this.skewMs = serverMs - nowMs
   }
 }

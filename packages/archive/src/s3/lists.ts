@@ -3,7 +3,7 @@ import { unescape as unescapeQuery } from "node:querystring"
 import { Effect, Option, Stream } from "effect"
 import { type ArchiveError, compareNames, isHidden, isName, type ListedObject, type ListOptions } from "../Archive.ts"
 import type { Bucket } from "./Bucket.ts"
-import { childrenOf, rootOf, textOf, type XmlElement } from "./xml.ts"
+import { childrenOf, childText, rootOf, type XmlElement } from "./xml.ts"
 
 /** The limit of S3. */
 const pageObjectsMax = 1000
@@ -12,8 +12,8 @@ type Query = Readonly<Record<string, string | undefined>>
 
 /** XML cannot hold every character of a key, so the request asks for URL encoding. Not all servers use it. A space is then `+`. */
 const keyIn = (page: XmlElement, parent: XmlElement, field: string): string => {
-  const text = textOf(parent, field) ?? ""
-  return textOf(page, "EncodingType") === "url" ? unescapeQuery(text.replaceAll("+", " ")) : text
+  const text = childText(parent, field) ?? ""
+  return childText(page, "EncodingType") === "url" ? unescapeQuery(text.replaceAll("+", " ")) : text
 }
 
 /** `positionAfter` gives the query fields that ask for the next page. */
@@ -36,7 +36,7 @@ const pagesOf = (
           return root?.name === rootName ? root : undefined
         }
       })
-      if (textOf(page, "IsTruncated") !== "true") return [[page], Option.none()] as const
+      if (childText(page, "IsTruncated") !== "true") return [[page], Option.none()] as const
       const next = positionAfter(page)
       if (Object.entries(next).every(([field, value]) => !value || value === position[field])) {
         return yield* bucket.failure("unsupported", action, "the server does not say where the list continues")
@@ -71,12 +71,12 @@ export const listObjects = (
         return yield* bucket.failure("unsupported", action, "the server does not list the wanted objects in order")
       }
       last = name
-      objects.push({ name, bytes: Number(textOf(entry, "Size")) })
+      objects.push({ name, bytes: Number(childText(entry, "Size")) })
     }
     return objects
   })
   return pagesOf(bucket, action, "ListBucketResult", query, (page) => ({
-    "continuation-token": textOf(page, "NextContinuationToken")
+    "continuation-token": childText(page, "NextContinuationToken")
   })).pipe(Stream.mapEffect(objectsIn), Stream.flattenIterable, Stream.take(limit))
 }
 
@@ -87,11 +87,11 @@ export const listModifiedTimes = (bucket: Bucket, prefix: string) => {
   const objectsIn = (page: XmlElement) =>
     childrenOf(page, "Contents").flatMap((entry) => {
       const key = keyIn(page, entry, "Key")
-      const modifiedMs = Date.parse(textOf(entry, "LastModified") ?? "")
+      const modifiedMs = Date.parse(childText(entry, "LastModified") ?? "")
       return key.startsWith(query.prefix) ? [{ name: key.slice(root.length), modifiedMs }] : []
     })
   return pagesOf(bucket, `list ${prefix}`, "ListBucketResult", query, (page) => ({
-    "continuation-token": textOf(page, "NextContinuationToken")
+    "continuation-token": childText(page, "NextContinuationToken")
   })).pipe(Stream.map(objectsIn), Stream.flattenIterable)
 }
 
@@ -109,13 +109,13 @@ export const listUploads = (bucket: Bucket, prefix: string): Stream.Stream<Unfin
     childrenOf(page, "Upload").flatMap((entry) => {
       const key = keyIn(page, entry, "Key")
       const name = key.slice(root.length)
-      const uploadId = textOf(entry, "UploadId")
-      const startedMs = Date.parse(textOf(entry, "Initiated") ?? "")
+      const uploadId = childText(entry, "UploadId")
+      const startedMs = Date.parse(childText(entry, "Initiated") ?? "")
       // A request to abort without an id would delete the object.
       return key.startsWith(query.prefix) && isName(name) && uploadId ? [{ name, uploadId, startedMs }] : []
     })
   return pagesOf(bucket, "list the unfinished uploads", "ListMultipartUploadsResult", query, (page) => ({
     "key-marker": keyIn(page, page, "NextKeyMarker"),
-    "upload-id-marker": textOf(page, "NextUploadIdMarker")
+    "upload-id-marker": childText(page, "NextUploadIdMarker")
   })).pipe(Stream.map(uploadsIn), Stream.flattenIterable)
 }

@@ -8,7 +8,7 @@ import { BlockReader, chunksOf, joinChunks } from "../chunks.ts"
 import type { Bucket, S3Request } from "./Bucket.ts"
 import { exists } from "./download.ts"
 import { isNotImplemented, isTooLarge } from "./refusals.ts"
-import { escapeXml, rootOf, textOf } from "./xml.ts"
+import { childText, escapeXml, rootOf } from "./xml.ts"
 
 /** S3 needs at least 5 MiB in each part but the last, and some servers need parts of equal size. */
 export const partBytes = 8 * 1024 * 1024
@@ -112,7 +112,7 @@ const putInParts = Effect.fnUntraced(function* <E>(
     name,
     query: { uploads: "" },
     headers: bucket.settings.encryptionHeaders,
-    onSuccess: ({ body }) => textOf(rootOf(body), "UploadId")
+    onSuccess: ({ body }) => childText(rootOf(body), "UploadId")
   })
   // The parts cost money until they are removed. If that fails too, `removeUnfinished` finds them later.
   yield* Effect.addFinalizer((exit) =>

@@ -17,7 +17,7 @@ export const rootOf = (body: Uint8Array): XmlElement | undefined => {
 export const childrenOf = (parent: XmlElement | undefined, name: string): Array<XmlElement> =>
   parent?.children.filter((child): child is XmlElement => child instanceof XmlElement && child.name === name) ?? []
 
-export const textOf = (parent: XmlElement | undefined, name: string): string | undefined =>
+export const childText = (parent: XmlElement | undefined, name: string): string | undefined =>
   childrenOf(parent, name)[0]?.text
 
 export const escapeXml = (text: string): string => text.replace(/[<>&]/g, (letter) => `&#${letter.charCodeAt(0)};`)

@@ -21,7 +21,7 @@ export const param = sql.raw("?")
 export const countParam = sql.raw("+?") as unknown as Placeholder
 
 /** Returns the SQL text of a query, with its constants inlined. */
-export const textOf = (query: SQLWrapper): string => dialect.sqlToQuery(query.getSQL().inlineParams()).sql
+export const sqlText = (query: SQLWrapper): string => dialect.sqlToQuery(query.getSQL().inlineParams()).sql
 
 /** An argument that chooses between the texts of a query. `type` is its type in the generated code. */
 export interface Choice<Value> {
@@ -54,5 +54,5 @@ export const statement = <Args extends ReadonlyArray<unknown>>(
     [[]]
   )
   // Each combination has one value of each choice, in the order of the arguments.
-  return { choices: all, texts: new Map(combinations.map((args) => [args.join(), textOf(query(...(args as Args)))])) }
+  return { choices: all, texts: new Map(combinations.map((args) => [args.join(), sqlText(query(...(args as Args)))])) }
 }

@@ -4,7 +4,7 @@
  */
 import { getTableColumns, getTableName, type SQL, sql } from "drizzle-orm"
 import { getTableConfig, type SQLiteColumn, type SQLiteTable } from "drizzle-orm/sqlite-core"
-import { textOf } from "../queries/text.ts"
+import { sqlText } from "../queries/text.ts"
 import type { Version } from "./versions.ts"
 
 const columnsOf = (table: SQLiteTable): ReadonlyArray<SQLiteColumn> => Object.values(getTableColumns(table))
@@ -32,7 +32,7 @@ export const createTable = (table: SQLiteTable): string => {
     return sql`${sql.identifier(column.name)} ${sql.raw(words.filter(Boolean).join(" "))}`
   })
   const hasRowId = columns.some((column) => column.primary && column.getSQLType() === "integer")
-  return textOf(
+  return sqlText(
     sql`CREATE TABLE ${table} (${list(definitions)}) ${sql.raw(hasRowId ? "STRICT" : "WITHOUT ROWID, STRICT")}`
   )
 }
@@ -48,12 +48,12 @@ const rebuildTable = (before: SQLiteTable, after: SQLiteTable, fills: Readonly<R
   const values = columns.map((column) => fills[column.name] ?? named(column))
   const key = columnsOf(before).filter(({ primary }) => primary)
   return [
-    textOf(sql`ALTER TABLE ${before} RENAME TO ${old}`),
+    sqlText(sql`ALTER TABLE ${before} RENAME TO ${old}`),
     createTable(after),
-    textOf(
+    sqlText(
       sql`INSERT INTO ${after} (${list(columns.map(named))}) SELECT ${list(values)} FROM ${old} ORDER BY ${list(key.map(named))}`
     ),
-    textOf(sql`DROP TABLE ${old}`)
+    sqlText(sql`DROP TABLE ${old}`)
   ]
 }
 
@@ -64,16 +64,16 @@ export const statementsBetween = (before: Version, after: Version): Array<string
     tables.find((one) => getTableName(one) === getTableName(table))
   return [
     // Drop the views first, because SQLite would rewrite them to refer to the renamed old tables.
-    ...before.views.map((view) => textOf(sql`DROP VIEW ${named(view)}`)),
+    ...before.views.map((view) => sqlText(sql`DROP VIEW ${named(view)}`)),
     ...before.tables
       .filter((table) => find(after, table) === undefined)
-      .map((table) => textOf(sql`DROP TABLE ${table}`)),
+      .map((table) => sqlText(sql`DROP TABLE ${table}`)),
     ...after.tables.flatMap((table) => {
       const old = find(before, table)
       if (old === undefined) return [createTable(table)]
       if (createTable(old) === createTable(table)) return []
       return rebuildTable(old, table, after.fills?.[getTableName(table)] ?? {})
     }),
-    ...after.views.map((view) => textOf(sql`CREATE VIEW ${named(view)} AS ${view.query}`))
+    ...after.views.map((view) => sqlText(sql`CREATE VIEW ${named(view)} AS ${view.query}`))
   ]
 }

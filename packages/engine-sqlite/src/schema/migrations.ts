@@ -4,7 +4,7 @@
  */
 import type { SQL } from "drizzle-orm"
 import type { FileSchema, Migrations } from "../migrate.ts"
-import { dialect, textOf } from "../queries/text.ts"
+import { dialect, sqlText } from "../queries/text.ts"
 import { noTables, statementsBetween } from "./definitions.ts"
 import type { Versions } from "./versions.ts"
 
@@ -12,7 +12,7 @@ import type { Versions } from "./versions.ts"
 const recordingOf = (name: FileSchema["name"], count: number): ReadonlyArray<string> => {
   const texts: Array<string> = []
   const note = (query: SQL) => {
-    texts.push(textOf(query).trim().replace(/\s+/g, " "))
+    texts.push(sqlText(query).trim().replace(/\s+/g, " "))
     return []
   }
   const migrations = Array.from({ length: count }, (_, i) => ({

@@ -22,8 +22,8 @@ import { newBytes } from "../slab.ts"
 import { compareBytes, successor, type TreeEntry } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { FewRows } from "./FewRows.ts"
+import { latin1Key, owned } from "./latin1Key.ts"
 import { absent, RowCache } from "./RowCache.ts"
-import { owned, textOf } from "./textOf.ts"
 import { type FilterSource, VersionFilter } from "./VersionFilter.ts"
 import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 
@@ -126,7 +126,7 @@ export class CachedReads implements ReadView {
     const locks = cf === "lock" ? this.locks.in(this.view) : undefined
     if (locks === undefined) return this.getRow(cf, key)
     this.check()
-    return locks.size === 0 ? undefined : locks.get(textOf(key))
+    return locks.size === 0 ? undefined : locks.get(latin1Key(key))
   }
 
   private getRow(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
@@ -212,7 +212,7 @@ export class CachedReads implements ReadView {
     if (!(options.limit >= 0)) throw new Error(`scan: limit ${options.limit}`)
     this.check()
     if (locks.size === 0) return
-    const [start, end] = [textOf(options.start), textOf(options.end)]
+    const [start, end] = [latin1Key(options.start), latin1Key(options.end)]
     const names: Array<string> = []
     for (const name of locks.keys()) if (name >= start && (end === "" || name < end)) names.push(name)
     names.sort()

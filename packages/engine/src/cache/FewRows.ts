@@ -9,7 +9,7 @@ import type { ColumnFamily } from "../ColumnFamily.ts"
 import type { ReadView } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 import type { WriteOp } from "../WriteBatch.ts"
-import { owned, textOf } from "./textOf.ts"
+import { latin1Key, owned } from "./latin1Key.ts"
 
 const rowsMax = 4_096
 /** The limit for all values together. Locks are small, but raw clients of API V1 can write anything to their family. */
@@ -38,13 +38,13 @@ export class FewRows {
     const { rows } = this
     if (op.type === "put") {
       if (rows === undefined) return
-      const name = textOf(op.key)
+      const name = latin1Key(op.key)
       this.bytes += op.value.length - (rows.get(name)?.length ?? 0)
       rows.set(name, owned(op.value))
       if (rows.size > rowsMax || this.bytes > bytesMax) this.giveUp()
     } else if (op.type === "delete") {
       if (rows !== undefined && rows.size > 0) {
-        const name = textOf(op.key)
+        const name = latin1Key(op.key)
         this.bytes -= rows.get(name)?.length ?? 0
         rows.delete(name)
       }
@@ -60,7 +60,7 @@ export class FewRows {
     let bytes = 0
     try {
       view.scan(this.cf, { ...everything, limit: rowsMax + 1 }, (key, value) => {
-        rows.set(textOf(key), value)
+        rows.set(latin1Key(key), value)
         bytes += value.length
         return bytes <= bytesMax
       })

@@ -11,7 +11,7 @@ import { type Derive, type Derived, versionBytes } from "../Engine.ts"
 import { compareBytes, equalBytes, type TreeEntry } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { hashOf } from "./hashOf.ts"
-import { owned } from "./textOf.ts"
+import { owned } from "./latin1Key.ts"
 
 /** Versions that are kept of one key. */
 export const versionsMax = 2

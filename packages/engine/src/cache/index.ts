@@ -1,3 +1,3 @@
 /** Rows that engines with slower reads keep in memory. */
 export { CachedReads } from "./CachedReads.ts"
-export { owned } from "./textOf.ts"
+export { owned } from "./latin1Key.ts"

@@ -1,4 +1,4 @@
-import { textOf } from "../cache/textOf.ts"
+import { latin1Key } from "../cache/latin1Key.ts"
 import { DeletedRanges } from "./DeletedRanges.ts"
 import { type CursorRange, type SortedWrites, WriteCursor } from "./SortedWrites.ts"
 import { deleted, type Write } from "./Writes.ts"
@@ -30,7 +30,7 @@ export class FamilyTable {
   /** True if neither an older memtable nor the file has the key. False if that is not known. */
   isNew(key: Uint8Array): boolean {
     const { olderKeys } = this
-    return olderKeys !== undefined && (olderKeys.size === 0 || !olderKeys.has(textOf(key)))
+    return olderKeys !== undefined && (olderKeys.size === 0 || !olderKeys.has(latin1Key(key)))
   }
 
   cursor(range: CursorRange): WriteCursor {

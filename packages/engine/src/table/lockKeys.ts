@@ -1,4 +1,4 @@
-import { textOf } from "../cache/textOf.ts"
+import { latin1Key } from "../cache/latin1Key.ts"
 import type { ReadView } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 
@@ -11,7 +11,7 @@ const all = { start: new Uint8Array(0), end: new Uint8Array(0), keyOnly: true, l
 export const lockKeysIn = (view: Pick<ReadView, "scan">): ReadonlySet<string> | undefined => {
   const keys = new Set<string>()
   try {
-    view.scan("lock", all, (key) => void keys.add(textOf(key)))
+    view.scan("lock", all, (key) => void keys.add(latin1Key(key)))
   } catch (cause) {
     // The write that needs these keys is in the journal already, and must not fail. A read of the damaged lock reports
     // it.

@@ -1,7 +1,7 @@
 /** Commands of clients: each is a transaction, run by the client of packages/client. */
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { Effect, Stream } from "effect"
-import { textOf } from "../People.ts"
+import { decodeUtf8 } from "../People.ts"
 import type { Until } from "../protocol.ts"
 import { type Command, refuse, storeOf, wholeOf } from "./Command.ts"
 
@@ -52,7 +52,7 @@ export const clientCommands: ReadonlyArray<Command> = [
       if (at === "at") return lab.people.readAt(storeOf(lab, store), new TextEncoder().encode(key))
       lab.people.ask(
         (client) => client.snapshot().get(key),
-        (value) => (value === undefined ? "no such key" : textOf(value))
+        (value) => (value === undefined ? "no such key" : decodeUtf8(value))
       )
     }
   },
@@ -80,7 +80,7 @@ export const clientCommands: ReadonlyArray<Command> = [
         (entries) =>
           entries.length === 0
             ? "no keys"
-            : entries.map(([key, value]) => `${textOf(key)} = ${textOf(value)}`).join("\n")
+            : entries.map(([key, value]) => `${decodeUtf8(key)} = ${decodeUtf8(value)}`).join("\n")
       )
     }
   },
@@ -96,7 +96,7 @@ export const clientCommands: ReadonlyArray<Command> = [
           client.transaction((txn) =>
             Effect.gen(function* () {
               const numberOf = (value: Uint8Array | undefined): number =>
-                Number(value === undefined ? 0 : textOf(value)) || 0
+                Number(value === undefined ? 0 : decodeUtf8(value)) || 0
               const left = numberOf(yield* txn.get(from)) - amount
               const right = numberOf(yield* txn.get(to)) + amount
               txn.put(from, String(left))

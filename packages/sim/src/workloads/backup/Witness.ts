@@ -24,7 +24,7 @@ export interface Sight {
   readonly raw: ReadonlyMap<string, "put" | "deleted">
 }
 
-export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
+export const decodeUtf8 = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
 export class Witness {
   readonly sights: Array<Sight> = []
@@ -83,7 +83,7 @@ export class Witness {
       this.sights.push({
         ...before,
         timestamp,
-        entries: new Map(found.map(([key, value]) => [textOf(key), textOf(value)]))
+        entries: new Map(found.map(([key, value]) => [decodeUtf8(key), decodeUtf8(value)]))
       })
     },
     Effect.asVoid

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import type { Commit } from "../../checkers/commits.ts"
 import type { Run } from "../../Run.ts"
 import { mapEndpoint } from "./mapEndpoint.ts"
-import { type Sight, textOf, type Witness } from "./Witness.ts"
+import { decodeUtf8, type Sight, type Witness } from "./Witness.ts"
 import type { Objects } from "./Writers.ts"
 
 /** The numbers of restores of each kind. */
@@ -114,8 +114,8 @@ export const checkArchive = Effect.fnUntraced(function* (evidence: Evidence) {
   for (const at of edges.filter((ts) => covers(timeline, ts)).slice(0, commitsOfLastArchive)) {
     const expected = new Map<string, string>()
     for (const { key, value } of commits.filter(({ commitTs }) => commitTs <= at)) {
-      if (value === undefined) expected.delete(textOf(key))
-      else expected.set(textOf(key), textOf(value))
+      if (value === undefined) expected.delete(decodeUtf8(key))
+      else expected.set(decodeUtf8(key), decodeUtf8(value))
     }
     const found = [...(yield* restore(evidence, objects, at))].filter(([key]) => key.startsWith("key/"))
     compare(run, `the restore at ${at}`, new Map(found), expected)

@@ -12,7 +12,7 @@ import { whyNotSettled } from "../settled.ts"
 import { trouble } from "../trouble.ts"
 import { Writer, watch } from "../watch.ts"
 import { checkArchive } from "./checkArchive.ts"
-import { textOf, Witness } from "./Witness.ts"
+import { decodeUtf8, Witness } from "./Witness.ts"
 import { start, Writers } from "./Writers.ts"
 
 const writerFaultEveryMs = 1_500
@@ -87,7 +87,7 @@ export const backup: Workload = {
     begin(run, "the last snapshot", lookAgain)()
     run.until("the cluster is at rest", () => whyNotSettled(cluster), options.settleMs)
     const all = options.scheduler.gcLifeTimeMs === undefined ? commitsOf(cluster.stores) : []
-    const commits = all.filter(({ key }) => textOf(key).startsWith("key/"))
+    const commits = all.filter(({ key }) => decodeUtf8(key).startsWith("key/"))
     const check = checkArchive({ run, witness, keepMs: writers.options.keepMs, commits })
     run.wait("the restores", (done) => start(new Host(world, "restore"), Effect.as(check, true), done), stepMsMax)
   }

@@ -2,7 +2,7 @@
 import type { BackupEndpoint } from "@reefkv/backup/internal"
 import { compareBytes } from "@reefkv/wire"
 import { Effect } from "effect"
-import { textOf } from "./Witness.ts"
+import { decodeUtf8 } from "./Witness.ts"
 
 const mapRecords = (): BackupEndpoint["records"] => {
   const texts = new Map<string, string>()
@@ -33,8 +33,8 @@ const mapData = (kind: "raw" | "txn", entries: Map<string, string>): BackupEndpo
   write: (written) =>
     Effect.sync(() => {
       for (const { key, value } of written) {
-        if (value === undefined) entries.delete(textOf(key))
-        else entries.set(textOf(key), textOf(value))
+        if (value === undefined) entries.delete(decodeUtf8(key))
+        else entries.set(decodeUtf8(key), decodeUtf8(value))
       }
       return written.filter(({ value }) => value !== undefined).length
     })

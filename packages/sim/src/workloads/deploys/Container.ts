@@ -8,7 +8,7 @@ import * as memoryEngine from "@reefkv/engine-memory"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
 import { Effect, Option, Stream } from "effect"
 import type { Run } from "../../Run.ts"
-import { textOf } from "../backup/Witness.ts"
+import { decodeUtf8 } from "../backup/Witness.ts"
 import { type Objects, start } from "../backup/Writers.ts"
 
 /** An `order` increments the counter, a `look` only reads it, and both store what they have read under a key of their own. */
@@ -155,7 +155,7 @@ export class Container {
   })
 
   private keepReading({ txn }: Clients): Effect.Effect<unknown> {
-    const note = (value: Uint8Array | undefined) => Effect.sync(() => value && this.shown.add(textOf(value)))
+    const note = (value: Uint8Array | undefined) => Effect.sync(() => value && this.shown.add(decodeUtf8(value)))
     const range = { start: "newest", end: "newest0" }
     const reads: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
       Effect.suspend(() => note(txn.newestNow(new TextEncoder().encode("newest/order"))?.value)),
@@ -181,7 +181,7 @@ export class Container {
         const transact = txn.transaction(
           Effect.fnUntraced(function* (own) {
             const stored = yield* own.get("counter")
-            const counter = (stored === undefined ? 0 : Number(textOf(stored))) + (kind === "order" ? 1 : 0)
+            const counter = (stored === undefined ? 0 : Number(decodeUtf8(stored))) + (kind === "order" ? 1 : 0)
             if (kind === "order") own.put("counter", String(counter))
             own.put(key, String(counter))
             if (plan.isDurable) own.put(`newest/${kind}`, key)

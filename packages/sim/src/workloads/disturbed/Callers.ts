@@ -8,7 +8,7 @@ import { metapb } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import type { Bystanders } from "../../checkers/Bystanders.ts"
 import type { Run } from "../../Run.ts"
-import { textOf } from "../backup/Witness.ts"
+import { decodeUtf8 } from "../backup/Witness.ts"
 import { start, wiresOf } from "../backup/Writers.ts"
 import { regionPrefixes } from "../health/Load.ts"
 import type { Steps } from "../scenarios/steps.ts"
@@ -125,7 +125,7 @@ export class Callers {
     return Effect.suspend(() => {
       const record = this.recorder(name)
       return Effect.map(kind === "raw" ? raw.get(name) : txn.snapshot().get(name), (value) => {
-        const found = value && textOf(value)
+        const found = value && decodeUtf8(value)
         record({ type: "get", found }, true)
         return found
       })

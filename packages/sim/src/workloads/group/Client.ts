@@ -10,7 +10,7 @@ export interface Client {
 }
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
-export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+export const decodeUtf8 = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
 /** Repeats the request until `done` is called. */
 export const untilAnswered = (run: Run, what: string, ask: (done: () => void) => void): void => {

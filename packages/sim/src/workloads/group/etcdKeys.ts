@@ -5,7 +5,7 @@ import { etcdserverpb, type Method, type mvccpb, services } from "@reefkv/wire"
 import { NeverFalls } from "../../checkers/NeverFalls.ts"
 import type { Run } from "../../Run.ts"
 import { Caller, isRefusal } from "./Caller.ts"
-import { bytesOf, type Client, textOf, untilAnswered } from "./Client.ts"
+import { bytesOf, type Client, decodeUtf8, untilAnswered } from "./Client.ts"
 
 const { methods } = services.KV
 const keyCount = 4
@@ -16,8 +16,9 @@ interface WithHeader {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }
 
-const valueIn = (kvs: ReadonlyArray<mvccpb.KeyValue>): string | undefined => kvs[0] && textOf(kvs[0].value)
-const changeText = ({ key, value }: Pick<mvccpb.KeyValue, "key" | "value">): string => `${textOf(key)}=${textOf(value)}`
+const valueIn = (kvs: ReadonlyArray<mvccpb.KeyValue>): string | undefined => kvs[0] && decodeUtf8(kvs[0].value)
+const changeText = ({ key, value }: Pick<mvccpb.KeyValue, "key" | "value">): string =>
+  `${decodeUtf8(key)}=${decodeUtf8(value)}`
 
 export class EtcdKeys {
   private readonly run: Run

@@ -8,7 +8,7 @@ import { epochOf, type metapb } from "@reefkv/wire"
 import type { Run } from "../../Run.ts"
 import type { KvClient, Outcome } from "../KvClient.ts"
 import { type Acting, beginLoad, type Load } from "../load.ts"
-import { bytesOf, type Led, Stage, show, textOf } from "./stage.ts"
+import { bytesOf, decodeUtf8, type Led, Stage, show } from "./stage.ts"
 
 export type Command = AdminRequest["command"]
 
@@ -164,7 +164,7 @@ export class Requests extends Stage {
       store.running!.router.read({ header: headerOf(region), keys: [bytesOf(key)], replicaRead: replica }, (result) => {
         if (result._tag !== "Readable") return answer(result)
         const value = result.view.get("default", bytesOf(key))
-        answer({ _tag: "Read", value: value === undefined ? undefined : textOf(value) })
+        answer({ _tag: "Read", value: value === undefined ? undefined : decodeUtf8(value) })
       })
     )
   }

@@ -22,13 +22,13 @@ export interface Scene extends Pick<Led, "store" | "region"> {
 export type Of = string | number
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
-export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+export const decodeUtf8 = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 export const peerOn = (region: metapb.Region, store: SimStore): metapb.Peer | undefined =>
   region.peers.find(({ storeId }) => storeId === store.storeId)
 /** For messages: answers and events hold bytes and bigints. */
 export const show = (value: unknown): string =>
   JSON.stringify(value, (_key, one: unknown) =>
-    one instanceof Uint8Array ? textOf(one) : typeof one === "bigint" ? Number(one) : one
+    one instanceof Uint8Array ? decodeUtf8(one) : typeof one === "bigint" ? Number(one) : one
   )
 
 /** Between two attempts of a step that must succeed in the end. */
@@ -147,7 +147,7 @@ export class Stage {
   /** The value in the store's engine, read without Raft. */
   local(store: SimStore, key: string): string | undefined {
     const value = store.running?.engine.latest.get("default", bytesOf(key))
-    return value === undefined ? undefined : textOf(value)
+    return value === undefined ? undefined : decodeUtf8(value)
   }
   /** Number of data entries on a store, in all column families. */
   entries(store: SimStore): number {

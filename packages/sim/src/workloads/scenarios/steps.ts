@@ -7,10 +7,10 @@ import type { Frame, Hand, SimStore, WritePoint } from "@reefkv/sim-world/intern
 import { compareBytes, encode, epochOf, eraftpb, formatRegion, metapb, raft_cmdpb, raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Command, Requests } from "./requests.ts"
-import { againMs, bytesOf, type Led, type Of, peerOn, textOf } from "./stage.ts"
+import { againMs, bytesOf, decodeUtf8, type Led, type Of, peerOn } from "./stage.ts"
 
 export { Asked, type AskedWrite, type Command } from "./requests.ts"
-export { bytesOf, type Led, peerOn, show, textOf } from "./stage.ts"
+export { bytesOf, decodeUtf8, type Led, peerOn, show } from "./stage.ts"
 
 const { AddNode, AddLearnerNode, RemoveNode } = eraftpb.ConfChangeType
 export const addVoter = (peer: metapb.Peer) => raft_cmdpb.ChangePeerRequest.create({ changeType: AddNode, peer })
@@ -73,7 +73,7 @@ export class Steps extends Requests {
   splitInto(...keys: ReadonlyArray<string>): Array<Led> {
     const { startKey } = this.region(keys[0]!)
     this.split(...keys)
-    return [startKey.length === 0 ? "!" : textOf(startKey), ...keys].map((key) => this.leader(key))
+    return [startKey.length === 0 ? "!" : decodeUtf8(startKey), ...keys].map((key) => this.leader(key))
   }
   transferLeader(key: string, to: SimStore): void {
     this.insist(`the leader of ${key} moves to ${to.host.name}`, () => {

@@ -2,7 +2,7 @@
 import { WriteBatch } from "@reefkv/engine"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import type { Scenarios } from "../calm.ts"
-import { bytesOf, textOf } from "../steps.ts"
+import { bytesOf, decodeUtf8 } from "../steps.ts"
 import { isDamaged, isWholeWithout, rotValue, victim } from "./replacement.ts"
 
 /** Keys of the chunks of a snapshot that the store receives. */
@@ -10,7 +10,7 @@ const stagedChunks = (store: SimStore): Array<Uint8Array> => {
   const keys: Array<Uint8Array> = []
   const staged = { start: bytesOf("snapshot/"), end: bytesOf("snapshot0"), limit: 1_000, keyOnly: true }
   store.running!.engine.latest.scan("raft", staged, (key) => {
-    if (/\d$/.test(textOf(key))) keys.push(key.slice())
+    if (/\d$/.test(decodeUtf8(key))) keys.push(key.slice())
   })
   return keys
 }

@@ -4,7 +4,7 @@ import { isAppend, typeOf } from "@reefkv/sim-world/internal"
 import { epochOf, eraftpb } from "@reefkv/wire"
 import type { Outcome } from "../../KvClient.ts"
 import { electionMs, noDeadline, type Scenarios } from "../calm.ts"
-import { bytesOf, peerOn, show, textOf } from "../steps.ts"
+import { bytesOf, decodeUtf8, peerOn, show } from "../steps.ts"
 
 const raftTickMs = 10
 
@@ -113,7 +113,7 @@ export const serving: Scenarios = {
         if (role === "leader" && commitIndex > known && appliedIndex <= known) between++
         s.world.after(0, target.host, () =>
           target.running!.router.read({ header, keys: [bytesOf("k")], replicaRead: false }, (result) => {
-            if (result._tag === "Readable") answers.push(textOf(result.view.get("default", bytesOf("k"))!))
+            if (result._tag === "Readable") answers.push(decodeUtf8(result.view.get("default", bytesOf("k"))!))
           })
         )
         s.forMs(2)

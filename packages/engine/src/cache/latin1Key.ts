@@ -4,7 +4,7 @@ const { latin1Slice } = Buffer.prototype as unknown as {
 }
 
 /** The first `length` bytes, one character for each: a Map finds a row by its text in half the time of a Tree. */
-export const textOf = (key: Uint8Array, length = key.length): string => latin1Slice.call(key, 0, length)
+export const latin1Key = (key: Uint8Array, length = key.length): string => latin1Slice.call(key, 0, length)
 
 /**
  * Returns bytes that are safe to keep for a long time. A view into a larger buffer would keep the whole buffer, such as
