@@ -38,7 +38,7 @@ const readText = (archive: Archive, name: string) =>
 const createJson = (archive: Archive, name: string, value: unknown) =>
   withArchiveRetries(createOrRecognize(archive, name, Buffer.from(JSON.stringify(value))))
 
-export interface Begun {
+export interface UnfinishedBackup {
   readonly plan: Plan
   /** The finished files in the journal of an earlier release; undefined if this release began the backup. */
   readonly inJournal: ReadonlyMap<string, FileEntry> | undefined
@@ -51,7 +51,7 @@ export const readPlan = Effect.fnUntraced(function* (archive: Archive) {
   const plan = Option.getOrUndefined(planIn(first))
   // Skip a line that cannot be parsed, because a crash may have truncated it.
   const entries = rest.flatMap((line) => Option.toArray(entryIn(line)))
-  const begun: Begun | undefined = plan && {
+  const begun: UnfinishedBackup | undefined = plan && {
     plan,
     inJournal: own === undefined ? new Map(entries.map((file) => [file.name, file])) : undefined
   }

@@ -19,7 +19,6 @@ import { type Chunks, checkDataFile, decoded, describeDataFile, encoded, writeDa
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { dateOfBackup, type FileEntry, type Layer, readManifest, writeManifest } from "./Manifest.ts"
 import {
-  type Begun,
   discardFile,
   noteDone,
   otherDataOf,
@@ -29,6 +28,7 @@ import {
   readDone,
   readPlan,
   removePlan,
+  type UnfinishedBackup,
   writePlan
 } from "./Plan.ts"
 import type { Base } from "./readBase.ts"
@@ -111,7 +111,7 @@ const beginPlan = Effect.fnUntraced(function* (
  * Returns the manifest entry of a file that an earlier run has finished, or undefined if there is no valid entry. A
  * file that was damaged since then is deleted.
  */
-const finishedFile = Effect.fnUntraced(function* (archive: Archive, { inJournal }: Begun, name: string) {
+const finishedFile = Effect.fnUntraced(function* (archive: Archive, { inJournal }: UnfinishedBackup, name: string) {
   const file = (yield* readDone(archive, name)) ?? inJournal?.get(name)
   // Keep a file that has no entry, because this release creates files atomically and `writeFile` reuses them. In a
   // backup that an earlier release began, such a file may be incomplete and is deleted below.

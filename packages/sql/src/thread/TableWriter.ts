@@ -50,13 +50,13 @@ export class TableWriter {
     if (!this.acceptsKeys(cells)) this.separateRowid()
     let at = 0
     for (const count of [rowsPerInsert, 1]) {
-      const [insert, step] = [this.prepared(this.rows.insert(count)), count * this.width]
+      const [insert, step] = [this.statementFor(this.rows.insert(count)), count * this.width]
       for (; at + step <= cells.length; at += step) insert.run(...cells.slice(at, at + step))
     }
     this.writtenRows += expiresMs.length
     if (!this.options.followsChanges) return
     for (let i = 0; i < expiresMs.length; i++)
-      if (expiresMs[i] !== never) this.prepared(this.expiries.put).run(...this.keyAt(cells, i), expiresMs[i])
+      if (expiresMs[i] !== never) this.statementFor(this.expiries.put).run(...this.keyAt(cells, i), expiresMs[i])
   }
 
   /** Indexes are faster to build after the rows than with them. */
@@ -80,9 +80,9 @@ export class TableWriter {
     for (const [i, ms] of expiresMs.entries()) {
       const key = this.keyAt(cells, i)
       if (ms !== 0 && ms !== never) {
-        this.prepared(this.expiries.put).run(...key, ms)
+        this.statementFor(this.expiries.put).run(...key, ms)
         hasExpiries = true
-      } else if (hasExpiries) this.prepared(this.expiries.remove).run(...key)
+      } else if (hasExpiries) this.statementFor(this.expiries.remove).run(...key)
     }
     this.writtenRows += expiresMs.length
     this.analyzeIfDoubled()
@@ -90,8 +90,8 @@ export class TableWriter {
   }
 
   expire(nowMs: number): number {
-    this.prepared(this.expiries.removeDueRows).run(nowMs)
-    this.prepared(this.expiries.removeDue).run(nowMs)
+    this.statementFor(this.expiries.removeDueRows).run(nowMs)
+    this.statementFor(this.expiries.removeDue).run(nowMs)
     return this.nextExpiryMs()
   }
 
@@ -102,12 +102,12 @@ export class TableWriter {
   /** FTS5 writes a segment for each statement, so consecutive puts share one. SQLite applies its rows in order. */
   private changeRows({ cells, expiresMs }: Page): void {
     const groupRows = this.layout.search.length > 0 ? rowsPerInsert : 1
-    const [putOne, putGroup] = [this.prepared(this.rows.put(1)), this.prepared(this.rows.put(groupRows))]
+    const [putOne, putGroup] = [this.statementFor(this.rows.put(1)), this.statementFor(this.rows.put(groupRows))]
     for (let i = 0; i < expiresMs.length; ) {
       const isGroup =
         groupRows > 1 && i + groupRows <= expiresMs.length && !expiresMs.subarray(i, i + groupRows).includes(0)
       const end = i + (isGroup ? groupRows : 1)
-      if (expiresMs[i] === 0) this.prepared(this.rows.remove).run(...this.keyAt(cells, i))
+      if (expiresMs[i] === 0) this.statementFor(this.rows.remove).run(...this.keyAt(cells, i))
       else (isGroup ? putGroup : putOne).run(...cells.slice(i * this.width, end * this.width))
       i = end
     }
@@ -137,7 +137,7 @@ export class TableWriter {
   }
 
   private nextExpiryMs(): number {
-    return (this.prepared(this.expiries.next).pluck().get() as number | null) ?? never
+    return (this.statementFor(this.expiries.next).pluck().get() as number | null) ?? never
   }
 
   /** Keeps the query planner's statistics useful, at a constant cost per written row. */
@@ -147,7 +147,7 @@ export class TableWriter {
     this.db.exec(this.rows.analyze)
   }
 
-  private prepared(sql: string): Statement {
+  private statementFor(sql: string): Statement {
     if (!this.statements.has(sql)) this.statements.set(sql, this.db.prepare(sql))
     return this.statements.get(sql)!
   }

@@ -13,8 +13,8 @@ import { cursorOf } from "../keys/cursors.ts"
 import type { Keyed, Listed, Pages, RowFinder, RowQuery } from "../queries/Query.ts"
 import { grouping } from "../reports/groupBy.ts"
 import { type Report, summing } from "../reports/sum.ts"
-import { handedOut } from "../rows/handedOut.ts"
 import { pagesInView, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
+import { returnedValue } from "../rows/returnedValue.ts"
 import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
 
 type Select<Item> = (finder: RowFinder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
@@ -59,7 +59,7 @@ export const listOf = <Key, Value>(
   const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
   let rowsDecoded = 0
   const valueOf = (listed: Listed) =>
-    handedOut(access, definition, listed[1], listed[0], rowsDecoded++) as Value | Promise<Value>
+    returnedValue(access, definition, listed[1], listed[0], rowsDecoded++) as Value | Promise<Value>
   const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
 
   const open = async (view: KvSnapshot, hasTotal?: boolean): Promise<RowFinder> => {

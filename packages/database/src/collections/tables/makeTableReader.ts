@@ -26,8 +26,8 @@ import { reportWrongType } from "../queries/reportWrongType.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { joinRows } from "../reports/joinRows.ts"
-import { handedOut } from "../rows/handedOut.ts"
 import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
+import { returnedValue } from "../rows/returnedValue.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -79,7 +79,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     readInView(access, async (view) => {
       await (checking ?? shapes.check(definition))
       const row = await rowIn(key, await view.get(key), view)
-      return row && (handedOut(access, definition, row, key) as O)
+      return row && (returnedValue(access, definition, row, key) as O)
     })
   const list = (options: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
@@ -99,7 +99,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         if (at > 0) await yieldToEventLoop()
         const reading = packed.slice(at, at + rowsPerYield).map(async (key, i) => {
           const row = await rowIn(key, found[at + i], snapshot)
-          return row && (handedOut(access, definition, row, key) as O)
+          return row && (returnedValue(access, definition, row, key) as O)
         })
         values.push(...(await Promise.all(reading)))
       }
@@ -125,7 +125,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       const row = decodeRow(bytes)
       if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, view ?? reader())))
         return undefined
-      return handedOut(access, definition, row, packed) as O
+      return returnedValue(access, definition, row, packed) as O
     },
     expiresIn: async (...args: ReadonlyArray<unknown>) => {
       const key = rowKey(rows, definition, keyIn(args))
@@ -158,7 +158,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
         if (first === undefined) return undefined
         const [key, row] = first
         const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
-        const value = handedOut(access, definition, row, key)
+        const value = returnedValue(access, definition, row, key)
         return [parts as K, (value instanceof Promise ? await value : value) as O] as const
       })
     },

@@ -9,7 +9,7 @@ import type { RowChange, RowWatch, WatchOptions } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import { checkedKey } from "../keys/rowKeys.ts"
-import { handedOut } from "../rows/handedOut.ts"
+import { returnedValue } from "../rows/returnedValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
@@ -39,7 +39,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
     return {
       type: "put",
       key,
-      value: (await handedOut({ shapes }, definition, decodeRow(value), packed)) as O,
+      value: (await returnedValue({ shapes }, definition, decodeRow(value), packed)) as O,
       revision
     }
   }

@@ -7,7 +7,7 @@ import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { lockLastId, nextId, storeLastId } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
-import { updatedValue } from "../rows/handedOut.ts"
+import { updatedValue } from "../rows/returnedValue.ts"
 import {
   allKeys,
   type Creation,

@@ -4,13 +4,13 @@ import type { SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
-import { type Begun, Transacting, writeAll } from "./transacting.ts"
+import { type RunningCall, Transacting, writeAll } from "./transacting.ts"
 
 /** The client commits a transaction with two such keys in two phases. */
 const longKey = (key: string): string => key.padEnd(2_100, ".")
 const once = { attempts: 1 }
 
-const endOf = (s: Steps, writer: Begun<void>): KvError["reason"] | "committed" => {
+const endOf = (s: Steps, writer: RunningCall<void>): KvError["reason"] | "committed" => {
   s.until("the write ends", () => writer.result !== undefined, 20_000)
   const result = writer.result as Result.Result<void, KvError>
   return Result.isSuccess(result) ? "committed" : result.failure.reason

@@ -5,14 +5,14 @@ import { Effect, Result } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenario, Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
-import { type Begun, increment, numberOf, Transacting, writeAll } from "./transacting.ts"
+import { increment, numberOf, type RunningCall, Transacting, writeAll } from "./transacting.ts"
 
 type Body = (txn: Transaction) => Effect.Effect<unknown, KvError>
 
 const until = (isDone: () => boolean): Effect.Effect<void> =>
   Effect.suspend(() => (isDone() ? Effect.void : Effect.andThen(Effect.sleep(1), until(isDone))))
 
-const failureOf = (s: Steps, begun: Begun<unknown>): KvError | undefined => {
+const failureOf = (s: Steps, begun: RunningCall<unknown>): KvError | undefined => {
   s.until("the call ends", () => begun.result !== undefined, 20_000)
   return begun.result !== undefined && Result.isFailure(begun.result) ? begun.result.failure : undefined
 }

@@ -13,7 +13,7 @@ import { Effect } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenario, Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
-import { type Begun, Transacting, textOfValue, writeAll } from "./transacting.ts"
+import { type RunningCall, Transacting, textOfValue, writeAll } from "./transacting.ts"
 import { deposeScheduler, leadBesideScheduler, nodes, nodesInGroup } from "./withNodes.ts"
 
 interface Shape {
@@ -40,7 +40,7 @@ class Commit {
   private readonly s: Steps
   private readonly t: Transacting
   private readonly process: TxnProcess
-  private readonly call: Begun<void>
+  private readonly call: RunningCall<void>
   private readEarlier: (() => string) | undefined
   private mayCommit = false
 

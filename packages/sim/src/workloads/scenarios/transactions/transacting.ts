@@ -13,7 +13,7 @@ const attemptTimeoutMs = 2_500
 
 type Use<A> = (client: TxnClientService) => Effect.Effect<A, KvError>
 /** A call that goes on while the plot does. */
-export interface Begun<A> {
+export interface RunningCall<A> {
   result: Result.Result<A, KvError> | undefined
   endedMs: number
 }
@@ -31,8 +31,8 @@ export class Transacting {
     return new TxnProcess(this.s.cluster, `client ${++this.processes}`, all)
   }
 
-  begin<A>(what: string, use: Use<A>, process = this.process()): Begun<A> {
-    const begun: Begun<A> = { result: undefined, endedMs: 0 }
+  begin<A>(what: string, use: Use<A>, process = this.process()): RunningCall<A> {
+    const begun: RunningCall<A> = { result: undefined, endedMs: 0 }
     process.run(what, use, (result) => {
       begun.result = result
       begun.endedMs = this.s.world.nowMs
@@ -40,7 +40,7 @@ export class Transacting {
     return begun
   }
   /** Waits for its end, which must be a success. */
-  end<A>(what: string, begun: Begun<A>): A {
+  end<A>(what: string, begun: RunningCall<A>): A {
     this.s.until(`${what} ends`, () => begun.result !== undefined, 2 * timeoutMs)
     const result = begun.result as Result.Result<A, KvError>
     if (Result.isFailure(result)) throw this.s.world.fail(`${what} failed: ${result.failure.message}`)
@@ -59,7 +59,7 @@ export class Transacting {
   openSnapshot(
     first: string,
     options?: Parameters<TxnClientService["snapshot"]>[0]
-  ): (...keys: ReadonlyArray<string>) => Begun<string> {
+  ): (...keys: ReadonlyArray<string>) => RunningCall<string> {
     let isOpen = false
     let wanted: ReadonlyArray<string> | undefined
     const begun = this.begin("a snapshot", (client) => {

@@ -14,7 +14,7 @@ import { readValue } from "./readValue.ts"
  * Works like `readValue`, and also reports missing fields. A list passes the row's `position`, so that only a sample of
  * its rows is checked.
  */
-export const handedOut = (
+export const returnedValue = (
   { shapes }: Pick<ReadAccess, "shapes">,
   definition: AnyCollection,
   row: Row,
