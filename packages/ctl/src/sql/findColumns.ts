@@ -69,7 +69,7 @@ const tableWith = (collection: AnyCollection, types: Types): SqlTable => ({
 
 const mayBeLoose = ({ schema }: AnyCollection): boolean =>
   inputOutlineOf(schema)?.().some((one) =>
-    one.type === "object" ? one.isLoose || one.rest || one.isMade : one.type !== "literal"
+    one.type === "object" ? one.isLoose || one.rest || one.hasTransform : one.type !== "literal"
   ) ?? true
 
 /** Adds the fields that a loose schema allows beside those that it states. */

@@ -15,7 +15,7 @@ const digestChars = 8
 /** Follows the digest of a field that did not fit. Any other field must fit the definition of the import, which may be stricter. */
 const misfitMark = "!"
 
-const converts = ({ isMade, isTidied }: Option): boolean => isMade === true && isTidied !== true
+const converts = ({ hasTransform, isTidied }: Option): boolean => hasTransform === true && isTidied !== true
 
 /** The schema still describes a text that it only trims, or whose case it changes. */
 export const isConverted = (outline: Outline): boolean => outline().some(converts)

@@ -21,7 +21,7 @@ export type Option = Kind & {
    * True if a transform computes the stored value from this input. Running the schema on its own output may then change
    * the value again.
    */
-  readonly isMade?: boolean
+  readonly hasTransform?: boolean
   /** The outermost part of the schema at this position. */
   readonly part?: Part
   /** True if the only transforms are the library's own functions that trim a string or change its case. */
@@ -105,7 +105,7 @@ export const elementIn = (outline: Outline, type: "array" | "map" | "set", index
 
 export const isOpen = (outline: Outline): boolean => outline().some(({ type }) => type === "any")
 
-export const isMade = (outline: Outline): boolean => outline().some((option) => option.isMade === true)
+export const hasTransform = (outline: Outline): boolean => outline().some((option) => option.hasTransform === true)
 
 /**
  * Returns whether the value probably comes from a newer, wider schema: it is an unknown member of an enum or of a

@@ -3,7 +3,7 @@
 import { type Base, baseOf } from "./bases.ts"
 import { childrenOf, hasParts, type Leaf, objectsIn, partAt, partsOf, printOf } from "./leaves.ts"
 import { byContent, byId, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
-import { isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { hasTransform, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { unknownsIn } from "./quickChecks.ts"
 import { isFields } from "./withDefaults.ts"
 
@@ -35,7 +35,7 @@ type Marks = (outline: Outline, value: unknown) => ReadonlyArray<Leaf>
 const isSameSchema = (a: Outline, b: Outline): boolean => {
   const partsIn = (outline: Outline) =>
     outline().flatMap((one): Array<unknown> => (one.type === "object" ? [one.fields] : "rest" in one ? [one.rest] : []))
-  return isMade(a) === isMade(b) && partsIn(a).some((part) => partsIn(b).includes(part))
+  return hasTransform(a) === hasTransform(b) && partsIn(a).some((part) => partsIn(b).includes(part))
 }
 
 const byIdentity: Clue = { keysOf: (one) => [baseOf(one)?.stored ?? one], proves: true }

@@ -61,7 +61,7 @@ export interface Part {
   readonly rest?: LazyPart | undefined
 
   /** True if a transform computes the output. Running the schema on its own output may then change the value again. */
-  readonly isMade?: boolean
+  readonly hasTransform?: boolean
   /** True if the transform only trims a string or changes its case. */
   readonly isTidied?: boolean
   /**

@@ -24,7 +24,7 @@ const outlineOf = memoized((part: Part): Outline => {
     options = optionsOf(part).map((option) => ({
       ...option,
       part,
-      ...(part.isMade && { isMade: true, isTidied: part.isTidied === true })
+      ...(part.hasTransform && { hasTransform: true, isTidied: part.isTidied === true })
     }))
     return options
   }

@@ -142,7 +142,7 @@ const zod: Reader = readerWith((node) => {
   const part: Part = {
     ...structure,
     schema: Object(node),
-    isMade: transforms || def["out"] !== undefined,
+    hasTransform: transforms || def["out"] !== undefined,
     isTidied: kind === "string" && overwritesIn(def).every((one) => isTidying(node, one)),
     // With `when`, a check also runs on a value of another type, which can be the input of a union.
     readsInput:
@@ -176,7 +176,7 @@ const valibotStructure = (kind: string, node: Node): Part => {
       return { literals: listOf(node["options"] ?? [node["literal"]]), output: "ordered" }
     case "lazy":
       // A getter with a parameter chooses the schema by the input, so it cannot be called without an input.
-      if (nodeAt(node, "getter")["length"] !== 0) return { isMade: true, isOpaque: true }
+      if (nodeAt(node, "getter")["length"] !== 0) return { hasTransform: true, isOpaque: true }
       return { input: [valibot.of(called(node["getter"]))], isIndivisible: true }
     default:
       return {
@@ -212,7 +212,7 @@ const valibot: Reader = readerWith((node) => {
     inner: valibot.all([first, ...steps.filter(({ kind }) => kind === "schema")]),
     input: [valibot.of(first)],
     output: steps.length === 0 ? "input" : undefined,
-    isMade: steps.some(({ type }) => !settledActions.has(type))
+    hasTransform: steps.some(({ type }) => !settledActions.has(type))
   }
 })
 
@@ -238,7 +238,7 @@ const arktype: Reader = readerWith((node) => {
       return around([arktype.of(node["resolution"])])
     case "morph": {
       const steps = arktype.all([inner["in"], ...listOf(inner["morphs"])])
-      return { inner: steps, input: steps.slice(0, 1), isMade: true, mayAdd: true }
+      return { inner: steps, input: steps.slice(0, 1), hasTransform: true, mayAdd: true }
     }
   }
   if (inner["structure"] === undefined) return arktype.maybe(inner["domain"] ?? inner["proto"])?.() ?? {}
@@ -332,7 +332,7 @@ const effect: Reader = readerWith((node) => {
   return {
     ...structure,
     ...(input && { input: [input], literals: [], inner: [...encodings, ...(structure.inner ?? [])] }),
-    isMade: (node["encoding"] ?? node["transformation"]) !== undefined,
+    hasTransform: (node["encoding"] ?? node["transformation"]) !== undefined,
     mayAdd: encodings.length > 0 || isOpaque || hasMiddleware,
     // An empty struct strips nothing, so its checks see the whole input.
     readsInput:
@@ -425,7 +425,7 @@ const effectPassing = (node: Node, names: Names, any: unknown): Node =>
  * If `part` is given, the result is a schema of that nested object.
  */
 export const passingFields = async (schema: Schema, names: Names, part = partOf(schema)): Promise<Schema> => {
-  if (!part.isMade && part.input?.length === 1 && part !== partOf(schema))
+  if (!part.hasTransform && part.input?.length === 1 && part !== partOf(schema))
     return passingFields(schema, names, part.input[0]?.())
   const [node, standard] = [nodeAt(part.node), schema["~standard"]]
   if (standard.vendor === "zod") return Object(zodPassing(node, names))

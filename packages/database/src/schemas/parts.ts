@@ -43,7 +43,7 @@ export const mayHaveDefaults: (part: Part) => boolean = memoized((part) =>
 export const mayTransform: (schema: Schema) => boolean = memoized(
   (schema) =>
     !isUnchecked(schema) &&
-    mayHave(partOf(schema), ({ isDefault, isMade }) => isDefault === undefined || isMade === true)
+    mayHave(partOf(schema), ({ isDefault, hasTransform }) => isDefault === undefined || hasTransform === true)
 )
 
 /**

@@ -8,7 +8,7 @@ import { carriesBases, type Source, takenCopyOf } from "./bases.ts"
 import { isEqual } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { objectsIn, partAt } from "./leaves.ts"
-import { fieldIn, isMade, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { fieldIn, hasTransform, isOpen, type Outline, variantsOf } from "./Outline.ts"
 import { isUnchecked, type Schema } from "./parts.ts"
 import { transformsOf } from "./quickChecks.ts"
 import { type OnUnknowns, rewritten } from "./rewritten.ts"
@@ -79,7 +79,7 @@ function* throughSchema(
     )
   // A variant of the schema that skips the unpatched fields is slow to build. It is used only if a function of the
   // whole row would otherwise get a field that is transformed twice, or after the ordinary schema has refused the row.
-  const mustSkip = outline !== undefined && isMade(outline) && [...alone.values()].some(isTransformed)
+  const mustSkip = outline !== undefined && hasTransform(outline) && [...alone.values()].some(isTransformed)
   let value: unknown
   try {
     value = yield* write(mustSkip)
@@ -121,7 +121,7 @@ const leftAlone = (outline: Outline, stored: Fields, fields: Fields): Map<string
 }
 
 const mayConsume = (outline: Outline | undefined, row: Fields): boolean =>
-  outline !== undefined && (isMade(outline) || variantsOf(outline, row).length === 1)
+  outline !== undefined && (hasTransform(outline) || variantsOf(outline, row).length === 1)
 
 /**
  * Returns whether a patched field may be a spread copy of stored data. A spread copy carries no base, so the only sign

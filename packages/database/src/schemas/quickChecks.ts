@@ -37,7 +37,7 @@ export const transformsOf = (outline: Outline): Transforms => {
   for (const one of all) {
     for (const option of one()) {
       for (const inner of innerOutlinesOf(option)) all.add(inner)
-      if (option.isMade !== true || found === "containers") continue
+      if (option.hasTransform !== true || found === "containers") continue
       found = option.type === "primitive" || option.type === "literal" ? "values" : "containers"
     }
     if (all.size > outlinesMax) found = "containers"

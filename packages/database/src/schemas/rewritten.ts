@@ -20,7 +20,7 @@ import { paired } from "./Pair.ts"
 import { isUnchecked, mayTransform, type Schema } from "./parts.ts"
 import { needsBase, transformsOf, unknownsCheckOf, unknownsIn } from "./quickChecks.ts"
 import { changesNothing, outputOf, type Run, runOf } from "./runs.ts"
-import { explainIndexError, transformedOnce } from "./selfChanging/transformedOnce.ts"
+import { explainUnchangedFieldError, transformedOnce } from "./selfChanging/transformedOnce.ts"
 import { awaited, type Steps } from "./steps.ts"
 import { split } from "./unknownParts.ts"
 import { type Path, validatedNow } from "./validated.ts"
@@ -114,7 +114,7 @@ export function* rewritten(
    */
   function* attemptWith(attempt: number | undefined): Steps<Attempt | undefined> {
     const computed = new Set<string>()
-    const how = { attempt, computed, details, inherits: !isPut, isMade: isOpaque, passed, target: source.name }
+    const how = { attempt, computed, details, inherits: !isPut, hasTransform: isOpaque, passed, target: source.name }
     const before = computes && pair ? (split(paired(stored, row), how)?.input ?? stored) : stored
     if (before !== stored)
       for (const leaf of unknownsIn(outline, yield* outputOf(schema, before))) computed.add(nameOfLeaf(leaf))
@@ -124,7 +124,7 @@ export function* rewritten(
     const run = parts === undefined && first !== undefined ? first : yield* runOf(schema, copyWithBases(input), details)
     if (run.refusal !== undefined) {
       if (hasSample) return undefined
-      throw keeps ? explainIndexError(run.refusal, stored, given, fresh, details) : run.refusal
+      throw keeps ? explainUnchangedFieldError(run.refusal, stored, given, fresh, details) : run.refusal
     }
     const write = { computes, details, given, isOpaque, isPut, onKept, passed, row, schema }
     const output =

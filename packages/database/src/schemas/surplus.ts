@@ -21,7 +21,7 @@ export const declaredNamesOf: (schema: Schema) => ReadonlySet<string> | null = m
   if (mayReadWholeInput(schema)) return null
   const names = new Set<string>()
   for (const option of inputOutlineOf(schema)?.() ?? []) {
-    if (option.isMade === true || option.type === "any") return null
+    if (option.hasTransform === true || option.type === "any") return null
     if (option.type !== "object") continue
     if (option.rest !== undefined || option.isLoose === true) return null
     for (const name of option.fields.keys()) names.add(name)

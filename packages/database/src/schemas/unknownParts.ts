@@ -8,7 +8,7 @@ import type { CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual } from "./compare.ts"
 import { type Container, childrenOf, isContainer, partAt, partsOf, printOf, withElements } from "./leaves.ts"
 import { matchOutputs } from "./matchElements.ts"
-import { fieldIn, isForeign, isMade, isOpen, sampleOf, variantsOf } from "./Outline.ts"
+import { fieldIn, hasTransform, isForeign, isOpen, sampleOf, variantsOf } from "./Outline.ts"
 import type { Pair } from "./Pair.ts"
 import { inDoubt, type Path } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
@@ -31,7 +31,7 @@ export interface Splitting {
   /** The fields that the schema adds to its output. They are not inputs, but do not count as unknown. */
   readonly computed: ReadonlySet<string>
   /** True if a transform receives this part or an enclosing part. */
-  readonly isMade: boolean
+  readonly hasTransform: boolean
   /** The top-level fields that reach the schema unchanged, with their unknown parts. */
   readonly passed: ReadonlySet<unknown> | undefined
   readonly details: CollectionErrorDetails
@@ -48,7 +48,7 @@ export const split = (pair: Pair, outer: Splitting, path: Path = []): Split | un
     if (outer.attempt === undefined || !isEqual(given, base.stored)) return undefined
     return { input: sampleOf(outline, outer.attempt), hasSample: true, restore: () => base.stored }
   }
-  const how = isMade(outline) ? { ...outer, isMade: true } : outer
+  const how = hasTransform(outline) ? { ...outer, hasTransform: true } : outer
   const parts = new Map<unknown, Split>()
   for (const [key, part] of pair.parts) {
     if (path.length === 0 && how.passed?.has(key) === true) continue
@@ -118,7 +118,7 @@ const splitElements = (pair: Pair, given: Container, parts: Parts, how: Splittin
       return new Set(inputs.map((input, i) => restored(outputs[distinct.indexOf(input)], i)))
     }
     if (inputs.every((input, i) => isEqual(input, restored(input, i)))) return output
-    if (!how.isMade) return withElements(output, outputs.map(restored))
+    if (!how.hasTransform) return withElements(output, outputs.map(restored))
     const elements = matchOutputs(outputs, inputs).map((match, i) => {
       if (match?.isCertain !== true) throw inDoubt([...path, i], mixedUp, how.details)
       return restored(outputs[i], match.index)

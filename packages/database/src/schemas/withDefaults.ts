@@ -111,8 +111,8 @@ const lazyCheckOf = (part: LazyPart): Check => {
  * Returns whether the part must be run as a whole to get its defaults. Only the library can choose the member of a
  * union, or apply a transform to a default.
  */
-const runsAsWhole = ({ fields, isIndivisible, isMade, isOpaque, keys, members }: Part): boolean =>
-  isIndivisible || isOpaque || (isMade && fields === undefined) || (members ?? keys) !== undefined
+const runsAsWhole = ({ fields, isIndivisible, hasTransform, isOpaque, keys, members }: Part): boolean =>
+  isIndivisible || isOpaque || (hasTransform && fields === undefined) || (members ?? keys) !== undefined
 
 const defaultedFieldsOf = memoized(({ fields = [] }: Part) =>
   fields.filter(({ make, part }) => make && mayHaveDefaults(part()))
@@ -141,14 +141,14 @@ const isRequired = ({ isOptional, part }: Field): boolean => isOptional !== true
  * a suspended Effect schema cannot be distinguished from a transform.
  */
 const hasDefault = ({ make, part }: Field): boolean =>
-  make === undefined ? part().input?.[0]?.().isMade === true : part().isDefault || make() !== undefined
+  make === undefined ? part().input?.[0]?.().hasTransform === true : part().isDefault || make() !== undefined
 
 /**
  * Returns whether the value cannot belong to this member of a union, because it has another tag or lacks a required
  * field.
  */
-const isOtherMember = ({ fields = [], input, isMade }: Part, value: Fields): boolean =>
-  (!isMade && input?.some((inner) => isOtherMember(inner(), value))) ||
+const isOtherMember = ({ fields = [], input, hasTransform }: Part, value: Fields): boolean =>
+  (!hasTransform && input?.some((inner) => isOtherMember(inner(), value))) ||
   fields.some((field) => {
     const { input, literals, mayAdd } = field.part()
     if (mayAdd || input !== undefined) return false
@@ -169,15 +169,15 @@ const isLikeInput = ({ fields, input, members }: Part, value: Fields): boolean =
  * removed a required field.
  */
 const isIncomplete = (part: Part, value: object, computes: boolean, isOutput: boolean): boolean => {
-  const { fields = [], inner = part.input ?? [], isMade, keys, members = [] } = part
-  if (part.isOpaque || (computes && isMade)) return true
+  const { fields = [], inner = part.input ?? [], hasTransform, keys, members = [] } = part
+  if (part.isOpaque || (computes && hasTransform)) return true
   // Run the transform for a value that still looks like its input, because programs rely on the fields that the
   // transform adds to old rows. Zod 4 is the exception: its parts get here only because of a default.
-  const hidesOutput = isMade && part.fields === undefined && part.isDefault === undefined
+  const hidesOutput = hasTransform && part.fields === undefined && part.isDefault === undefined
   if (hidesOutput && isFields(value) && isLikeInput(part, value)) return true
   const isAbsent = (name: unknown) => isFields(value) && value[String(name)] === undefined
   const isExpected = (field: Field) => (isOutput && isRequired(field)) || hasDefault(field)
-  const isLast = (i: number) => !isMade || (i > 0 && i === inner.length - 1)
+  const isLast = (i: number) => !hasTransform || (i > 0 && i === inner.length - 1)
   return (
     fields.some((field) => isAbsent(field.name) && isExpected(field)) ||
     keys?.().literals?.some(isAbsent) ||

@@ -7,7 +7,7 @@ import type { OnEvent } from "../../common/events.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { hasNearTime } from "../../schemas/generated.ts"
 import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"
-import { elementIn, fieldIn, isMade } from "../../schemas/Outline.ts"
+import { elementIn, fieldIn, hasTransform } from "../../schemas/Outline.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { oldestVersionOf } from "../../schemas/upgraded.ts"
 import { isOnPath, type ValueSource, valueSourcesOf } from "../../schemas/valueSources.ts"
@@ -67,7 +67,7 @@ export class UnstoredValues {
     let outline = inputOutlineOf(schema)
     for (const step of stepsOf(field) ?? [field]) {
       if (outline === undefined) return
-      if (isMade(outline)) {
+      if (hasTransform(outline)) {
         const message = `some rows have no ${field}, so its new index neither finds them nor keeps them unique. If a transform computes ${field}, append a migration that gives it to the old rows`
         this.report(name, field, message)
       }

@@ -6,7 +6,7 @@
 import { isEqual } from "../compare.ts"
 import { childrenOf, hasParts, isContainer, objectsIn, partAt, partsOf, printOf, withElements } from "../leaves.ts"
 import { matchOutputs } from "../matchElements.ts"
-import { anything, isForeign, isMade, variantsOf } from "../Outline.ts"
+import { anything, hasTransform, isForeign, variantsOf } from "../Outline.ts"
 import type { Pair } from "../Pair.ts"
 import type { Path } from "../validated.ts"
 import { isFields } from "../withDefaults.ts"
@@ -117,7 +117,7 @@ export class Merge {
     if (this.rules.fresh.includes(path[0]) || isEqual(output, given) || this.rules.isRenewed(output)) return output
     // For a value that the schema does not know, the output comes from a sample, and the caller restores the real value
     // later.
-    if (pair !== undefined && isForeign(pair.outline, given) && !isMade(pair.outline)) return output
+    if (pair !== undefined && isForeign(pair.outline, given) && !hasTransform(pair.outline)) return output
     const merged = pair && this.parts({ ...node, around: this.around(node, pair) }, pair)
     if (merged !== undefined) return merged
     const isUnchanged = isEqual(given, stored)
@@ -141,7 +141,7 @@ export class Merge {
     if (around === "unchanged") return false
     const { converted, hasNewInput } = this.evidence
     if (!isEqual(output, second)) {
-      if (around !== "consumed" || (pair && isMade(pair.outline))) return false
+      if (around !== "consumed" || (pair && hasTransform(pair.outline))) return false
       if (pair === undefined || given === undefined) return true
       this.random.push(path)
       if (hasNewInput && converted.has(path.at(-1))) this.unclear ??= path
@@ -149,9 +149,9 @@ export class Merge {
     }
     // The original input of a stored field may be lost. The output without that input can equal the output for the new
     // input, as with `euros ?? 0`.
-    const isComputed = pair === undefined || (!isMade(pair.outline) && isEqual(output, shifted))
+    const isComputed = pair === undefined || (!hasTransform(pair.outline) && isEqual(output, shifted))
     const mayBeLost = around === "consumed" && isComputed && !hasNewInput && isEqual(output, again)
-    if (!mayBeLost && isEqual(output, again) && (!hasNewInput || (pair && isMade(pair.outline)))) return false
+    if (!mayBeLost && isEqual(output, again) && (!hasNewInput || (pair && hasTransform(pair.outline)))) return false
     this.unclear ??= path
     if (mayBeLost) return this.hasAllInput
     // An input field may be converted rather than computed. So unless the evidence shows otherwise, it counts as kept,
@@ -161,7 +161,7 @@ export class Merge {
 
   private around({ around, given, output, path, second, stored }: MergeNode, pair: Pair): MergeNode["around"] {
     const { fresh, isOpaque } = this.rules
-    if (around === "consumed" || (around === "nothing" && !isOpaque && !isMade(pair.outline))) return around
+    if (around === "consumed" || (around === "nothing" && !isOpaque && !hasTransform(pair.outline))) return around
     if (isEqual(given, stored) && (path.length > 0 || fresh.length === 0))
       return around === "nothing" ? "unchanged" : around
     return this.consumes(pair, output, second) ? "consumed" : "changed"
@@ -174,7 +174,7 @@ export class Merge {
       const [inner, made, stored] = [parts.get(name), partAt(output, name), partAt(base.stored, name)]
       if (part === undefined || (inner === undefined && !isOpaque) || isEqual(part, stored)) return false
       if (made === undefined) return true
-      if (isOpaque || inner === undefined || isMade(inner.outline)) return false
+      if (isOpaque || inner === undefined || hasTransform(inner.outline)) return false
       if (hasParts(part)) return this.consumes(inner, made, partAt(second, name))
       return isEqual(made, stored) || !isEqual(made, partAt(second, name))
     })
@@ -194,7 +194,7 @@ export class Merge {
     for (const key of entries.keys()) entries.set(key, this.part(node, key, key))
     const merged = output instanceof Map ? entries : Object.fromEntries(entries)
     const names = new Set(this.kept.slice(start).map((path) => path[node.path.length]))
-    if (isMade(pair.outline)) this.mixed.push({ ...node, pair, merged, names })
+    if (hasTransform(pair.outline)) this.mixed.push({ ...node, pair, merged, names })
     return merged
   }
 
@@ -206,7 +206,11 @@ export class Merge {
     const matches = around === "nothing" ? undefined : matchOutputs(outputs, inputs)
     if (inputs.length === outputs.length || matches?.every((match) => match?.isCertain) === true) {
       // Ignore `shifted` if the array itself is transformed, because different values can give a different order.
-      const others = { again: partsOf(again), second: partsOf(second), shifted: isMade(pair.outline) ? [] : shifted }
+      const others = {
+        again: partsOf(again),
+        second: partsOf(second),
+        shifted: hasTransform(pair.outline) ? [] : shifted
+      }
       const lists = { ...node, ...others, output: outputs }
       const elements = outputs.map((_, i) => {
         const { unclear } = this

@@ -158,7 +158,7 @@ function* evidenceFor({ before, fresh, input, run, schema }: Write, kept: Array<
  * Adds advice to an error about an unchanged stored field. A schema may refuse its own output, such as a hash that is
  * longer than any allowed password. Other errors are returned unchanged.
  */
-export const explainIndexError = (
+export const explainUnchangedFieldError = (
   error: CollectionError,
   stored: unknown,
   given: unknown,
