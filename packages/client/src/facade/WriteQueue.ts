@@ -167,8 +167,8 @@ export class WriteQueue {
   }
 
   /**
-   * Refuses further calls, and waits for the accepted calls. The wait ends early if the probe `answers` (answersOf.ts)
-   * finds the cluster unreachable.
+   * Refuses further calls, and waits for the accepted calls. The wait ends early if the probe `answers`
+   * (reachabilityProbe.ts) finds the cluster unreachable.
    */
   close(answers?: () => Promise<boolean>): Promise<void> {
     this.closing ??= this.closeOnce(answers)

@@ -11,11 +11,11 @@ import {
   toValue
 } from "@reefkv/network-client/internal"
 import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
-import { answersOf } from "./answersOf.ts"
 import type { ByteStore, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { hold } from "./idle.ts"
 import { optionNames as names } from "./optionNames.ts"
+import { reachabilityProbe } from "./reachabilityProbe.ts"
 import { checkingSurplus, checkSurplus } from "./unusedArguments.ts"
 import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
 
@@ -148,7 +148,7 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
     return view
   }
   let closing: Promise<void> | undefined
-  const close = (): Promise<void> => (closing ??= hold(queue.close(answersOf(store)).then(() => store.close())))
+  const close = (): Promise<void> => (closing ??= hold(queue.close(reachabilityProbe(store)).then(() => store.close())))
   const queued = {
     ...store,
     ...orderedWrites(store, queue),

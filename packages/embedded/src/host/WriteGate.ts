@@ -8,7 +8,7 @@ import type { BatchReply, BatchRequest, Storage } from "@reefkv/storage"
 import { errorpb, kvrpcpb, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { rawWrites } from "../inProcess/InProcessLane.ts"
-import type { CommitBarrier, Doors } from "./durable/CommitBarrier.ts"
+import type { CommitBarrier, DataMethods } from "./durable/CommitBarrier.ts"
 import { type Obstacle, type Reply, regionError, replyTo } from "./gateReplies.ts"
 
 export interface WritePolicy {
@@ -117,8 +117,8 @@ export class WriteGate {
 
   wrap(storage: Storage): Storage {
     const admitted = this.admitting(storage)
-    let durable: Doors | undefined
-    const current = (): Doors => {
+    let durable: DataMethods | undefined
+    const current = (): DataMethods => {
       durable ??= this.barrier?.wrap(admitted)
       return durable ?? admitted
     }

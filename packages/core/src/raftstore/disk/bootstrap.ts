@@ -167,7 +167,7 @@ export const bootstrap = Effect.fnUntraced(function* (
     prepared = firstRegion(regionId, { id: peerId, storeId: store.id })
     yield* prepare(engine, prepared)
   }
-  const accepted = yield* tell(scheduler, store, prepared)
+  const accepted = yield* requestBootstrap(scheduler, store, prepared)
   yield* accepted ? keepPrepared(engine) : dropPrepared(engine, raftLog, prepared)
   return accepted ? prepared : undefined
 })
@@ -199,7 +199,7 @@ const prepare = (engine: EngineService, region: metapb.Region): Effect.Effect<vo
  * Asks the scheduler to bootstrap the cluster with `region`. Returns true if `region` is now the cluster's first
  * region.
  */
-const tell = Effect.fnUntraced(function* (
+const requestBootstrap = Effect.fnUntraced(function* (
   scheduler: SchedulerClientService,
   store: metapb.Store,
   region: metapb.Region

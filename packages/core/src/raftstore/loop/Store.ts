@@ -70,7 +70,7 @@ import { SnapshotFormatError } from "../workers/snapshot/format.ts"
 import { dropStaged, readStaged, type StagedSnapshot, stagedRegionIds } from "../workers/snapshot/stage.ts"
 import { makeStoreWorkers } from "../workers/storeWorkers.ts"
 import { trimLogs } from "../workers/trimLogs.ts"
-import { driveRounds } from "./gather.ts"
+import { endRoundsAtDeadline } from "./gather.ts"
 import { StoreHandle } from "./routerLive.ts"
 import { rejectOpenRequests, runLoop } from "./storeLoop.ts"
 import { driveTicks } from "./tick.ts"
@@ -201,7 +201,7 @@ export const startStore = Effect.fnUntraced(function* (
   scheduler.onNewLeader?.(() => store.mailbox.put({ type: "result", run: () => heartbeatAll(store) }))
   yield* Effect.forkScoped(driveTicks(store))
   yield* Effect.forkScoped(driveCommits(store))
-  yield* Effect.forkScoped(driveRounds(store))
+  yield* Effect.forkScoped(endRoundsAtDeadline(store))
   if (engine.digests !== undefined) yield* Effect.forkScoped(verifyAtStart(store))
   yield* Effect.forkScoped(
     Stream.runForEach(scheduler.operatorSteps(storeId), (step) =>

@@ -60,7 +60,7 @@ const takeWaiting = ({ waitingPeers }: StoreState, touched: ReadonlyArray<Peer>)
 }
 
 /** Ends a round at its deadline. The timer runs only while something waits. */
-export const driveRounds = (store: StoreState): Effect.Effect<never> => {
+export const endRoundsAtDeadline = (store: StoreState): Effect.Effect<never> => {
   const { gathering, mailbox, roundTimer } = store
   const awaitDeadline = (): Effect.Effect<void> => {
     const { deadlineMs } = gathering

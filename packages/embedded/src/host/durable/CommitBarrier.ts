@@ -73,7 +73,7 @@ const readTsOf = (request: object): bigint =>
   "version" in request && typeof request.version === "bigint" && request.version > 0n ? request.version : TIMESTAMP_MAX
 
 /** The methods of `Storage` through which data can reach a client. */
-export type Doors = Pick<Storage, "openFeed" | "run" | "runBatched">
+export type DataMethods = Pick<Storage, "openFeed" | "run" | "runBatched">
 
 /** A prewrite or a commit on its way through the barrier. */
 interface Write {
@@ -203,7 +203,7 @@ export class CommitBarrier implements FeedRules {
     )
   }
 
-  wrap(storage: Storage): Doors {
+  wrap(storage: Storage): DataMethods {
     const members = new Map<
       string,
       (member: BatchRequest, deadlineMs: number, done: Done<BatchReply>, reservation?: Reservation) => void

@@ -11,7 +11,7 @@ const answerMsMax = 5_000
 const probeKey = Uint8Array.of(0)
 
 /** Returns the probe for a store. Returns undefined for an embedded store, which can be slow but never unreachable. */
-export const answersOf = (store: ByteStore): (() => Promise<boolean>) | undefined =>
+export const reachabilityProbe = (store: ByteStore): (() => Promise<boolean>) | undefined =>
   "embedded" in store
     ? undefined
     : async () => {
