@@ -2,14 +2,14 @@
 import { Effect } from "effect"
 import type { Archive, ArchiveError, Chunks } from "./Archive.ts"
 
-/** The result can be read once. */
+/** Turns content into a sequence of pieces, which can be read only once. */
 export const chunksOf = <E = never>(content: Uint8Array | Chunks<E>): Chunks<E> => {
   if (!(content instanceof Uint8Array)) return content
   const pieces = [content]
   return Effect.sync(() => pieces.pop())
 }
 
-/** Each piece is copied at once, because its source may use the memory again. */
+/** Joins all pieces into one array. Each piece is copied at once, because its source may reuse the memory. */
 export const joinChunks = Effect.fnUntraced(function* <E>(chunks: Chunks<E>) {
   const pieces: Array<Uint8Array> = []
   for (let piece = yield* chunks; piece !== undefined; piece = yield* chunks) pieces.push(Buffer.from(piece))
@@ -17,7 +17,7 @@ export const joinChunks = Effect.fnUntraced(function* <E>(chunks: Chunks<E>) {
   return whole
 })
 
-/** For objects that fit into memory. The result is undefined if the object is absent. */
+/** Reads a whole object into memory. Returns undefined if the object is absent. */
 export const readWhole = (archive: Archive, name: string): Effect.Effect<Uint8Array | undefined, ArchiveError> =>
   Effect.scoped(Effect.flatMap(archive.read(name), (chunks) => (chunks ? joinChunks(chunks) : Effect.undefined)))
 
@@ -30,7 +30,10 @@ export class BlockReader<E> {
     this.chunks = chunks
   }
 
-  /** Copies the next bytes into `buffer`, and returns the filled part. That is shorter than `buffer` only at the end. */
+  /**
+   * Copies the next bytes into `buffer`, and returns the filled part. That part is shorter than `buffer` only at the
+   * end of the input.
+   */
   readonly fill = Effect.fnUntraced({ self: this }, function* (buffer: Uint8Array): Effect.fn.Return<Uint8Array, E> {
     let filled = 0
     while (this.piece !== undefined && filled < buffer.length) {

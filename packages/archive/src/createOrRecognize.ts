@@ -1,14 +1,18 @@
 /**
- * A conditional upload whose answer was slow or lost is sent again, and then finds its own object. This function distinguishes that
- * case from a name that another writer has taken.
+ * Makes the creation of an object idempotent. A conditional upload whose response was slow or lost is retried, and the
+ * retry then finds the name taken by its own object. This file distinguishes that case from a name that another writer
+ * has taken.
  */
 import { Effect } from "effect"
 import { type Archive, ArchiveError } from "./Archive.ts"
 
-/** An object can be deleted between the refused upload and the read. The upload is then repeated. */
+/**
+ * The maximum number of uploads. An upload is repeated if the object is deleted between the refused upload and the
+ * read.
+ */
 const attemptsMax = 3
 
-/** Reads no further than the first difference. */
+/** Compares the stored object with `content`, and stops reading at the first difference. */
 const compare = Effect.fnUntraced(function* (archive: Archive, name: string, content: Uint8Array) {
   const pieces = yield* archive.read(name)
   if (pieces === undefined) return "absent"
@@ -33,7 +37,7 @@ export const createOrRecognize = Effect.fnUntraced(function* (
 ): Effect.fn.Return<"own" | "other", ArchiveError> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     if ((yield* archive.create(name, content, { inOneRequest: true })) === "created") return "own"
-    // A writer can always decrypt its own objects.
+    // An object that cannot be decrypted is another writer's, because a writer can always decrypt its own objects.
     const found = yield* Effect.catchIf(
       compare(archive, name, content),
       ({ reason }) => reason === "wrong-key" || reason === "damaged",

@@ -1,4 +1,7 @@
-/** An archive in memory that fails like one behind a network. Its chance and time are Effect's, so a simulation can repeat them. */
+/**
+ * An in-memory archive that can fail like an archive behind a network. It uses Effect's Random and Clock, so a
+ * simulation can reproduce its faults.
+ */
 import { Effect, Option, Random, Stream } from "effect"
 import {
   type Archive,
@@ -12,20 +15,29 @@ import {
 } from "./Archive.ts"
 import { chunksOf, joinChunks } from "./chunks.ts"
 
-/** The rates are probabilities for each request. One piece of a read is a request, and so is one page of a list. */
+/**
+ * The faults to inject. Each rate is a probability per request. Each piece of a read counts as a request, and so does
+ * each page of a listing.
+ */
 export interface ArchiveFaults {
-  /** Every request fails. */
+  /** If true, every request fails. */
   isAway: boolean
-  /** The request fails without an effect. */
+  /** The probability that a request fails without taking effect. */
   failureRate: number
-  /** The request has its effect. Then it fails, or a creation answers "exists", as it does after a repeated request. */
+  /**
+   * The probability that a request takes effect but its response is lost. It then fails, or is executed a second time
+   * as by a retry, so that a creation answers "exists".
+   */
   lostAnswerRate: number
-  /** The request fails, and has its effect up to `lateMsMax` afterwards, like one that was held up in the network. */
+  /**
+   * The probability that a request fails but still takes effect up to `lateMsMax` later, like a request that was
+   * delayed in the network.
+   */
   lateRate: number
   lateMsMax: number
   /** A request waits up to this time before its effect, and again before its answer. */
   delayMsMax: number
-  /** `create` overwrites, like a server without conditional writes. */
+  /** If true, `create` overwrites objects, like a server without conditional writes. */
   ignoresConditions: boolean
 }
 
@@ -33,13 +45,13 @@ export interface MemoryArchive extends Archive {
   /** A test may change the objects and the faults at any time. */
   readonly objects: Map<string, Uint8Array>
   readonly faults: ArchiveFaults
-  /** The requests so far, also those that failed. */
+  /** The number of requests so far, including failed requests. */
   readonly requests: Record<"create" | "read" | "list" | "delete", number>
 }
 
 export interface MemoryArchiveOptions extends Partial<ArchiveFaults> {
   readonly name?: string
-  /** Archives with the same map are one archive, which each of them reaches with faults of its own. */
+  /** The stored objects. Archives that share this map act as clients of the same archive, each with its own faults. */
   readonly objects?: Map<string, Uint8Array>
   readonly pageObjects?: number
   readonly pieceBytes?: number
@@ -76,7 +88,7 @@ export const makeMemoryArchive = ({
     if (faults.isAway) return yield* unreachable("the archive is away")
     if (yield* happens(faults.failureRate)) return yield* unreachable("the request failed")
     if (yield* happens(faults.lateRate)) {
-      // A request in the network outlives its caller.
+      // Detach the delayed effect, because a request in the network outlives its caller.
       yield* Effect.forkDetach(Effect.map(waitUpTo(faults.lateMsMax), perform))
       return yield* unreachable("the request timed out")
     }

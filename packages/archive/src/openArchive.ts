@@ -1,4 +1,4 @@
-/** From a user's options to an archive. */
+/** Opens the archive that a user's options describe. */
 import { fileURLToPath } from "node:url"
 import { Effect } from "effect"
 import type { Archive, ArchiveError } from "./Archive.ts"
@@ -18,7 +18,7 @@ const placeOf = Effect.fnUntraced(function* (
   if (typeof location !== "string" || location === "" || location.includes("\0")) {
     return yield* invalidOption(`${expected}, and its location must be given as text`)
   }
-  // A single letter is a drive of Windows.
+  // A scheme has at least two characters, because a single letter is a Windows drive.
   const scheme = /^\s*([a-z][a-z0-9+]{1,15}):\//i.exec(location)?.[1]?.toLowerCase()
   if (scheme === undefined) return makeFolderArchive(location)
   if (scheme === "s3") return yield* openS3Archive(yield* s3SettingsOf(location, s3 ?? {}, environment), hasOneWriter)
@@ -30,6 +30,6 @@ const placeOf = Effect.fnUntraced(function* (
   return makeFolderArchive(yield* Effect.try({ try: () => fileURLToPath(location), catch: notLocal }))
 })
 
-/** Checks the options. It sends no request to the archive, and creates no folder. */
+/** Validates the options, and returns the archive. It sends no request to the archive, and creates no folder. */
 export const openArchive = (options: ArchiveOptions, environment: Environment): Effect.Effect<Archive, ArchiveError> =>
   Effect.zipWith(placeOf(options, environment), keysOf(options, environment), withKeys)

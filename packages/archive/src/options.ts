@@ -1,15 +1,15 @@
-/** What a user writes to name an archive. */
+/** The options by which a user specifies an archive. */
 import { ArchiveError } from "./Archive.ts"
 
 export interface Credentials {
   readonly accessKeyId: string
   readonly secretAccessKey: string
   readonly sessionToken?: string | undefined
-  /** Without it, the credentials are used until the server refuses them. */
+  /** When the credentials expire. If it is absent, they are used until the server refuses them. */
   readonly expiration?: Date | undefined
 }
 
-/** Each option replaces a variable of the environment. */
+/** The settings for S3. Each option overrides an environment variable. */
 export interface S3Options {
   /** The URL of a server other than Amazon's. Default: `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`. */
   readonly endpoint?: string | undefined
@@ -21,7 +21,10 @@ export interface S3Options {
   readonly secretAccessKey?: string | undefined
   /** Default: `AWS_SESSION_TOKEN`, if the two keys come from the environment too. */
   readonly sessionToken?: string | undefined
-  /** Takes the place of the three values above. It is called again for each renewal. */
+  /**
+   * A function that provides the credentials, instead of `accessKeyId`, `secretAccessKey` and `sessionToken`. It is
+   * called again for each renewal.
+   */
   readonly credentials?: ((options: { forceRefresh: boolean }) => Credentials | PromiseLike<Credentials>) | undefined
   /** Default: `REEFKV_S3_SERVER_SIDE_ENCRYPTION`, or "aws:kms" with a KMS key. */
   readonly serverSideEncryption?: "AES256" | "aws:kms" | "aws:kms:dsse" | undefined
@@ -32,20 +35,35 @@ export interface S3Options {
 export interface ArchiveOptions {
   /** A folder, or `s3://bucket/prefix`. */
   readonly location: string
-  /** 32 random bytes, also as base64 or hex, or "none". Default: `REEFKV_BACKUP_KEY`. */
+  /**
+   * The encryption key: 32 random bytes, which may be given as base64 or hex, or "none" for no encryption. Default:
+   * `REEFKV_BACKUP_KEY`.
+   */
   readonly key?: string | Uint8Array | undefined
-  /** Keys that only read. "none" accepts objects that are not encrypted. Default: `REEFKV_BACKUP_OLD_KEYS`. */
+  /**
+   * Further keys that are used only for reading. "none" accepts objects that are not encrypted. Default:
+   * `REEFKV_BACKUP_OLD_KEYS`.
+   */
   readonly oldKeys?: ReadonlyArray<string | Uint8Array> | undefined
   readonly s3?: S3Options | undefined
-  /** No other process writes here. On a server that refuses conditional writes, `create` then looks for the name first. */
+  /**
+   * Set if no other process writes to this archive. On a server that refuses conditional writes, `create` then checks
+   * whether the name exists before it uploads.
+   */
   readonly hasOneWriter?: boolean
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** The first value that is not empty. A secret from a file often ends with a line break. */
+/**
+ * Returns the first value that is not empty after trimming. Values are trimmed because a secret from a file often ends
+ * with a line break.
+ */
 export const firstOf = (...values: ReadonlyArray<string | undefined>): string | undefined =>
   values.map((value) => value?.trim()).find((value) => value !== undefined && value !== "")
 
-/** The message must not repeat a wrong value, which can be a secret in the wrong place. */
+/**
+ * Makes the error for an invalid option. `message` must not quote the wrong value, which can be a secret in the wrong
+ * place.
+ */
 export const invalidOption = (message: string): ArchiveError => new ArchiveError({ reason: "invalid", message })

@@ -1,8 +1,9 @@
 /**
- * The bytes of an encrypted object (docs/formats.md): a header, and frames of AES-256-GCM.
+ * The format of an encrypted object (docs/formats.md): a header, and frames of AES-256-GCM.
  *
- * Each object has its own key, derived from the user's key, a random salt and the object's name. So the number of a frame can be its
- * nonce, and an object under another name does not decrypt. The nonce also says whether the frame is the last, which detects a cut.
+ * Each object has its own key, derived from the user's key, a random salt and the object's name. The number of a frame
+ * can therefore serve as its nonce, and a renamed object does not decrypt. The nonce also says whether the frame is the
+ * last, which detects truncation.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto"
 
@@ -15,7 +16,7 @@ const keyIdAt = magic.length + 1
 const saltAt = keyIdAt + keyIdBytes
 const sumAt = saltAt + saltBytes
 export const headerBytes = sumAt + sumBytes
-/** The content of each frame but the last, which is shorter and can be empty. */
+/** The size of the content of each frame. The last frame is always shorter, and can be empty. */
 export const frameBytes = 256 * 1024
 export const tagBytes = 16
 /** What encryption adds to an object of one frame. */
@@ -30,10 +31,10 @@ export interface Header {
 const derive = (key: Uint8Array, salt: Uint8Array, purpose: string, bytes: number): Buffer =>
   Buffer.from(hkdfSync("sha256", key, salt, purpose, bytes))
 
-/** Names a key in hex, and reveals nothing of it. */
+/** Derives a hex id from a key. The id reveals nothing about the key. */
 export const keyIdOf = (key: Uint8Array): string => derive(key, magic, "key id", keyIdBytes).toString("hex")
 
-/** The checksum tells a damaged header from a wrong key. */
+/** Computes the header's checksum, which distinguishes a damaged header from a wrong key. */
 const sumOf = (fields: Uint8Array): Buffer => createHash("sha256").update(fields).digest().subarray(0, sumBytes)
 
 export const newHeader = (keyId: string): Header => ({ version, keyId, salt: randomBytes(saltBytes) })
@@ -43,7 +44,7 @@ export const encodeHeader = (header: Header): Uint8Array => {
   return Buffer.concat([fields, sumOf(fields)])
 }
 
-/** Undefined if the header is cut or changed. */
+/** Decodes a header. Returns undefined if it is truncated or modified. */
 export const decodeHeader = (bytes: Uint8Array): Header | undefined => {
   const header = Buffer.from(bytes)
   if (!sumOf(header.subarray(0, sumAt)).equals(header.subarray(sumAt))) return undefined
@@ -60,7 +61,7 @@ export class FrameCipher {
   private frames = 0
 
   constructor(userKey: Uint8Array, { salt }: Header, name: string) {
-    // HKDF limits the length of its purpose, so the name enters as a hash.
+    // Hash the name, because HKDF limits the length of its `info` parameter.
     this.key = derive(userKey, salt, `object ${createHash("sha256").update(name).digest("hex")}`, 32)
   }
 
@@ -69,7 +70,10 @@ export class FrameCipher {
     return Buffer.concat([cipher.update(content), cipher.final(), cipher.getAuthTag()])
   }
 
-  /** Undefined if the frame is not the one that was written at this place. */
+  /**
+   * Decrypts the next frame. Returns undefined if authentication fails, because the frame was modified or belongs
+   * elsewhere.
+   */
   decrypt(frame: Uint8Array): Uint8Array | undefined {
     const contentBytes = frame.length - tagBytes
     if (contentBytes < 0) return undefined
@@ -80,7 +84,7 @@ export class FrameCipher {
       decipher.final()
       return content
     } catch {
-      // `final` throws only if the tag does not fit.
+      // `final` throws only if the authentication tag does not match.
       return undefined
     }
   }

@@ -1,4 +1,7 @@
-/** The user's keys. A password is refused, because an attacker with a copy of the archive could guess it at full speed. */
+/**
+ * Parses the user's encryption keys. A password is refused, because an attacker with a copy of the archive could guess
+ * it offline.
+ */
 import { Effect } from "effect"
 import type { ArchiveError } from "../Archive.ts"
 import { type ArchiveOptions, type Environment, invalidOption } from "../options.ts"
@@ -10,12 +13,12 @@ export type Key = Uint8Array | "none"
 
 export interface Keys {
   readonly writing: Key
-  /** All keys, the one for writing first. */
+  /** All keys that may decrypt objects, beginning with the key for writing. */
   readonly reading: ReadonlyArray<Key>
 }
 
 const parseKey = (given: unknown): Key | undefined => {
-  // Bytes of another length can be the content of a file with the key as text.
+  // Bytes that do not have the length of a key may be the content of a file that holds the key as text.
   if (given instanceof Uint8Array) {
     return given.length === keyBytes ? Buffer.from(given) : parseKey(Buffer.from(given).toString())
   }
@@ -37,7 +40,8 @@ export const keysOf = Effect.fnUntraced(function* (
   options: Pick<ArchiveOptions, "key" | "oldKeys">,
   environment: Environment
 ): Effect.fn.Return<Keys, ArchiveError> {
-  // An empty variable is an error: a secret that failed to load must not turn the encryption off.
+  // An empty variable is not treated as unset, but fails below. A secret that failed to load must not turn the
+  // encryption off.
   const key = options.key === undefined ? environment["REEFKV_BACKUP_KEY"] : options.key
   const oldKeys = options.oldKeys ?? environment["REEFKV_BACKUP_OLD_KEYS"]?.match(/[^\s,]+/g) ?? []
   if (!Array.isArray(oldKeys)) return yield* invalidOption("The old keys of the backup must be an array")

@@ -1,4 +1,7 @@
-/** Wraps an archive, so that its callers see plain bytes. A reader never gets a byte of a frame that has not been authenticated. */
+/**
+ * Wraps an archive with encryption, so that its callers see plain bytes. A reader never gets a byte of a frame that has
+ * not been authenticated.
+ */
 import { Effect } from "effect"
 import { type Archive, ArchiveError, type Chunks } from "../Archive.ts"
 import { BlockReader, chunksOf, prepend } from "../chunks.ts"
@@ -16,7 +19,7 @@ import {
 } from "./cipher.ts"
 import type { Keys } from "./keys.ts"
 
-/** Converts each block of `blockBytes`. The first shorter block is the last. */
+/** Reads blocks of `blockBytes`, and applies `convert` to each. A shorter block ends the input. */
 const mapBlocks = <E, E2>(
   blocks: BlockReader<E>,
   blockBytes: number,
@@ -46,7 +49,7 @@ const encrypted = <E>(key: Uint8Array, name: string, content: Uint8Array | Chunk
   )
 }
 
-/** The first pieces as one, with at least `bytes` bytes unless the object is shorter. */
+/** Joins the first pieces until they have at least `bytes` bytes, or the object ends. */
 const beginningOf = Effect.fnUntraced(function* (chunks: Chunks<ArchiveError>, bytes: number) {
   let beginning: Uint8Array = new Uint8Array(0)
   while (beginning.length < bytes) {
@@ -62,7 +65,8 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
   return {
     ...archive,
     create: (name, content, options) =>
-      // Each run needs a new salt: a key must never encrypt two contents with the same nonces.
+      // Encrypt anew on each run of the effect, with a new salt. A key must never encrypt two contents with the same
+      // nonces.
       Effect.suspend(() =>
         archive.create(name, writing === "none" ? content : encrypted(writing, name, content), options)
       ),
@@ -75,7 +79,8 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
       if (!magic.equals(beginning.subarray(0, magic.length))) {
         if (reading.includes("none")) return prepend(beginning, stored)
         if (beginning.length < magic.length) return yield* refuse("damaged", "is damaged: it is truncated")
-        // Otherwise a person who can write to the archive could replace encrypted data without having the key.
+        // Refuse an unencrypted object. Otherwise a person who can write to the archive could replace encrypted data
+        // without having the key.
         return yield* refuse(
           "wrong-key",
           'is not encrypted, or its beginning is damaged. If it was written without a key, add "none" to the old keys'

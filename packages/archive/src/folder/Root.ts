@@ -1,10 +1,13 @@
-/** The top folder of an archive. It tells a folder that does not exist yet from one whose volume has gone away. */
+/**
+ * The top folder of an archive. It distinguishes a folder that does not exist yet from a folder whose volume has been
+ * unmounted.
+ */
 import { readdirSync, statSync } from "node:fs"
 import { statfs } from "node:fs/promises"
 import { makeDirectory } from "@reefkv/disk/internal"
 import { checkMounted } from "./mounts.ts"
 
-/** A call that no cache of this machine can answer. */
+/** A file system call that must reach the volume, because no cache on this machine can answer it. */
 export type AskVolume = (path: string) => Promise<unknown>
 
 export class Root {
@@ -20,11 +23,12 @@ export class Root {
   }
 
   /**
-   * Await this before a synchronous call. On a network volume whose server is away, that call would block the thread, and with it
-   * the store. This one waits in the thread pool, and all callers share it, so that it takes only one of the pool's threads.
+   * Resolves once the volume has answered. Await it before a synchronous call: on a network volume whose server is
+   * unreachable, a synchronous call would block the thread, and with it the store. This probe waits in the thread pool
+   * instead. Concurrent callers share one probe, so that it takes only one of the pool's threads.
    */
   answers(): Promise<unknown> {
-    // An error is an answer too. The call that follows reports it with its cause.
+    // An error counts as an answer too. The caller's next call reports it with its cause.
     this.asking ??= Promise.allSettled([this.askVolume(this.path)]).finally(() => {
       this.asking = undefined
     })
@@ -32,8 +36,9 @@ export class Root {
   }
 
   /**
-   * Throws if the folder has existed and is gone. A folder that was made again would take the next objects of a log, and they
-   * would be hidden when the volume returns. An unmounted volume leaves another folder, which is empty, in its place.
+   * True if the folder exists. Throws if it has existed and is gone, or has been replaced by an empty folder, as when
+   * its volume is unmounted. The folder must not be recreated then: it would receive the next log objects, which would
+   * be hidden when the volume returns.
    */
   exists(): boolean {
     const found = statSync(this.path, { bigint: true, throwIfNoEntry: false })

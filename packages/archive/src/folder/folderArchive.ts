@@ -1,8 +1,8 @@
 /**
- * An archive in a folder: each object is a plain file at the path of its name. Files and folders take the rights of the top folder.
- * A folder that does not exist is an empty archive, and the first object creates it.
+ * An archive in a folder: each object is a plain file at the path of its name. Files and folders inherit the
+ * permissions of the top folder. A folder that does not exist is an empty archive, and the first object creates it.
  *
- * No call blocks the thread for the time of a sync, because the same thread may serve a store.
+ * Syncs never block the thread, because the same thread may serve a store.
  */
 import { constants, type Dirent } from "node:fs"
 import { type FileHandle, lstat, open, readdir, rm, rmdir, stat, unlink } from "node:fs/promises"
@@ -32,16 +32,25 @@ import { chunksOf } from "../chunks.ts"
 import { type AskVolume, Root } from "./Root.ts"
 
 const readBytes = 1024 * 1024
-/** A file is synced in pieces while it is written. One sync at its end would delay those of a store on the same disk. */
+/**
+ * A file is synced after this many bytes while it is written. A single large sync at its end would delay the syncs of a
+ * store on the same disk.
+ */
 const syncBytes = 8 * 1024 * 1024
 const pageObjects = 256
-/** A `delete` removes a folder that has become empty, and can do that just before a draft is created in it. */
+/**
+ * How often the creation of a temporary file is attempted. It can fail because a concurrent `delete` has just removed
+ * its folder, which had become empty.
+ */
 const draftAttemptsMax = 4
 
 const unlessAbsent = <A>(call: Promise<A>): Promise<A | undefined> =>
   call.catch((cause) => (["ENOENT", "ENOTDIR"].includes(codeOf(cause)) ? undefined : Promise.reject(cause)))
 
-/** The files below `folder` whose names can match, in order. `folder` is empty or ends with `/`. */
+/**
+ * Yields the names of the files below `folder` that begin with `prefix` and sort after `after`, in order. `folder` is
+ * empty or ends with `/`.
+ */
 async function* walk(
   root: string,
   folder: string,
@@ -70,10 +79,13 @@ export const makeFolderArchive = (folder: string, askVolume?: AskVolume): Archiv
       reason: isDenied(cause) ? "denied" : "unreachable",
       message: `${join(folder, name)}: ${cause instanceof Error ? cause.message : String(cause)}`
     })
-  /** A call cannot be interrupted, because its file must stay open until it ends. */
+  /** Runs a file system call. It cannot be interrupted, because its file must stay open until the call ends. */
   const onFile = <A>(name: string, use: () => Promise<A>): Effect.Effect<A, ArchiveError> =>
     Effect.uninterruptible(Effect.tryPromise({ try: use, catch: (cause) => failure(name, cause) }))
-  /** For the first call of an operation. The wait for the volume can be interrupted. */
+  /**
+   * Like `onFile`, but first waits until the volume answers. Use it for the first call of an operation. That wait can
+   * be interrupted.
+   */
   const onRoot = <A>(use: () => Promise<A>) =>
     Effect.andThen(
       Effect.promise(() => root.answers()),
@@ -126,13 +138,15 @@ export const makeFolderArchive = (folder: string, askVolume?: AskVolume): Archiv
       yield* onRoot(async () => root.ensure())
       const draft = yield* Effect.acquireRelease(
         onFile(name, () => openDraft(name)),
-        // The outcome is decided by now. A draft that cannot be removed is left to `removeUnfinished`.
+        // Ignore errors of the cleanup, because the outcome is already decided. A temporary file that cannot be removed
+        // is left to `removeUnfinished`.
         ({ file, path }) => Effect.ignore(onFile(name, () => file.close().finally(() => rm(path, { force: true }))))
       )
       yield* fill(name, draft.file, chunksOf(content))
       return yield* onFile(name, async () => {
         const isCreated = publish(draft.path, join(root.path, name))
-        // Also after "exists": the object can be that of an earlier call, which was killed before this sync.
+        // Sync the folders even if the object existed. An earlier call may have created it, and been killed before this
+        // sync.
         await Promise.all(foldersAbove(name).map(syncDirectoryLater))
         return isCreated ? ("created" as const) : ("exists" as const)
       })
@@ -191,9 +205,11 @@ export const makeFolderArchive = (folder: string, askVolume?: AskVolume): Archiv
       yield* onFile(name, async () => {
         await unlessAbsent(unlink(join(root.path, name)))
         for (const above of foldersAbove(name).reverse()) {
-          // Usually the folder has other files. For whatever reason it stays, it does no harm.
+          // Remove the parent folders that have become empty. A folder that cannot be removed, usually because it has
+          // other files, does no harm.
           const stays = above === root.path || (await rmdir(above).catch((cause) => codeOf(cause) !== "ENOENT"))
-          // Callers delete in an order, such as a manifest before its files, which must hold after a power loss.
+          // Sync the deletion. Callers delete in a deliberate order, such as a manifest before its files, which must
+          // survive a power loss.
           if (stays) return await unlessAbsent(syncDirectoryLater(above))
         }
       })

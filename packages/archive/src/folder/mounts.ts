@@ -1,4 +1,7 @@
-/** Tells a folder that is new from one whose volume is not mounted yet. Source: fstab(5), whose format /proc/self/mounts has too. */
+/**
+ * Distinguishes a new folder from a folder whose volume is not mounted yet. Source: fstab(5), whose format
+ * /proc/self/mounts has too.
+ */
 import { existsSync, lstatSync, readFileSync, realpathSync } from "node:fs"
 import { dirname, join, relative, resolve } from "node:path"
 import { codeOf, isDenied } from "@reefkv/disk/internal"
@@ -8,10 +11,15 @@ export interface MountTables {
   readonly mounted: string
 }
 
-/** Deno would ask the user for the permission to read them. */
+/**
+ * The system's mount tables. They are not used under Deno, which would ask the user for the permission to read them.
+ */
 const ownTables = "Deno" in globalThis ? undefined : { declared: "/etc/fstab", mounted: "/proc/self/mounts" }
 
-/** Undefined if the system does not have the table, or does not let this process read it. */
+/**
+ * Returns the mount points in a table. Returns undefined if the system does not have the table, or does not let this
+ * process read it.
+ */
 const mountPointsIn = (table: string): Array<string> | undefined => {
   try {
     return Array.from(readFileSync(table, "utf8").matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point = ""]) =>
@@ -23,7 +31,7 @@ const mountPointsIn = (table: string): Array<string> | undefined => {
   }
 }
 
-/** Throws if a folder that is missing or empty belongs on a volume that is not there. */
+/** Throws if the folder belongs on a volume that is not mounted. Call it for a folder that is missing or empty. */
 export const checkMounted = (folder: string, tables: MountTables | undefined = ownTables): void => {
   if (tables === undefined) return
   let existing = resolve(folder)
@@ -35,7 +43,7 @@ export const checkMounted = (folder: string, tables: MountTables | undefined = o
       throw new Error(`${existing} leads to a folder that is missing. Mount its volume, or create that folder`)
     path = join(realpathSync(existing), relative(existing, folder))
   } catch (error) {
-    // A runtime's permissions can end at the folder itself.
+    // Skip the check if the runtime's permissions cover only the folder itself, and not its parents.
     if (isDenied(error)) return
     throw error
   }

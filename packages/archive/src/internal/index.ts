@@ -1,4 +1,4 @@
-/** These names serve only our own packages. */
+/** Exports for ReefKV's own packages only. */
 
 export type { OverlapCheck } from "../Archive.ts"
 export { type Archive, ArchiveError, type Chunks, type ListedObject, type ListOptions } from "../Archive.ts"

@@ -1,6 +1,7 @@
 /**
- * Sends signed requests to one bucket, and repeats those that fail for a passing reason. It learns the bucket's region and the
- * server's time from refusals, as Amazon's own clients do. Text from the server or the runtime is cleared of the credentials.
+ * Sends signed requests to one bucket, and retries them after transient failures. It learns the bucket's region and the
+ * server's time from error responses, as Amazon's own clients do. Credentials are redacted from all text that comes
+ * from the server or the runtime.
  */
 import { createHash } from "node:crypto"
 import { AwsV4Signer } from "aws4fetch"
@@ -18,43 +19,52 @@ import { childText, rootOf, type XmlElement } from "./xml.ts"
 export const attemptsMax = 4
 /** A request to a server that never answers fails after this time, plus the pauses and the time for its body. */
 const unansweredMsMax = attemptsMax * silenceMsMax
-/** Parallel requests become silent together, and one message is enough for them. */
+/**
+ * The minimum interval between two messages that the server does not answer. Parallel requests stall together, and one
+ * message is enough for all of them.
+ */
 const tellEveryMs = 10_000
-/** The longest pause before the second attempt. It doubles for each further one. */
+/** The maximum backoff before the second attempt. It doubles for each further attempt. */
 const firstPauseMs = 400
-/** The first attempt gives up below this speed. Each further one accepts half of it, so that a slow line still succeeds. */
+/**
+ * The first attempt of an upload times out below this speed. Each further attempt accepts half the speed, so that an
+ * upload over a slow link still succeeds.
+ */
 const uploadBytesPerMsMin = 256
 const smallBytesMax = 512 * 1024
-/** Cloudflare R2 answers 429 to a second write to one name within this time. */
+/** The pause after a status 429. Cloudflare R2 answers 429 to a second write to the same name within this time. */
 const throttledMs = 1_000
 /** A body is hashed in slices, so that the thread can serve a store in between. */
 const hashSliceBytes = 1024 * 1024
-/** aws4fetch keeps a signing key for each day and region. */
+/** The maximum size of the cache in which aws4fetch keeps a signing key for each day and region. */
 const signingKeysMax = 8
 
 export interface S3Request<A> {
-  /** For messages, such as "read log/1". */
+  /** Describes the request in error messages, such as "read log/1". */
   readonly action: string
   readonly method: "GET" | "PUT" | "POST" | "DELETE"
-  /** The object's name in the archive. A request without one is for the bucket. */
+  /** The object's name in the archive. A request without a name addresses the bucket itself. */
   readonly name?: string
   readonly query?: Readonly<Record<string, string | undefined>>
   readonly headers?: Readonly<Record<string, string | undefined>>
   readonly body?: Uint8Array
-  /** The result of an answer with a status of success. Undefined if the answer is not what S3 would send. */
+  /** Converts a successful response to the result. Returns undefined if the response is not what S3 would send. */
   readonly onSuccess: (answer: Answer) => A | undefined
-  /** The result of an error that the caller expects. Undefined for all others. */
+  /** Converts an error response that the caller expects to the result. Returns undefined for any other error. */
   readonly onRefusal?: (status: number, code: string) => A | undefined
 }
 
-/** Signatures need every character but the unreserved ones escaped. */
+/** Percent-encodes all characters except the unreserved ones, as the signature requires. */
 const escapeUrl = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (letter) => `%${letter.charCodeAt(0).toString(16).toUpperCase()}`)
 
 const present = (fields: S3Request<unknown>["query"]): Array<[string, string]> =>
   Object.entries(fields ?? {}).filter((field): field is [string, string] => field[1] !== undefined)
 
-/** With this header the server refuses a body that was damaged on its way. Buckets with Object Lock require it. */
+/**
+ * Computes the `Content-MD5` header, with which the server refuses a body that was damaged in transit. Buckets with
+ * Object Lock require this header.
+ */
 const md5Of = Effect.fnUntraced(function* (body: Uint8Array) {
   const hash = createHash("md5")
   for (let at = 0; at < body.length; at += hashSliceBytes) {
@@ -88,7 +98,10 @@ export class Bucket {
     return new ArchiveError({ reason, message: `${this.settings.name}: cannot ${action}: ${problem}` })
   }
 
-  /** A program without any credentials must not start as if it had a backup. A source that is only away fails the requests instead. */
+  /**
+   * Fails if no credentials can be found, so that a program does not start as if it had a backup. A source of
+   * credentials that is only unreachable passes this check, and makes the later requests fail instead.
+   */
   checkCredentials(): Effect.Effect<unknown, ArchiveError> {
     if (!this.settings.credentials.mayBeAbsent) return Effect.void
     return Effect.catch(this.renewal.current(), ({ message, reason }) =>
@@ -122,10 +135,12 @@ export class Bucket {
       const credentials = yield* Effect.mapError(this.renewal.current(), named)
       const quote = (text: string) => quoted(hidden(text, secretsOf(credentials)))
       const { headers, url } = yield* this.sign(request, credentials, yield* Clock.currentTimeMillis)
-      // A compressed answer would not have the bytes that its range names. Proxies change this header, so it is not signed.
+      // Ask for an uncompressed response, because a compressed response would not have the bytes of the requested
+      // range. The header is added after signing, because proxies change it.
       headers.set("accept-encoding", "identity")
       const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
-      // A POST is not idempotent. The last attempts are sent alone, because copies would share a slow line.
+      // A slow request with a small body may be hedged by sending a second copy. That excludes a POST, which is not
+      // idempotent, and the last attempts, because copies would compete for a slow link.
       const mayRepeat = method !== "POST" && (body?.length ?? 0) <= smallBytesMax && failures < attemptsMax / 2
       const answer = yield* Effect.mapError(
         exchange(
@@ -149,7 +164,8 @@ export class Bucket {
       this.learn(answer, error, yield* Clock.currentTimeMillis)
       if (status === 429) yield* Effect.sleep(throttledMs)
       const { advice, reason } = meaningOf(status, code)
-      // A backup without the right to delete is denied that all the time, and a revoked session is denied everything.
+      // Renew the credentials after a denial, because their session may have been revoked. A denied DELETE is the
+      // exception: a backup without the permission to delete gets that error all the time.
       const isOfCredentials = reason === "denied" && !(code === "AccessDenied" && method === "DELETE")
       if (isOfCredentials && mayRenew && (yield* Effect.mapError(this.renewal.replace(credentials), named))) {
         return yield* this.attempt(request, failures, false)

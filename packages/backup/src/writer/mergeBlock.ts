@@ -1,15 +1,18 @@
 /**
- * Merges the small objects of one block of numbers. Each step can be repeated, also by two writers at once:
+ * Merges the small log objects in one block of consecutive numbers. Each step can be repeated, even by two writers at
+ * once:
  *
  *   read the single objects ─▶ create a merged object ─▶ read it back ─▶ delete the single objects
  *
- * A deletion frees a name, and taken names are the fence between writers (LogAppender.ts). It still holds:
+ * Writers fence each other through object names that are already taken (LogAppender.ts). Deleting a single object frees
+ * its name, but the fencing still works:
  *
- * 1. Writer A has created object 7, and freezes. Writer B creates 8 and many more. The first object of a run is never deleted, so A
- *    finds 8 taken whenever it wakes.
- * 2. Writer C has read the log up to 20, and freezes before its first object. It wakes and creates 21, which a merge has freed. A run
- *    lists the log after its first object, so C finds the later objects and ends. Its object is a *stray*. A stray exists only after
- *    the merged object with its number, so readers and mergers recognize it by a list after their read.
+ * 1. Writer A has created object 7, and freezes. Writer B creates 8 and many more. The first object of a run is never
+ *    deleted, so A finds 8 taken whenever it wakes.
+ * 2. Writer C has read the log up to 20, and freezes before its first object. It wakes and creates 21, which a merge
+ *    has freed. A run lists the log after its first object, so C finds the later objects and ends. Its object is a
+ *    *stray*. A stray can only appear after the merged object with its number, so readers and mergers recognize it by
+ *    listing the merged objects after their read.
  */
 import { type Archive, type ArchiveError, createOrRecognize } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
@@ -21,17 +24,26 @@ import { listSingles, logName, readSingleObject } from "../log/readLog.ts"
 import type { Timeline } from "../log/Timeline.ts"
 import { objectBytesMax } from "./LogAppender.ts"
 
-/** A larger object is worth its own request. Merging it would double the work of a busy writer. */
+/**
+ * Larger objects are not merged. They are worth a request of their own, and merging them would double the work of a
+ * busy writer.
+ */
 const storedBytesMax = 64 * 1024
 const requestsAtOnce = 8
 
 export interface MergeMemory {
-  /** The last object that was merged. Without it, the next one may be the first of its run. */
+  /**
+   * The last log object that was merged. If it is not known, the next object is not deleted, because it may be the
+   * first of its run.
+   */
   before?: Pick<LogHead, "sha256" | "run">
   isDeleteDenied?: boolean
 }
 
-/** What cannot be read stays as it is, for `ctl backup verify` and for a repair. */
+/**
+ * Returns undefined, with a warning, if an object is damaged or has another key. Such an object stays in place, for
+ * `ctl backup verify` and for a repair.
+ */
 const unlessUnreadable = <A>(read: Effect.Effect<A, ArchiveError | BackupError>) =>
   Effect.catchIf(
     withArchiveRetries(read),
@@ -39,10 +51,13 @@ const unlessUnreadable = <A>(read: Effect.Effect<A, ArchiveError | BackupError>)
     ({ message }) => Effect.as(Effect.logWarning(`the backup cannot merge a part of its log: ${message}`), undefined)
   )
 
-/** After a denied request, it fails unless only a right is missing. Expired or wrong credentials are denied a read too. */
+/**
+ * Distinguishes bad credentials from a missing permission after a denied request. It tries a read, which fails if the
+ * credentials are expired or wrong.
+ */
 export const checkCredentials = (archive: Archive) => Effect.scoped(archive.read(logName(0)))
 
-/** Returns the number of merged objects that it has created. */
+/** Merges the block, and returns the number of merged objects that it has created. */
 export const mergeBlock = Effect.fnUntraced(function* (
   archive: Archive,
   { bases, last: { log } }: Timeline,
@@ -70,7 +85,7 @@ export const mergeBlock = Effect.fnUntraced(function* (
     for (const object of (yield* unlessUnreadable(readMerged(archive, range))) ?? []) {
       const { catalog, number, previous, run, sha256 } = object
       const continuesRun = memory.before?.sha256 === previous && memory.before.run === run
-      // An object with a catalog is read by its number alone, so no stray may take its name.
+      // Keep an object with a catalog. It is read directly by its number, so no stray may take its name.
       if (continuesRun && catalog === undefined && object.log === log && small.has(number)) numbers.push(number)
       memory.before = { sha256, run }
     }
@@ -96,7 +111,7 @@ export const mergeBlock = Effect.fnUntraced(function* (
   const add = Effect.fnUntraced(function* (object: LogObject | undefined) {
     if (object?.log !== log) return
     const bytes = object.changes.reduce((sum, change) => sum + encodedBytesOf(change), 0)
-    // Retention deletes the log before a base.
+    // Begin a new merged object at each base's first log object, so that retention can delete the log before that base.
     const beginsBase = bases.some(({ firstLog }) => firstLog === object.number)
     if (beginsBase || object.previous !== group.at(-1)?.sha256 || groupBytes + bytes > objectBytesMax) yield* endGroup
     group.push(object)

@@ -1,7 +1,8 @@
 /**
- * Removes old bases and their log in two steps, so that a kill never leaves a time that is promised and cannot be restored:
+ * Removes old bases and their log. It takes two steps, so that a crash never leaves a time that the catalog lists but
+ * that cannot be restored:
  *
- * 1. An object of the log gets a catalog without the old bases.
+ * 1. A new log object gets a catalog without the old bases.
  * 2. `sweep` deletes what the catalog does not need. That includes the files of bases that were never completed.
  */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
@@ -14,7 +15,7 @@ import { basesPrefix } from "../log/Timeline.ts"
 import type { LogAppender } from "./LogAppender.ts"
 
 const deletesAtOnce = 8
-/** No upload of one object takes this long. */
+/** An unfinished upload of this age is removed, because no upload of one object takes so long. */
 const unfinishedMs = 86_400_000
 
 const dayMs = 86_400_000
@@ -26,7 +27,10 @@ interface Now {
   readonly ranMs: number
 }
 
-/** How many bases follow `base` at distances of at least a day. A step of the clock adds one, however far it goes. */
+/**
+ * Counts the bases that follow `base` at distances of at least a day. This estimates the base's age in days, and a jump
+ * of the clock adds only one, however large the jump is.
+ */
 const daysAfter = (base: BaseEntry, bases: ReadonlyArray<BaseEntry>): number => {
   let days = 0
   let lastMs = physicalMsOf(base.timestamp)
@@ -39,8 +43,9 @@ const daysAfter = (base: BaseEntry, bases: ReadonlyArray<BaseEntry>): number => 
 }
 
 /**
- * The index of the newest base that is older than `keepMs`, or -1. The database's time follows a wrong clock, so a second witness
- * must agree: the running time of the writers, or the later bases for a program that seldom runs.
+ * Returns the index of the newest base that is older than `keepMs`, or -1. The database's time can follow a wrong
+ * clock, so a second measure must confirm the age. That is either the running time of the writers or, for a program
+ * that seldom runs, the number of later daily bases.
  */
 const lastOldIndex = (bases: ReadonlyArray<BaseEntry>, { nowMs, ranMs }: Now, keepMs: number): number =>
   bases.findLastIndex(
@@ -49,7 +54,10 @@ const lastOldIndex = (bases: ReadonlyArray<BaseEntry>, { nowMs, ranMs }: Now, ke
       (ranMs - (base.ranMs ?? 0) >= keepMs || (daysAfter(base, bases) - 1) * dayMs >= keepMs)
   )
 
-/** The newest base that is older than `keepMs` stays, because the times after it need it. */
+/**
+ * Returns the bases that retention keeps. They include the newest base that is older than `keepMs`, because restoring
+ * the times after it needs that base.
+ */
 export const keptBases = (bases: ReadonlyArray<BaseEntry>, now: Now, keepMs: number): ReadonlyArray<BaseEntry> => {
   const first = lastOldIndex(bases, now, keepMs)
   return first <= 0 ? bases : bases.slice(first)
@@ -58,7 +66,9 @@ export const keptBases = (bases: ReadonlyArray<BaseEntry>, now: Now, keepMs: num
 const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>) =>
   Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
 
-/** The single objects of the log, except the fences against durable writers (LogAppender.ts). */
+/**
+ * Lists the single objects of the log, except those that are marked as fences against durable writers (LogAppender.ts).
+ */
 const listDeletable = (archive: Archive): Stream.Stream<number, ArchiveError> => {
   const fences = new Set<number>()
   return archive.list(logPrefix).pipe(
@@ -71,7 +81,7 @@ const listDeletable = (archive: Archive): Stream.Stream<number, ArchiveError> =>
   )
 }
 
-/** For a base or a raw copy that was given up, and that no catalog has. */
+/** Deletes the files of a base or raw copy that was abandoned, and that no catalog lists. */
 export const deleteBase = (archive: Archive, prefix: string) =>
   deleteAll(
     archive,
@@ -79,18 +89,21 @@ export const deleteBase = (archive: Archive, prefix: string) =>
   )
 
 /**
- * The run must have written the last object. It is safe also if another writer takes over meanwhile: that one begins with this
- * catalog, and its own bases are newer than `last.to`.
+ * Deletes the bases and log objects that the catalog no longer needs. This run must have written the last log object.
+ * The sweep is safe even if another writer takes over meanwhile, because that writer begins with this catalog, and its
+ * own bases are newer than `last.to`.
  */
 export const sweep = Effect.fnUntraced(function* (
   archive: Archive,
   { bases, last, runningBaseTs }: LogAppender,
   keepMs: number
 ) {
-  // If the archive was emptied and begun again, the same names belong to another log.
+  // Stop if the last object has changed. If the archive was emptied and begun again, the same names belong to another
+  // log.
   if ((yield* readLogObject(archive, last.number)).sha256 !== last.sha256) return
   const needed = new Set([runningBaseTs, ...bases.flatMap(({ raw = [], timestamp }) => [timestamp, ...raw])])
-  // What a damaged archive still has may be the only copy of its time, so it stays for as long as any other time.
+  // Keep everything from before the last damage until the retention period has passed. The remains of a damaged archive
+  // may be the only copy of their time.
   const { damagedAt = 0n } = last
   const old = bases[lastOldIndex(bases, { nowMs: physicalMsOf(last.to), ranMs: last.ranMs ?? 0 }, keepMs)]
   const sparedUntil = damagedAt > (old?.timestamp ?? 0n) ? damagedAt : 0n

@@ -1,10 +1,10 @@
 /**
- * The writer of a continuous backup (docs/decisions/0042-continuous-backup.md). It only reads the database, so an archive that is
- * slow or away holds up no write, unless the database has the option `durable`.
+ * The writer of a continuous backup (docs/decisions/0042-continuous-backup.md). It only reads the database, so a slow
+ * or unreachable archive delays no write, unless the database has the option `durable`.
  *
- *   join the archive ─▶ follow the commits, and write a base when one is due ──changes are lost──▶ record a gap ─▶ follow …
- *
- * Three more fibers renew the hold on old versions, merge the log, and delete what retention has given up.
+ * The writer joins the archive, and then follows the commits and writes a base when one is due. If changes are lost, it
+ * records a gap and follows the commits again. Three more fibers renew the hold on old versions, merge the log, and
+ * delete what retention no longer keeps.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
@@ -24,7 +24,10 @@ import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import { type WriterOptions, WriterState } from "./WriterState.ts"
 
 const renewHoldEveryMs = 60_000
-/** One range deletion reaches the regions one after the other, and each of them would end the next feed again. */
+/**
+ * The pause after a gap before the commit feed is opened again. A range deletion reaches its regions one after the
+ * other, and each region would otherwise cause another gap.
+ */
 const gapPauseMs = 1_000
 
 export interface Writer {
@@ -32,12 +35,12 @@ export interface Writer {
   /** Returns when the writer has stopped. */
   readonly stopped: Effect.Effect<void>
   /**
-   * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
-   * For an embedded database it also waits for a raw copy if raw keys have changed. It fails only if the writer has stopped,
-   * or if it would have to read damaged data.
+   * Completes when the archive can restore everything that had committed before the call. It therefore waits for a
+   * first base, and through an outage. For an embedded database it also waits for a raw copy if raw keys have changed.
+   * It fails only if the writer has stopped, or would have to read damaged data.
    */
   readonly flush: Effect.Effect<void, BackupError>
-  /** The same, but it waits for the raw keys of a cluster too. */
+  /** Like `flush`, but also waits for the raw keys of a cluster. */
   readonly flushAll?: Effect.Effect<void, BackupError>
 }
 
@@ -47,8 +50,8 @@ const savePosition = ({ archive, endpoint }: WriterParts, { last, runningBaseTs,
 }
 
 /**
- * The hold is renewed only if the log has advanced, which that of an idle database does too. So the hold of a stuck log expires a day
- * later, and old versions cannot fill the disk.
+ * Renews the hold on old versions, but only while the log advances, which it does even for an idle database. The hold
+ * of a stuck log therefore expires after a day, so that old versions cannot fill the disk.
  */
 const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: () => LogAppender | undefined) {
   const { archive, endpoint, state } = parts
@@ -67,14 +70,18 @@ const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: (
   }
 })
 
-/** Sweeps after the first object of the run, and whenever a base was added or removed. */
+/**
+ * Deletes what retention no longer keeps. It runs after the run's first log object, and whenever a base was added or
+ * removed.
+ */
 const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterParts, log: LogAppender) {
   const span = (): string => `${log.bases[0]?.timestamp}-${log.bases.at(-1)?.timestamp}`
   for (let swept: string | undefined; ; ) {
     yield* state.waitUntil(() => log.hasWritten && span() !== swept, Number.POSITIVE_INFINITY)
     swept = span()
     const attempt = Effect.suspend(() => sweep(archive, log, state.options.keepMs))
-    // Credentials that may only add objects are a protection that users choose. The writer then keeps everything.
+    // Only warn if deleting is not permitted, because users may choose credentials that can only add objects. The
+    // writer then keeps everything.
     const allowed = Effect.catchIf(
       attempt,
       (error) => error._tag === "ArchiveError" && error.reason === "denied",
@@ -87,7 +94,8 @@ const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterPart
 const beginAfterGap = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, reason: string) {
   const { archive, endpoint, state } = parts
   const hadBase = log.currentBase !== undefined
-  // The archive may have gone on after this database was restored from it, by the clock of another machine.
+  // Raise the timestamps above the end of the log if needed. After this database was restored, another machine with a
+  // faster clock may have continued the archive.
   const now = yield* state.retrying("log", endpoint.data.timestamp, isFinal)
   if (now <= log.last.to) yield* endpoint.raiseTimestamps(log.last.to)
   yield* log.skipTo(yield* log.readTime(), reason)
@@ -106,7 +114,7 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
   const { state } = parts
   const { gap, isRestored, log, loss } = yield* state.retrying("log", joinArchive(parts), isFinal)
   if (gap !== undefined) yield* beginAfterGap(parts, log, gap)
-  // This object fences the old database, and keeps the writes of the restore out of the log.
+  // Write an object without changes. It fences the old database, and keeps the writes of the restore out of the log.
   else if (isRestored || state.options.tenure !== undefined) yield* log.append({ to: log.untilTs })
   else state.onTimeline({ last: log.last, bases: log.bases })
   if (loss !== undefined) state.emit("gap", loss)
@@ -125,7 +133,8 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
         const consequence = `the backup to ${parts.archive.name} cannot read the commits that it has not sent yet`
         yield* state.onFeedDamage(damageProblem(consequence, damage), failures)
       } else if (error._tag === "KvError" && error.reason === "too-old") {
-        // An older copy is refused as at a start. That check reads only the newest commits, so a gap follows if it passes.
+        // If a store was rolled back, repeat the checks of a start, which refuse an older copy. They read only the
+        // newest commits, so a gap is recorded even if they pass.
         if (error.code === "history-restored") yield* state.retrying("log", joinArchive(parts), isFinal)
         yield* beginAfterGap(parts, log, reasonOf(error))
         yield* hold
@@ -139,7 +148,7 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
   return yield* Effect.raceAllFirst([follow, keepSweeping(parts, log), keepMerging(parts, log)])
 })
 
-/** Ends only with an error that no further attempt can cure. */
+/** Starts one run of the writer after another. Ends only with an error that a retry cannot fix. */
 const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
   const { state } = parts
   let log: LogAppender | undefined
@@ -156,7 +165,8 @@ const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
       const isOvertaken = error._tag === "Fenced" && error.reason === "overtaken"
       const isDamaged = error._tag === "Fenced" && error.reason === "damaged"
       if (isFinal(error) && !isOvertaken && !isDamaged) return yield* error
-      // The last object of a killed writer can arrive late, so that is no problem to report.
+      // Being overtaken is not reported as a problem, because the last object of a killed writer can simply arrive
+      // late.
       if (!isOvertaken) state.onFailure("log", error.message)
       yield* state.pause(failures)
     }
@@ -167,7 +177,7 @@ const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
   )
 }
 
-/** Returns at once. Closing the scope stops the writer without a flush. */
+/** Starts the writer in the background, and returns at once. Closing the scope stops the writer without a flush. */
 export const runWriter = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
@@ -197,7 +207,8 @@ export const runWriter = Effect.fnUntraced(function* (
   return {
     status: () => state.status(),
     stopped: Effect.asVoid(Fiber.await(fiber)),
-    // The nodes of a cluster flush at each restart, and their raw keys have other replicas.
+    // In a cluster, a plain flush leaves out raw keys. Nodes flush at each restart, and their raw keys are safe on
+    // other replicas.
     flush: Effect.suspend(() => state.flush(endpoint.noun === "database")),
     flushAll: Effect.suspend(() => state.flush(true)),
     retryNow: state.retryNow,

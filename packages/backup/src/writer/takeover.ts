@@ -1,16 +1,23 @@
 /**
- * When a restored database may continue the archive that it came from. The restore records what the archive had, and the writer
- * compares that with what it has now. An embedded database with `restoreIfEmpty` follows handover/README.md first.
+ * Decides whether a restored database may continue the archive that it came from. The restore records what the archive
+ * contained, and the writer compares that with what the archive contains now. An embedded database with
+ * `restoreIfEmpty` follows handover/README.md first.
  *
- * | since the restore | the restored database |
- * | --- | --- |
- * | nothing was added, and it has the newest state | continues the log without a gap |
- * | the same, but other clients may have written during the restore | continues after a gap, because the log would lack those writes |
- * | nothing was added, and it has an earlier time | continues after a gap, because its user has chosen that time |
- * | changes were added during or just after a cluster's `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
- * | any other changes were added | is refused, because the old database is still in use |
+ * If the archive has received no changes since the restore:
  *
- * A durable holder is never replaced in the third way, and before its release only by a standby that has asked whether it lives.
+ * 1. A database with the newest state continues the log without a gap.
+ * 2. If other clients may have written to it during the restore, it continues after a gap, because the log would lack
+ *    those writes.
+ * 3. A database with an earlier state continues after a gap, because its user has chosen that time.
+ *
+ * If the archive has received changes:
+ *
+ * 4. If they arrived during or just after a cluster's `restoreIfEmpty`, the database continues after a gap, because it
+ *    has replaced the old database.
+ * 5. Otherwise the database is refused, because the old database is still in use.
+ *
+ * Rule 4 never replaces a holder with the option `durable`. Until such a holder has released the archive, only a
+ * standby that has checked whether the holder is alive may replace it.
  */
 
 import { physicalMsOf } from "@reefkv/wire"
@@ -25,12 +32,18 @@ import { type Marks, restoredName } from "./marks.ts"
 import type { Takeover } from "./TenureHooks.ts"
 import type { WriterError } from "./WriterError.ts"
 
-/** For how long after `restoreIfEmpty` the old database may have written. */
+/**
+ * How long after a `restoreIfEmpty` the old database may still have written to the archive without preventing the
+ * takeover.
+ */
 const overlapMsMax = 5 * 60_000
 
 const Restored = Schema.fromJsonString(
   Schema.Struct({
-    /** What the archive had: see `contentOf`. It is empty if the restore has missed changes that its user did not leave out. */
+    /**
+     * What the archive contained at the restore: see `contentOf`. It is empty if the restore has missed changes that
+     * its user did not choose to leave out.
+     */
     content: Schema.String,
     /** The restored moment. */
     target: Schema.BigIntFromString,
@@ -38,7 +51,10 @@ const Restored = Schema.fromJsonString(
     number: Schema.optionalKey(Schema.Int),
     hasNewest: Schema.Boolean,
     isAutomatic: Schema.Boolean,
-    /** The database may have had writes of other clients at `endTs`. Releases up to 0.10 did not check. */
+    /**
+     * True if other clients may have written to the database before `endTs`. Releases up to 0.10 did not check that,
+     * and do not write this field.
+     */
     mayHaveOtherWrites: Schema.optionalKey(Schema.Boolean),
     /** A timestamp of the restored database after the last write of the restore, or 0: see `markRestored`. */
     endTs: Schema.BigIntFromString
@@ -48,42 +64,57 @@ const Restored = Schema.fromJsonString(
 export const decodeRestored = (text: string | undefined) =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(text))
 
-/** A timestamp at which the database had exactly the restored transactions, if one is known. */
+/**
+ * Returns a timestamp at which the database had exactly the restored transactions, or undefined if no such timestamp is
+ * known.
+ */
 export const cleanTsOf = ({ endTs, isAutomatic, mayHaveOtherWrites = !isAutomatic }: typeof Restored.Type) =>
   mayHaveOtherWrites ? undefined : endTs
 
-/** It stays the same if objects without changes are added, as by a `close` or by retention. */
+/**
+ * Returns a fingerprint of the archive's data. It stays the same if log objects without changes are added, as by a
+ * `close` or by retention.
+ */
 export const contentOf = ({ bases, last }: Timeline): string =>
   `${last.logBytes}/${bases.at(-1)?.raw?.at(-1) ?? bases.at(-1)?.timestamp}`
 
 interface RestoreFacts {
   readonly target: bigint
-  /** The user has chosen the time. */
+  /** True if the user has chosen the time to restore. */
   readonly hasTime: boolean
   readonly isAutomatic: boolean
-  /** True if no other client has written so far. Without it, other writes are assumed. */
+  /** Returns true if no other client has written so far. If the function is absent, other writes are assumed. */
   readonly isOnlyWriter?: (() => boolean) | undefined
 }
 
-/** Call it after the last write of a restore, with the timeline that the restore has read. */
+/**
+ * Records in the database what it was restored from, for `planTakeover`. Call it after the last write of a restore,
+ * with the timeline that the restore has read.
+ */
 export const markRestored = Effect.fnUntraced(function* (
   { data, records }: BackupEndpoint,
   timeline: Timeline,
   { hasTime, isAutomatic, isOnlyWriter, target }: RestoreFacts
 ) {
   const hasNewest = timeline.bases.every((base) => endOf(timeline, base) <= target)
-  // A restore that is continued keeps its moment, although the archive may have gone on.
+  // A resumed restore keeps its original target, although the archive may have received more changes. Leave `content`
+  // empty in that case, unless the user chose the time.
   const content = hasNewest || hasTime ? contentOf(timeline) : ""
-  // The timestamp comes first: a write that is admitted after the question commits above it, and reaches the log.
+  // Get the timestamp before asking about other writes. A write that is admitted after the question then commits above
+  // the timestamp, and reaches the log.
   const nowTs = yield* data.timestamp
   const mayHaveOtherWrites = isOnlyWriter?.() !== true
-  // With 0, earlier releases too write a new base or compare all keys. `overlapMsMax` needs the real time.
+  // After possible other writes, save 0, which makes earlier releases write a new base or compare all keys too. An
+  // automatic restore saves the real time, because the check of `overlapMsMax` needs it.
   const endTs = mayHaveOtherWrites && !isAutomatic ? 0n : nowTs
   const mark = { content, target, number: timeline.last.number, hasNewest, isAutomatic, mayHaveOtherWrites, endTs }
   yield* records.set(restoredName(timeline.last.log), Schema.encodeSync(Restored)(mark))
 })
 
-/** Undefined if the database was not restored from this archive. */
+/**
+ * Decides how this database may continue the archive that it was restored from. Returns undefined if it was not
+ * restored from this archive.
+ */
 export const planTakeover = Effect.fnUntraced(function* (
   { archive, endpoint: { noun }, state }: WriterParts,
   marks: Marks,
@@ -117,7 +148,8 @@ export const planTakeover = Effect.fnUntraced(function* (
   if (cleanTs === undefined)
     return { type: "gap", reason: `${reason}, and may have been written to during its restore` }
   if (cleanTs <= last.to) return { type: "gap", reason }
-  // The log can end inside a large transaction. Only a gap keeps its first part out of later restores.
+  // If the log ends inside a large transaction, continue after a gap. Nothing else keeps the transaction's first part
+  // out of later restores.
   const { changes, from, to } = yield* readLogObject(archive, last.number)
   const isTorn = from === to || changes.some(({ commitTs }) => commitTs > to)
   return isTorn ? { type: "gap", reason } : { type: "continue", untilTs: cleanTs }
