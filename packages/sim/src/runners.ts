@@ -1,4 +1,4 @@
-/** Everything that `--workload` can name, in one form: the synchronous workloads, and the applications. */
+/** A common interface for everything that `--workload` can name: the synchronous workloads and the applications. */
 import { applications } from "./applications/index.ts"
 import { runApplication } from "./applications/runApplication.ts"
 import { type RunResult, runSeed } from "./runSeed.ts"
@@ -15,7 +15,7 @@ export interface Runner {
   readonly run: (seed: number, echo?: (line: string) => void) => Result | Promise<Result>
 }
 
-/** `run` is `runSeed`, or a variant of it. */
+/** Returns a runner for each synchronous workload. `run` is `runSeed` or a variant of it. */
 export const workloadRunners = (run: typeof runSeed): ReadonlyArray<Runner> =>
   workloads.map((workload) => ({
     name: workload.name,

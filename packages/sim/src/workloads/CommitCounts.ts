@@ -1,6 +1,7 @@
 /**
- * Counts how transactions commit, from the requests that their clients send. The totals show that a run has had what it is meant
- * to test. Each transaction counts once for each name, however often a request is repeated.
+ * Counts the commit paths that transactions take, by inspecting their clients' requests. The totals show that a run has
+ * exercised what it is meant to test. A transaction increments each counter at most once, however often a request is
+ * retried.
  */
 import { decode, kvrpcpb } from "@reefkv/wire"
 import type { Run } from "../Run.ts"
@@ -41,7 +42,8 @@ export class CommitCounts {
         this.onRead(client, decode(kvrpcpb.ScanRequest, bytes))
         break
       case "KVPessimisticRollback":
-        // The commit is over. Later reads past its locks look for the keys that it has lost.
+        // The commit has ended, so later reads are not its serializable check. They bypass its locks only to find the
+        // keys on which it had a conflict.
         this.prewritten.delete(client)
         break
       case "KvBatchRollback": {
@@ -51,7 +53,10 @@ export class CommitCounts {
     }
   }
 
-  /** The check of a serializable transaction is a read after its prewrite that ignores the transaction's own locks. */
+  /**
+   * Counts a read as the check of a serializable transaction if it follows the prewrite and ignores the transaction's
+   * own locks.
+   */
   private onRead(client: unknown, { context }: { readonly context?: kvrpcpb.Context | undefined }): void {
     const startTs = this.prewritten.get(client)
     if (startTs !== undefined && context?.resolvedLocks.includes(startTs) === true) this.count(startTs, "checks")

@@ -1,8 +1,9 @@
 /**
- * The client of packages/client, for workloads: it runs one operation at a time and adds it to the history. The client's own
- * code finds regions and leaders and retries. It does not resend a write whose answer was lost: the outcome is unknown.
+ * Wraps the client of packages/client for workloads: it runs one operation at a time and adds the operation to the
+ * history. The real client code finds regions and leaders, and retries. A write whose answer was lost is not resent, so
+ * its outcome is unknown.
  *
- * Its fibers run on the host `clients`.
+ * The client's fibers run on the host `clients`.
  */
 import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/client/parts"
 import type { Cluster, Operation, Rng } from "@reefkv/sim-world/internal"
@@ -23,7 +24,7 @@ type Done = (outcome: Outcome) => void
 type NoAnswer =
   /** A write that may have been applied. */
   | { readonly type: "unknown" }
-  /** The timeout of the call is over, and nothing was changed. */
+  /** The call has timed out without changing anything. */
   | { readonly type: "given up" }
 type End<A> = { readonly type: "answered"; readonly answer: A } | NoAnswer
 
@@ -70,10 +71,10 @@ export class KvClient {
   readonly name: string
   private readonly cf: string
   private readonly rng: Rng
-  /** Started by the first operation. */
+  /** The fiber that creates the real client. The first operation starts it. */
   private client: Fiber.Fiber<SimClient, KvError> | undefined
   private written = 0
-  /** The last value seen under a key: what a swap expects. */
+  /** The last value seen for each key. A compare-and-swap uses it as the expected value. */
   private readonly lastSeen = new Map<string, string | undefined>()
 
   /** `cf` is the column family as in kvrpcpb: "" is the default one. */
@@ -129,7 +130,7 @@ export class KvClient {
       }
     )
   }
-  /** A replica read of the peer on that store, whether it leads or not. */
+  /** Reads the key as a replica read from the peer on the given store, whether or not that peer is the leader. */
   getAt(storeId: number, key: string, done: Done): void {
     this.getFrom((peers) => peers.find((peer) => peer.storeId === storeId) ?? this.rng.pick(peers), key, done)
   }
@@ -161,7 +162,7 @@ export class KvClient {
       done
     )
   }
-  /** Expects the value that the last answer about the key had. */
+  /** Runs a compare-and-swap that expects the value which this client last saw for the key. */
   swapLastSeen(key: string, done: Done): void {
     this.swap(key, this.lastSeen.get(key), this.newValue(), done)
   }
@@ -185,7 +186,10 @@ export class KvClient {
       }
     )
   }
-  /** Deletes the key if it still has the value of the last answer. `compareAndSwap` of the client cannot delete. */
+  /**
+   * Deletes the key if it still has the value that this client last saw. Sends the request directly, because the
+   * client's `compareAndSwap` cannot delete.
+   */
   deleteLastSeen(key: string, done: Done): void {
     const record = this.recorder()
     const expected = this.lastSeen.get(key)
@@ -210,7 +214,10 @@ export class KvClient {
     })
   }
 
-  /** Scans `[from, to)` region after region, so not at one moment. An empty `to` means no end. */
+  /**
+   * Scans `[from, to)` one region after another, so the result is not a consistent snapshot. An empty `to` means no
+   * upper bound.
+   */
   scan(from: string, to: string, done: Done): void {
     const { history } = this.cluster
     const record = this.recorder()
@@ -221,7 +228,7 @@ export class KvClient {
       (end) => {
         if (end.type !== "answered") return done(end)
         const pairs = end.answer.map(([key, value]) => [textOf(key), textOf(value)] as const)
-        // Counts as a read of every key in the range that was ever written or found.
+        // Record the scan as a read of every key in the range that was ever written or found.
         const found = new Map(pairs)
         for (const [key] of pairs) history.mention(this.cf, key)
         for (const key of history.mentioned(this.cf)) {
@@ -229,14 +236,15 @@ export class KvClient {
         }
         done({ type: "scanned", pairs })
       },
-      // The timeout is that of each page.
+      // The whole scan has no time limit, because the timeout applies to each page.
       Number.POSITIVE_INFINITY
     )
   }
 
   /**
-   * Sends any raw command through the client's dispatcher, which finds the region of `key` and retries. `body` makes the
-   * request for that region. The leader gets it, or as a replica read the peer that `choose` picks.
+   * Sends any raw command through the client's dispatcher, which finds the region of `key` and retries. `body` builds
+   * the request for that region. The request goes to the leader. If `choose` is given, it goes to the chosen peer as a
+   * replica read.
    */
   request<Request extends { readonly context: kvrpcpb.Context | undefined }, Response extends RegionReply>(
     method: UnaryMethod<Request, Response>,
@@ -252,7 +260,8 @@ export class KvClient {
     const run = ({ runner, stores }: SimClient) => {
       const send = (_call: unknown, { context, peer: leader, region }: CachedRegion, timeoutMs: number) => {
         const chosen = choose?.(region.peers) ?? leader
-        // A store that was killed during its first start can have a replica, and has no known host.
+        // Fall back to the leader if the chosen store has no known host. A store that was killed during its first start
+        // can have a replica but no known host.
         const peer = stores.connected(chosen.storeId) === undefined ? leader : chosen
         storeId = peer.storeId
         sentMs = world.nowMs
@@ -289,7 +298,9 @@ export class KvClient {
     })
   }
 
-  /** Adds operations to the history that were called when the recorder was made. */
+  /**
+   * Notes the call time of an operation, and returns a function that adds the operation to the history when it ends.
+   */
   private recorder(): (key: string, operation: Operation, known: boolean) => void {
     const { history } = this.cluster
     const called = history.now()

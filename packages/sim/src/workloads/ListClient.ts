@@ -1,6 +1,7 @@
 /**
- * The clients of the workloads on lists. They run the transactions that a workload draws, read snapshots and collect garbage, and
- * some are killed in the middle of a commit. At the end, checkers/isolation.ts checks what they have read.
+ * The clients of the list-append workloads. They run the workload's random transactions, read snapshots and trigger
+ * garbage collection. Some clients are killed in the middle of a commit. At the end, checkers/isolation.ts checks what
+ * the clients have read.
  */
 import type { TransactionOptions } from "@reefkv/client"
 import type { KvError, Transaction, TxnClientService } from "@reefkv/client/parts"
@@ -17,12 +18,18 @@ import type { TroubleOptions } from "./trouble.ts"
 
 const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const lastReadMaxMs = 30_000
-/** Share of operations that only read, and of these the share that reads from replicas. */
+/**
+ * `snapshots` is the share of operations that only read. `replicaSnapshots` is the share of those reads that go to
+ * replicas.
+ */
 const snapshots = 0.25
 const replicaSnapshots = 0.5
-/** A client is killed after one of these requests of it was sent. */
+/** The kinds of request after which a client may be killed. */
 const lastRequests = ["KvPrewrite", "KvPrewrite", "KvCommit", "KvPessimisticLock", "KvBatchRollback"] as const
-/** Share of operations that delete old versions, and how old they must be. */
+/**
+ * `collections` is the share of operations that garbage-collect old versions. `historyMs` is the minimum age of the
+ * deleted versions.
+ */
 const collections = 0.02
 const historyMs = 1_500
 
@@ -42,7 +49,10 @@ export interface ListOperations {
 }
 
 export interface ListWorkload {
-  /** Share of transactions during which the client is killed. Its locks then stop the others for seconds. */
+  /**
+   * The share of transactions during which the client is killed. Its leftover locks then block other clients for
+   * seconds.
+   */
   readonly deaths: number
   /** Called when the cluster has started. */
   readonly lists: () => ListsOptions
@@ -90,7 +100,7 @@ class ListClient implements Acting {
   private readonly rng: Rng
   private readonly operations: ListOperations
   private readonly deaths: number
-  /** Set while the client is to be killed after a request of this kind. */
+  /** If set, the client is killed after it has sent its next request of this kind. */
   private lastRequest: string | undefined
   /** Ends the operation of a client that is killed; undefined between operations. */
   private onKilled: (() => void) | undefined
@@ -125,7 +135,10 @@ class ListClient implements Acting {
     else this.transact(done)
   }
 
-  /** Kills the client soon after the request has left it. */
+  /**
+   * Called for each request that the client sends. If the request is of the kind `lastRequest`, kills the client
+   * shortly afterwards.
+   */
   onSend(label: string): void {
     if (this.lastRequest === undefined || !label.endsWith(this.lastRequest)) return
     this.lastRequest = undefined
@@ -144,7 +157,7 @@ class ListClient implements Acting {
     let isFirst = true
     const body = (txn: Transaction): Effect.Effect<void, KvError> =>
       Effect.suspend(() => {
-        // The client runs it again only if the attempt before has written nothing.
+        // The client retries the body only if the previous attempt has written nothing, so that attempt has failed.
         if (!isFirst) {
           reading.end("failed")
           reading = lists.begin(this.process.host.name)
@@ -192,7 +205,7 @@ class ListClient implements Acting {
     )
   }
 
-  /** Until it succeeds: locks of killed clients have to expire first. */
+  /** Reads all lists, and retries until the read succeeds. The locks of killed clients may have to expire first. */
   readAll(done: (read: boolean) => void): void {
     const reading = this.lists.begin(this.process.host.name)
     const readAll = (client: TxnClientService) => reading.scan(client.snapshot(), false)
@@ -203,7 +216,10 @@ class ListClient implements Acting {
     })
   }
 
-  /** Fails the run for errors that no fault explains. */
+  /**
+   * Returns true if the error leaves the transaction's outcome unknown. Fails the run for errors that no fault
+   * explains.
+   */
   private isUnknown({ code, message, reason }: KvError): boolean {
     const { world } = this.run
     world.log(`${this.process.host.name}: ${message}`)

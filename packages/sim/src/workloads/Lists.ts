@@ -1,8 +1,8 @@
 /**
- * Lists of unique values under keys of a transactional client, and a record of what each transaction has done with them, for
- * checkers/isolation.ts.
+ * Lists of unique values, stored under transactional keys, and a record of what each transaction has done with them.
+ * checkers/isolation.ts checks that record.
  *
- * A key gets no more than `valuesMax` values; then a new key takes its place, so that lists stay short.
+ * After a key has received `valuesMax` values, a new key takes its place, so that lists stay short.
  */
 import type { Isolation, TxnScanOptions } from "@reefkv/client"
 import type { KvError, Transaction } from "@reefkv/client/parts"
@@ -12,19 +12,28 @@ import { Effect, Stream } from "effect"
 import type { Step, TransactionRecord } from "../checkers/isolation.ts"
 
 const prefix = "list/"
-/** Makes some lists longer than a value that is stored beside its version (`shortValueMaxBytes`). */
+/**
+ * Padding for values, so that some lists are too long to be stored inline in their version record
+ * (`shortValueMaxBytes`).
+ */
 const padding = "-".repeat(16)
-/** Two such keys are too long for a small transaction of the client, so it commits in two phases. */
+/**
+ * The length of a long key. Two long keys exceed the client's size limit for small transactions, so the transaction
+ * commits in two phases.
+ */
 const longKeyBytes = 2_100
 const nameOf = (key: string): string => key.replace(/\.+$/, "")
 
 export interface ListsOptions {
   /** How many keys are in use at a time. */
   readonly keys: number
-  /** How many values are drawn for a key. The fewer they are, the more of the keys in use do not exist yet. */
+  /**
+   * How many values are generated for a key before it is replaced. With a lower number, more of the keys in use do not
+   * exist yet.
+   */
   readonly valuesMax: number
   readonly hasLongKeys: boolean
-  /** What the history is checked for. */
+  /** The isolation level against which the history is checked. */
   readonly isolation: Isolation
 }
 
@@ -51,9 +60,9 @@ export class Lists {
   someKey(rng: Rng): string {
     return rng.pick(this.open)
   }
-  /** A key that is in use, as the bound of a region. */
+  /** Picks a key that is in use, and encodes it as a region boundary. */
   readonly splitKey = (rng: Rng): Uint8Array => encodeMemcomparable(new TextEncoder().encode(this.someKey(rng)))
-  /** A key that is in use, with up to `reach` keys on each side of it. */
+  /** Picks a range around a key that is in use, with up to `reach` further keys on each side. */
   someRange(rng: Rng, reach: number): ListRange {
     const key = this.someKey(rng)
     const sorted = this.keys.toSorted()
@@ -97,9 +106,12 @@ interface Writer {
 type OnEnd = (outcome: TransactionRecord["outcome"], snapshot: ReadonlyArray<Step>, steps: ReadonlyArray<Step>) => void
 
 /**
- * One transaction, or one attempt of it. Locked keys are read as they are at the commit, and other keys as they were at the start.
- * So a transaction that locks keys is recorded as two: a snapshot that only reads, and the rest. A serializable transaction that
- * may have committed is recorded as one, because all its reads must hold at its commit.
+ * Records the reads and appends of one attempt of a transaction.
+ *
+ * Locked keys are read as of the commit, and other keys as of the start. A transaction that locks keys is therefore
+ * recorded as two transactions: a read-only transaction with its snapshot reads, and a transaction with all other
+ * steps. A serializable transaction that may have committed is recorded as a single transaction, because all its reads
+ * must still be valid at its commit.
  */
 export class Reading {
   private readonly keys: ReadonlyArray<string>
@@ -110,7 +122,7 @@ export class Reading {
   private readonly ofSnapshot = new Set<Step>()
   /** The text of each list that was read from the snapshot. */
   private readonly inSnapshot = new Map<string, string>()
-  /** Set when a key was read, and has another value when it is locked. */
+  /** True if a key that was read from the snapshot had a different value when it was later locked. */
   private hasSeenTwoMoments = false
   private readonly locked = new Set<string>()
   private readonly written = new Set<string>()
@@ -155,8 +167,9 @@ export class Reading {
     })
   }
   /**
-   * Reads a range. Each key of it that the scan has passed without returning it counts as a read of an empty list, so the checker
-   * sees phantoms. A scan that reaches its limit says nothing about the keys after its last entry.
+   * Reads a range. Each key that the scan has passed without returning it is recorded as a read of an empty list, so
+   * that the checker detects phantoms. If the scan reaches its limit, nothing is recorded for the keys after its last
+   * entry.
    */
   scanRange(
     txn: Pick<Transaction, "scan">,
@@ -176,9 +189,13 @@ export class Reading {
     this.written.add(key)
     this.steps.push({ type: "append", key: nameOf(key), value })
   }
-  /** Begins a list. It must not exist at the commit; else the new list would replace it. */
+  /**
+   * Creates a list with `insert`. The commit must fail if the list already exists, because the new list would replace
+   * it.
+   */
   insert(txn: Transaction, key: string, value: string): void {
-    // After a read of the list the result is known, and a second value would replace the first one.
+    // Skip keys that this transaction has already used. After a read the insert's result is known, and after an append
+    // the insert would replace the appended value.
     if (this.steps.some((step) => step.key === nameOf(key))) return
     txn.insert(key, value)
     this.written.add(key)
@@ -188,7 +205,8 @@ export class Reading {
   end(outcome: TransactionRecord["outcome"]): void {
     const { ofSnapshot, steps } = this
     const isSerializable = this.isolation === "serializable"
-    // Such an attempt must not commit. If it is recorded as failed, the checker reports any read of its values.
+    // A serializable attempt that saw two values of one key must not commit. Record it as failed, so that the checker
+    // reports any read of its values.
     const known = isSerializable && outcome === "unknown" && this.hasSeenTwoMoments ? "failed" : outcome
     const isOne = this.locked.size === 0 || (isSerializable && known !== "failed")
     if (isOne) this.onEnd(known, [], steps)

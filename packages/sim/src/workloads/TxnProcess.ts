@@ -1,6 +1,6 @@
 /**
- * A process with the transactional client of packages/client, on a host of its own. It can be killed at any moment: then none of
- * its calls ends, and its locks stay.
+ * A simulated process that runs the transactional client of packages/client on its own host. The process can be killed
+ * at any moment. Its pending calls then never return, and its locks stay behind.
  */
 import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client/parts"
 import type { Cluster } from "@reefkv/sim-world/internal"
@@ -24,7 +24,7 @@ export class TxnProcess {
     this.hasFullFeed = hasFullFeed
   }
 
-  /** Starts the process if it is down. */
+  /** Runs `use` with the process's client, and passes the result to `ended`. Starts the process first if it is down. */
   run<A>(
     what: string,
     use: (client: TxnClientService) => Effect.Effect<A, KvError>,

@@ -7,13 +7,19 @@ import { Effect } from "effect"
 import { keyName } from "./KvClient.ts"
 import type { AdminName, RunOptions } from "./options.ts"
 
-/** False for a conf change after which the cluster could not recover from the damage that the workload causes. */
+/**
+ * Lets a workload veto an operator. Returns false for a conf change after which the cluster could not recover from the
+ * damage that the workload causes.
+ */
 export type Permits = (region: metapb.Region, request: OperatorRequest) => boolean
 
 /** Chooses a key at which a region is split. */
 export type SplitKey = (rng: Rng) => Uint8Array
 
-/** Spares the reason for each pair that is apart, which is costly to format. */
+/**
+ * Returns true if the regions are adjacent. This cheap test comes before `whyRangesCannotMerge`, whose message is
+ * costly to format.
+ */
 const touch = (a: metapb.Region, b: metapb.Region): boolean =>
   equalBytes(a.endKey, b.startKey) || equalBytes(b.endKey, a.startKey)
 
@@ -41,7 +47,10 @@ export class Admin {
     this.do(rng.weighted(weights), rng.pick(regions))
   }
 
-  /** Merges two random neighbours: by an order to the source's leader, or by an operator, which aligns their replicas first. */
+  /**
+   * Merges two random adjacent regions. Either sends the merge command directly to the source's leader, or adds an
+   * operator, which first moves the replicas of both regions onto the same stores.
+   */
   merge(): void {
     const regions = this.cluster.knownRegions()
     const pairs = regions.flatMap((source) =>
@@ -61,10 +70,11 @@ export class Admin {
   askTimestamp(): void {
     const { cluster } = this
     const few = 1 + this.rng.below(3)
-    // Sometimes almost all timestamps of a millisecond, so that the next request needs another one.
+    // Sometimes request almost all timestamps of one millisecond, so that the next request must advance to another
+    // millisecond.
     const count = this.timestamps.chance(0.2) ? this.timestamps.between(100_000, 2 ** 18 - 1) : few
     const floor = cluster.timestamps.floor()
-    // Not through the port, which refuses so many at once.
+    // Call the scheduler's service directly, because its RPC port refuses requests for so many timestamps.
     cluster.scheduler.ask((scheduler) =>
       Effect.map(scheduler.tso(count), ({ logical, physical }) =>
         cluster.timestamps.onAnswer(cluster.world, floor, composeTimestamp(physical, logical), count)
@@ -145,7 +155,7 @@ export class Admin {
     )
   }
 
-  /** Sends the command to the leader's store. The result is only logged; AnswerCount checks that there is one. */
+  /** Sends the command to the leader's store. The result is only logged. AnswerCount checks that the store answers. */
   private atLeader(regionId: number, command: AdminRequest["command"]): void {
     const { world } = this.cluster
     const leader = this.cluster.leaderOf(regionId)

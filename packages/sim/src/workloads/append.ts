@@ -19,7 +19,10 @@ const valuesMax = 24
 /** Share of transactions that lock keys before they read them. */
 const lockingTransactions = 0.4
 const stepsMax = 4
-/** Share of steps that insert a list without a read. Most of them fail with their transaction, because the list exists. */
+/**
+ * The share of steps that insert a list without reading it first. Most such inserts fail their transaction, because the
+ * list exists.
+ */
 const inserts = 0.03
 
 const draw = (seed: number): RunOptions => {
@@ -35,7 +38,8 @@ const draw = (seed: number): RunOptions => {
     thinkMs: rng.pick([2, 10, 30]),
     adminEveryMs: rng.pick([200, 500]),
     faultEveryMs: rng.pick([200, 500]),
-    // Admin requests split at raw keys, which are no bounds for transactional ones. The stores split regions by their size.
+    // Leave out admin splits, because they use raw keys, which are not valid boundaries for transactional keys. The
+    // stores still split regions by size.
     admin: drawn.admin.filter(([name]) => name !== "split" && name !== "splitAtStore"),
     apiVersion: "V1"
   }

@@ -1,9 +1,10 @@
 /**
- * Transactions move money between accounts while the cluster has faults, regions split and leaders move. Each transfer keeps
- * the total, so every transaction that reads all accounts must find it: one that is not atomic, or reads no snapshot, does not.
+ * Transactions move money between accounts while the cluster has faults, regions split and leaders move. A transfer
+ * does not change the total, so every read of all accounts must find the same total. A different total shows that a
+ * transfer was not atomic, or that the read was not a consistent snapshot.
  *
- * The client is that of packages/client. Its timeout is shorter than many faults, so some transactions end in the middle, and
- * others have to resolve their locks.
+ * The workload uses the client of packages/client. The client's timeout is shorter than many faults, so some
+ * transactions are abandoned halfway, and other transactions have to resolve their locks.
  */
 import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/client/parts"
 import { makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
@@ -18,14 +19,23 @@ import { trouble } from "./trouble.ts"
 const settings = { timeoutMs: 2_000, attemptTimeoutMs: 400 }
 const startBalance = 100
 const lastAuditMaxMs = 30_000
-/** Share of operations that read all accounts, and of these the share that reads from replicas. */
+/**
+ * `audits` is the share of operations that read all accounts. `replicaAudits` is the share of audits that read from
+ * replicas.
+ */
 const audits = 0.3
 const replicaAudits = 0.5
 /** Share of audits that are repeated at an earlier timestamp. */
 const staleAudits = 0.3
-/** Share of transfers that lock the accounts first. The others find out at the end whether an account has changed. */
+/**
+ * The share of transfers that lock the accounts first (pessimistic). The remaining transfers detect conflicts at commit
+ * time.
+ */
 const lockedTransfers = 0.4
-/** Share of operations that delete old versions, and how old they must be. Some transactions take longer and fail. */
+/**
+ * `collections` is the share of operations that garbage-collect versions older than `historyMs`. Some transactions take
+ * longer than that, and fail.
+ */
 const collections = 0.03
 const historyMs = 1_500
 
@@ -41,7 +51,8 @@ const draw = (seed: number): RunOptions => {
     thinkMs: rng.pick([5, 20, 60]),
     adminEveryMs: rng.pick([200, 500]),
     faultEveryMs: rng.pick([200, 500]),
-    // Admin requests split at raw keys, which are no bounds for transactional ones. The stores split regions by their size.
+    // Leave out admin splits, because they use raw keys, which are not valid boundaries for transactional keys. The
+    // stores still split regions by size.
     admin: drawn.admin.filter(([name]) => name !== "split" && name !== "splitAtStore"),
     apiVersion: "V1"
   }
@@ -58,7 +69,8 @@ export const bank: Workload = {
     const clerks = Array.from({ length: run.options.clients }, (_, i) => new Clerk(run, `b${i + 1}`))
     trouble(run, { acting: (i) => clerks[i - 1]! })
     run.nemesis.calm()
-    // The end of the run writes raw keys, and transactions fail in a region that is split at one.
+    // Let all transactions end before the run's final checks. Those checks write raw keys, and transactions fail in a
+    // region that is split at a raw key.
     const busy = () => (clerks.some(({ isBusy }) => isBusy) ? "an operation has not ended" : undefined)
     run.until("all clerks are idle", busy, lastAuditMaxMs)
     run.wait("the last audit", (done: (audited: boolean) => void) => clerk.auditUntilDone(done), lastAuditMaxMs)
@@ -130,7 +142,8 @@ class Clerk implements Acting {
     const fromReplicas = this.rng.chance(replicaAudits)
     const how = this.rng.pick(["byOne", "together", "scanned"] as const)
     const reverse = this.rng.chance(0.5)
-    // The total of an earlier moment must still be the same, also from a replica without a leader.
+    // Sometimes read at the timestamp of an earlier audit. The total must still be right, even from a replica that has
+    // no leader.
     const timestamp = this.rng.chance(staleAudits) ? this.audited : undefined
     this.perform(
       `audit ${how}${fromReplicas ? " by replicas" : ""}${timestamp === undefined ? "" : ` at ${timestamp}`}`,

@@ -1,6 +1,7 @@
 /**
- * Changes that something holds up, on disks of different sizes, under load and faults. The status must name the change while the
- * obstacle lasts. Afterwards the change must finish, and the status must not name it any more.
+ * Blocks cluster changes, such as the removal of a store, with an obstacle. The stores have disks of different sizes,
+ * and there are load and faults. While the obstacle lasts, the cluster's status must report the change as stalled.
+ * Afterwards the change must finish and disappear from the status.
  */
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { Rng } from "@reefkv/sim-world/internal"
@@ -14,7 +15,7 @@ import { trouble } from "./trouble.ts"
 
 const kib = 1024
 const moveMaxMs = 60_000
-/** Longer than `operatorHistoryMs`, after which the scheduler has forgotten its moves. */
+/** A wait that is longer than `operatorHistoryMs`, so that the scheduler forgets its earlier moves. */
 const restMs = 4_000
 
 const draw = (seed: number): RunOptions => {
@@ -36,7 +37,10 @@ const draw = (seed: number): RunOptions => {
 
 const replicasOn = ({ running }: SimStore): number => running?.router.regions().length ?? 0
 
-/** Other files take the disk up to this share, and the replicas must leave. Returns the function that deletes those files. */
+/**
+ * Fills the store's disk with unrelated files up to `usedRatio`, and waits until all replicas have left the store.
+ * Returns a function that deletes the files.
+ */
 const fillDisk = (run: Run, store: SimStore, usedRatio: number): (() => void) => {
   const { disk, host } = store
   run.world.log(`the disk of ${host.name} fills up`)
@@ -76,7 +80,10 @@ const mustBeQuiet = (run: Run, steps: Steps): void => {
 const fullestOf = (stores: ReadonlyArray<SimStore>): SimStore =>
   stores.reduce((a, b) => (replicasOn(b) > replicasOn(a) ? b : a))
 
-/** Removes a store under an obstacle. `hinder` returns the function that ends it. */
+/**
+ * Builds a scenario that removes a store while an obstacle blocks the removal. `hinder` creates the obstacle and
+ * returns a function that removes it.
+ */
 const heldUpRemoval =
   (hinder: (run: Run, steps: Steps) => () => void) =>
   (run: Run, steps: Steps): void => {
@@ -97,7 +104,8 @@ const plots: Readonly<Record<string, (run: Run, steps: Steps) => void>> = {
   lowSpace: (run: Run, steps) => {
     const store = fullestOf(run.cluster.stores)
     fillDisk(run, store, run.rng.pick([0.92, 0.99, 1]))
-    // Just below the limit the store has the lowest score, and must still get nothing back that it would have to give away again.
+    // Lower the disk usage to just below the limit. The empty store now has the lowest balance score, but must not
+    // receive replicas that it would have to give away again.
     store.disk.otherBytes += Math.floor((0.8 - store.disk.usedRatio) * store.disk.capacityBytes) - 16
     for (let passedMs = 0; passedMs < restMs; passedMs += 50) {
       run.forMs(50)
@@ -105,7 +113,10 @@ const plots: Readonly<Record<string, (run: Run, steps: Steps) => void>> = {
     }
     mustBeQuiet(run, steps)
   },
-  /** In half of the runs the removal never finishes. */
+  /**
+   * Removes a store while another store's disk is too full to take its replicas. In half of the runs the removal never
+   * finishes.
+   */
   noSpaceForRemoval: (run, steps) => {
     const [full, leaving] = run.rng.shuffle(run.cluster.stores) as [SimStore, SimStore]
     const free = fillDisk(run, full, 0.95)

@@ -1,7 +1,8 @@
 /**
- * A client that records what the database had at its timestamps, and what the archive had just before. It also makes the changes
- * that the log cannot have: raw keys and range deletions. It does one thing at a time, and writes each of its keys only once, so a
- * request that arrives late cannot change what it has recorded.
+ * A client that repeatedly records a "sight": the database's content at a timestamp, and the archive's content just
+ * before. It also makes the changes that the backup's log does not capture: raw writes and range deletions. The client
+ * runs one operation at a time and writes each of its keys only once, so a request that arrives late cannot change what
+ * it has recorded.
  */
 import type { KvError, RawClientService, TxnClientService } from "@reefkv/client/parts"
 import { makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
@@ -16,7 +17,10 @@ const pauseMsMax = 200
 const again = Schedule.spaced(100)
 
 export interface Sight {
-  /** A copy of the archive from before the timestamp was taken. A restore finds it so if all machines are lost at that moment. */
+  /**
+   * A copy of the archive from just before the timestamp was taken. A restore would find this content if all machines
+   * were lost at that moment.
+   */
   readonly objects: Objects
   readonly timestamp: bigint
   readonly entries: ReadonlyMap<string, string>
@@ -47,7 +51,10 @@ export class Witness {
     this.deleter = run.client("deleter")
   }
 
-  /** Acts until `end` is called. Run it on the host of the clients. Its result records one more sight. */
+  /**
+   * Runs random operations until `end` is called. Must run on the host `clients`. Returns `lookAgain`, an effect that
+   * records one more sight.
+   */
   readonly work = Effect.fnUntraced({ self: this }, function* () {
     const { rng, run } = this
     const wires = wiresOf(run, run.cluster.clients)
@@ -90,7 +97,7 @@ export class Witness {
   )
 
   private putRaw(raw: RawClientService): Effect.Effect<void, KvError> {
-    // These keys lie between those of the transactions, and so in all regions.
+    // These raw keys sort between the transactions' keys, so they are spread over all regions.
     const key = `key/0${this.rng.below(3)}${this.rng.below(10)}/raw${++this.keys}`
     return Effect.map(raw.put(key, key), () => void this.raw.set(key, "put"))
   }
@@ -108,7 +115,10 @@ export class Witness {
     return Effect.map(put, () => void this.doomed.push(key))
   }
 
-  /** It repeats the request until it has an answer, because the next sight must not overlap with the deletion. */
+  /**
+   * Deletes one earlier key with a range deletion. Retries until the request succeeds, because the next sight must not
+   * overlap with the deletion.
+   */
   private deleteRange(): Effect.Effect<void> {
     const key = this.doomed.shift()
     if (key === undefined) return Effect.void
@@ -117,7 +127,8 @@ export class Witness {
     this.run.world.log(`witness: a range deletion of ${key}`)
     const range = { startKey: Buffer.from(key), endKey: Buffer.from(`${key}\0`) }
     return Effect.callback((resume) => {
-      // The client routes by raw keys, and this one directly follows the stored form of the key.
+      // The client routes by raw keys, so route by `${key}!`, which sorts directly after the encoded form of the
+      // transactional key.
       const send = (): void =>
         this.deleter.request(
           services.Tikv.methods.KvDeleteRange,

@@ -1,4 +1,7 @@
-/** Two machines that write one archive. They are killed, frozen and woken, and the archive fails or is away. */
+/**
+ * Two machines that write backups to one archive. The machines are killed, paused and resumed, and the archive has
+ * failures and outages.
+ */
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { clusterEndpoint, dataOf, runWriter, type WriterOptions } from "@reefkv/backup/internal"
 import { Host, makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
@@ -36,7 +39,7 @@ export class Writers {
   private readonly run: Run
   private readonly rng: Rng
   private readonly archive
-  /** The first one was started last. */
+  /** The two machines, with the most recently started machine first. */
   private hosts: readonly [Host, Host]
 
   constructor(run: Run) {
@@ -62,7 +65,7 @@ export class Writers {
     start(host, this.backUp(host), onFlushed)
   }
 
-  /** One random fault. */
+  /** Injects one random fault. */
   act(): void {
     this.rng.weighted<() => void>([
       [() => this.restart(), 2],
@@ -75,7 +78,10 @@ export class Writers {
     for (const host of this.hosts) host.kill()
   }
 
-  /** The writer freezes, and the other machine takes over. The frozen writer wakes later, and goes on where it was. */
+  /**
+   * Pauses the current writer and lets the other machine take over. The paused writer resumes later and continues where
+   * it was.
+   */
   private takeOver(): void {
     const { rng, run } = this
     const [frozen, other] = this.hosts
@@ -102,14 +108,14 @@ export class Writers {
     })
   }
 
-  /** Like a node, it starts a writer again that has stopped. */
+  /** Runs the backup writer until its first flush succeeds. Like a real node, it restarts a writer that has stopped. */
   private readonly backUp = Effect.fnUntraced({ self: this }, function* (host: Host) {
     const wires = wiresOf(this.run, host)
     const { pd, raw } = yield* makeSimClient(wires, settings)
     const txn = yield* makeSimTxnClient(wires, settings, "DUAL")
     const form = { apiVersion: "DUAL", keyspace: undefined } as const
     const data = yield* Effect.retry(dataOf(form, { raw, txn }, { hasFamilies: false }), again)
-    // The simulated scheduler has no API of etcd.
+    // Leave out `etcd`, because the simulated scheduler has no etcd API.
     const { etcd: _, ...endpoint } = clusterEndpoint(pd, data)
     const writer = runWriter(endpoint, this.archive, {
       ...this.options,

@@ -1,4 +1,7 @@
-/** Restores the archive of a run, as it is at the end and as it was on the way, and compares the results with what the database had. */
+/**
+ * Restores the final archive of a run and copies of it from earlier moments, and compares the results with what the
+ * database contained. A "sight" is one snapshot that Witness.ts has recorded.
+ */
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { readTimeline, restoreAt, type Timeline, verifyArchive } from "@reefkv/backup/internal"
 import { physicalMsOf } from "@reefkv/wire"
@@ -34,7 +37,10 @@ const compare = (run: Run, what: string, found: Sight["entries"], expected: Sigh
   }
 }
 
-/** Raw keys are as of the base, so they must show all that was acknowledged before its timestamp. */
+/**
+ * Checks the restored raw keys. They come only from the base backup, so they must reflect all writes acknowledged
+ * before the base's timestamp.
+ */
 const checkRawKeys = ({ run, witness }: Evidence, found: Sight["entries"], baseTs: bigint): void => {
   for (const [key, state] of witness.sights.findLast(({ timestamp }) => timestamp <= baseTs)?.raw ?? []) {
     if (state === "deleted") check(run, !found.has(key), `the base of ${baseTs} has the deleted raw key ${key}`)
@@ -51,7 +57,7 @@ const restore = Effect.fnUntraced(function* (evidence: Evidence, objects: Object
   return txn
 })
 
-/** The archive must be intact, and restore some of the sights that it covers. */
+/** Checks that the archive is intact, and restores up to `restores` of the sights that it covers. */
 const checkState = Effect.fnUntraced(function* (evidence: Evidence, objects: Objects, restores: number) {
   const { run, witness } = evidence
   const archive = makeMemoryArchive({ objects })
@@ -69,7 +75,10 @@ const checkState = Effect.fnUntraced(function* (evidence: Evidence, objects: Obj
   }
 })
 
-/** A time stays restorable for `keepMs`, an older base goes, and only a range deletion causes a gap. */
+/**
+ * Checks how the archive's timeline develops. A timestamp must stay restorable for `keepMs`, older base backups must be
+ * deleted, and only a range deletion may cause a gap.
+ */
 const checkTimelines = Effect.fnUntraced(function* ({ keepMs, run, witness }: Evidence) {
   let before: Timeline | undefined
   for (const { objects, timestamp: now } of witness.sights) {
@@ -85,7 +94,8 @@ const checkTimelines = Effect.fnUntraced(function* ({ keepMs, run, witness }: Ev
       bases[1] !== undefined &&
       physicalMsOf(bases[1].timestamp) <= physicalMsOf(last.to) - keepMs &&
       (last.ranMs ?? 0) - (bases[1].ranMs ?? 0) >= keepMs
-    // Only an object that follows the commits applies the retention.
+    // Retention is only applied when the writer appends a log object that follows the commits, so check it only after
+    // such an object.
     const isRound = last.catalogAt === last.number && last.from < last.to && bases.at(-1)?.end === undefined
     check(run, !isKeptTooLong || !isRound, `the archive keeps the base of ${bases[0]?.timestamp} for too long`)
     for (const { end } of bases) {
@@ -99,7 +109,10 @@ const checkTimelines = Effect.fnUntraced(function* ({ keepMs, run, witness }: Ev
   return before
 })
 
-/** The last sight of the witness must be from after the last change and after the end of the writers. */
+/**
+ * Runs all checks of the archive. The witness's last sight must have been taken after the last change and after the
+ * writers have stopped.
+ */
 export const checkArchive = Effect.fnUntraced(function* (evidence: Evidence) {
   const { commits, run, witness } = evidence
   const { entries, objects } = witness.sights.at(-1)!
@@ -109,7 +122,7 @@ export const checkArchive = Effect.fnUntraced(function* (evidence: Evidence) {
   for (const earlier of run.rng.shuffle(witness.sights.slice(0, -1)).slice(0, earlierArchives)) {
     yield* checkState(evidence, earlier.objects, 2)
   }
-  // A sight is rarely at the timestamp of a commit, or directly before it.
+  // Also restore exactly at commit timestamps and directly before them, because the witness's sights rarely fall there.
   const edges = run.rng.shuffle([...commits]).map(({ commitTs }, i) => commitTs - BigInt(i % 2))
   for (const at of edges.filter((ts) => covers(timeline, ts)).slice(0, commitsOfLastArchive)) {
     const expected = new Map<string, string>()

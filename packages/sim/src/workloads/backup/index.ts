@@ -22,11 +22,13 @@ const draw = (seed: number): RunOptions => {
   const drawn = watch.options(seed)
   const small = drawSmallOptions(seed)
   const rng = new Rng(`backup options ${seed}`)
-  // With many more regions, few bases would be complete before the next fault of their writer.
+  // Keep the number of regions moderate. With many more regions, few base backups would finish before their writer's
+  // next fault.
   const regionSplitBytes = rng.pick([1_200, 2_400])
   return {
     ...drawn,
-    // The checks of blocks and of the feed must raise no false alarm.
+    // Enable digests in half of the runs, to test that the integrity checks of blocks and of the change feed raise no
+    // false alarm.
     disk: { ...drawn.disk, hasDigests: seed % 2 === 0 },
     store: { ...small.store, splitCheckIntervalMs: 300, regionSplitBytes, regionMaxBytes: 1.5 * regionSplitBytes },
     troubleMs: rng.pick([5_000, 8_000]),
@@ -63,7 +65,7 @@ export const backup: Workload = {
     const { cluster, options, rng, world } = run
     run.start()
     const writers = new Writers(run)
-    // In the other runs the first base is written while the clients work.
+    // Usually wait for the first base backup. In the remaining runs it is written while the clients work.
     if (rng.chance(0.7)) run.wait("the first base", (done) => writers.restart(done), stepMsMax)
     else writers.restart()
     let hasFaults = true
@@ -80,7 +82,7 @@ export const backup: Workload = {
     run.nemesis.calm()
     const { lookAgain } = awaitWitness()
     run.until("all clients are idle", () => (clients.every(({ isIdle }) => isIdle) ? undefined : "one is busy"))
-    // The read ends the transactions of clients that were killed.
+    // Read all keys, which resolves the locks of clients that were killed.
     begin(run, "all keys are read", lookAgain)()
     run.wait("the archive has all commits", (done) => writers.restart(done), stepMsMax)
     writers.killAll()

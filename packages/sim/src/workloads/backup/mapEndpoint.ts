@@ -1,4 +1,7 @@
-/** The target of a restore, as a map. The real targets have tests of their own, and a second cluster would double the cost of a run. */
+/**
+ * A restore target that stores the data in maps. The real targets have their own tests, and a second cluster would
+ * double the cost of a run.
+ */
 import type { BackupEndpoint } from "@reefkv/backup/internal"
 import { compareBytes } from "@reefkv/wire"
 import { Effect } from "effect"
