@@ -119,6 +119,11 @@ const isMadeBy = (method: string, node: Node, { tx }: Node): boolean =>
 const tidyingMethods = ["trim", "toLowerCase", "toUpperCase", "normalize"]
 /** For zod/mini, whose schemas lack these methods. */
 const tidyingSource = /^\(?(\w+)\)? ?=> ?\1\.(trim|toLowerCase|toUpperCase|normalize)\(\w*\)$/
+/** For `z.slugify()` of zod 4.6 in a schema of zod/mini. */
+const slugifyingSource = /^\(?(\w+)\)? ?=> ?util\.slugify\(\1\)$/
+
+const isSlugifying = (node: Node, overwrite: Node): boolean =>
+  slugifyingSource.test(String(overwrite["tx"])) || isMadeBy("slugify", node, overwrite)
 
 const isTidying = (node: Node, overwrite: Node): boolean =>
   tidyingSource.test(String(overwrite["tx"])) || tidyingMethods.some((method) => isMadeBy(method, node, overwrite))
@@ -128,7 +133,7 @@ const isTidying = (node: Node, overwrite: Node): boolean =>
  * return a string.
  */
 export const hasCustomOverwrite = (node: Node): boolean =>
-  overwritesIn(nodeAt(node, "_zod", "def")).some((one) => !isTidying(node, one) && !isMadeBy("slugify", node, one))
+  overwritesIn(nodeAt(node, "_zod", "def")).some((one) => !isTidying(node, one) && !isSlugifying(node, one))
 
 /** Reads zod schemas. Source: zod.dev/packages/core, `_zod.def`. Zod 3 has nearly the same properties in `_def`. */
 const zod: Reader = readerWith((node) => {

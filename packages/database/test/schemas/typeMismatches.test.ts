@@ -372,3 +372,7 @@ test("the overwrites of zod/mini excuse nothing", () => {
   const name = mini.string().check(mini.trim(), mini.toLowerCase(), mini.toUpperCase(), mini.normalize())
   expect(pathsIn(mini.object({ name }), {})).toEqual(["name"])
 })
+
+test("zod's slugify in a schema of zod/mini excuses nothing", () => {
+  expect(pathsIn(mini.object({ slug: mini.string().check(z.slugify()) }), {})).toEqual(["slug"])
+})
