@@ -8,7 +8,7 @@ name: reefkv
 
 x-reefkv: &reefkv
   image: reefkv
-  # Only the scheduler builds the image, because concurrent builds of one tag can fail. No registry has it.
+  # In `up`, only the scheduler builds the image, because concurrent builds of one tag can fail. No registry has it.
   pull_policy: never
 
 x-server: &server
@@ -58,6 +58,8 @@ services:
   ctl:
     <<: *reefkv
     profiles: ["tools"]
+    # For `run ctl` before the first `up`. Because of the profile, `up` does not build this service.
+    build: { context: .., dockerfile: deploy/Dockerfile }
     entrypoint: ["reefkv", "ctl"]
     environment: { REEFKV_PD: "scheduler:2379" }
 

@@ -8,7 +8,7 @@ name: reefkv
 
 x-reefkv: &reefkv
   image: reefkv
-  # Only node-1 builds the image, because concurrent builds of one tag can fail. No registry has it.
+  # In `up`, only node-1 builds the image, because concurrent builds of one tag can fail. No registry has it.
   pull_policy: never
 
 x-node: &node
@@ -44,6 +44,8 @@ services:
   ctl:
     <<: *reefkv
     profiles: ["tools"]
+    # For `run ctl` before the first `up`. Because of the profile, `up` does not build this service.
+    build: { context: .., dockerfile: deploy/Dockerfile }
     entrypoint: ["reefkv", "ctl"]
     environment: { REEFKV_PD: "node-1:2379,node-2:2379,node-3:2379" }
 

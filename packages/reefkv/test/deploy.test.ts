@@ -17,6 +17,10 @@ test.each(filesLike(/\.service$/))("systemd never gives up restarting %s", (name
 test.each(filesLike(/^compose.*\.yaml$/))("one service of %s builds the image, and none pulls it", (name) => {
   const services = Object.values(Bun.YAML.parse(read(name)).services)
   // A service with a profile would not be built by `up`.
-  expect(services.filter(({ build }) => build).map(({ profiles }) => profiles)).toEqual([undefined])
+  expect(services.filter(({ build, profiles }) => build && !profiles)).toHaveLength(1)
   for (const service of services) expect(service).toMatchObject({ image: "reefkv", pull_policy: "never" })
+})
+
+test.each(filesLike(/^compose.*\.yaml$/))("`run ctl` with %s builds a missing image", (name) => {
+  expect(Bun.YAML.parse(read(name)).services.ctl.build).toEqual({ context: "..", dockerfile: "deploy/Dockerfile" })
 })
