@@ -25,17 +25,26 @@ import { Security } from "./tls/Tls.ts"
 import { headerOfToken, type TokenSource, tokenHeader } from "./tls/TokenSource.ts"
 
 export interface GrpcChannelOptions {
-  /** How long a server that has accepted the connection may stay silent, until another one is opened. Default 5 s. */
+  /**
+   * How long a server that has accepted the connection may take for the handshake, before a new connection is opened.
+   * Default 5 s.
+   */
   readonly handshakeTimeoutMs?: number
   /** The first pause between two attempts to connect; it grows up to `reconnectBackoffMaxMs`. */
   readonly reconnectBackoffMs?: number
   readonly reconnectBackoffMaxMs?: number
-  /** While calls are open, a connection without traffic for this long gets a ping. Undefined: no pings. */
+  /** While calls are open, a connection without traffic for this long gets a ping. If undefined, no pings are sent. */
   readonly keepaliveMs?: number
   readonly keepaliveTimeoutMs?: number
-  /** For how much longer callers wait for answers that a new connection cannot bring. A silent connection is kept so long. */
+  /**
+   * Returns how much longer callers will wait for responses that only the current connection can deliver. An
+   * unresponsive connection is kept open for that long.
+   */
   readonly awaitedMs?: () => number
-  /** False: the connection does not keep the process alive, not even during a call. Default true. */
+  /**
+   * Whether the connection keeps the process alive. Default true. If false, not even an open call keeps the process
+   * alive.
+   */
   readonly keepsProcess?: boolean
 }
 
@@ -44,7 +53,10 @@ export interface CallOptions {
   readonly headers?: { readonly [name: string]: string }
 }
 
-/** Receives the responses of a stream. `ended` is called exactly once, as the last one; undefined means status OK. */
+/**
+ * Receives the responses of a stream. `ended` is called exactly once, after all other callbacks; its argument is
+ * undefined for status OK.
+ */
 export interface StreamListener<Response> {
   message(response: Response): void
   ended(error: GrpcError | undefined): void
@@ -53,7 +65,10 @@ export interface StreamListener<Response> {
 }
 
 export interface RequestStream<Request> {
-  /** False: the buffer is full; wait for `writable` before sending more. Does nothing after the end of the stream. */
+  /**
+   * Sends a request. Returns false if the buffer is full; wait for `writable` before sending more. Does nothing after
+   * the end of the stream.
+   */
   write(request: Request): boolean
   /** Ends the requests; the server may still send responses. */
   end(): void
@@ -68,7 +83,10 @@ export interface GrpcChannel {
   readonly address: string
   /** The number of calls of all kinds that have not ended. */
   openCalls(): number
-  /** Calls that still wait for a TCP connection fail now, as not started. An existing connection and its calls stay. */
+  /**
+   * Fails the calls that still wait for a TCP connection, with `notStarted` set. An existing connection and its calls
+   * are not affected.
+   */
   giveUpConnecting?(): void
   unary<Request, Response>(
     method: Method<Request, Response>,
@@ -98,19 +116,25 @@ const passBytes = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 const takeBytes = (bytes: Buffer): Uint8Array => bytes
 /**
- * grpc-js keeps sent messages until it receives the first answer, also if it must not repeat a call. A stream of heartbeats
- * may never get one.
+ * Limits grpc-js's retry buffer for one call. grpc-js keeps sent messages until the first response arrives, even if
+ * retries are disabled, and a stream of heartbeats may never get a response.
  */
 const sentBytesMax = 64 * 1024
 
-/** Enough for several blocks of a backup. A server has to copy what does not fit, and wait. */
+/**
+ * The channel's flow-control window, large enough for several blocks of a backup. A server has to copy the data that
+ * exceeds the window, and wait before it sends that data.
+ */
 export const channelWindowBytes = 8 * 1024 * 1024
 
 /** `10.0.0.1:20160` → `10.0.0.1`, `[::1]:20160` → `::1`. */
 const hostOf = (address: string): string => address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
 const portOf = (address: string): number => Number(/:(\d+)$/.exec(address)?.[1])
 
-/** The time that a server has to show that it still runs at an address which its name has left. */
+/**
+ * The timeout of the probe that checks whether a server still answers at its old IP address, after its host name has
+ * moved to a new address.
+ */
 const movedProbeMs = 1_000
 
 /** `address` is `host:port`. Never fails: if the address cannot be reached, the calls fail with UNAVAILABLE. */
@@ -163,7 +187,8 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
           "grpc.enable_retries": 0,
           "grpc.per_rpc_retry_buffer_size": sentBytesMax,
           "grpc.enable_http_proxy": 0,
-          // With the default of 64 KB a large response takes half as long again, because the server waits for each piece.
+          // With the default window of 64 KB, a large response takes 50 % longer, because the server waits after each
+          // piece.
           "grpc-node.flow_control_window": channelWindowBytes,
           "grpc.service_config_disable_resolution": 1,
           "grpc.initial_reconnect_backoff_ms": options.reconnectBackoffMs ?? 100,
@@ -282,7 +307,10 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
 const channelClosed = (): GrpcError =>
   new GrpcError({ code: GrpcCode.cancelled, message: "the channel is closed", notStarted: true })
 
-/** For a callback that was due when the channel closed. grpc-js would throw, where no caller can catch it. */
+/**
+ * Returns a stream that only reports that the channel is closed. A pending callback may open a stream just after the
+ * channel has closed; grpc-js would then throw where no caller can catch the error.
+ */
 const refusedStream = (listener: Pick<StreamListener<unknown>, "ended">): RequestStream<unknown> => {
   setImmediate(() => listener.ended(channelClosed()))
   const ignore = (): void => {}
@@ -292,9 +320,9 @@ const refusedStream = (listener: Pick<StreamListener<unknown>, "ended">): Reques
 type OpenCalls = Set<{ cancel(): void }>
 
 /**
- * Cancels a call, also one that began in the current event-loop tick. grpc-js opens the HTTP/2 stream of a call a few promises
- * later, even if the call has been cancelled by then, and the server would keep such a stream as long as the
- * connection. The second `cancel` resets that stream; for other calls it does nothing.
+ * Cancels a call, even if it began in the current event-loop tick. grpc-js opens a call's HTTP/2 stream a few
+ * microtasks after the call begins, even if the call has been cancelled by then. The server would keep such a stream
+ * for as long as the connection lasts. The second `cancel` resets that stream, and does nothing for other calls.
  */
 const cancel = (call: { cancel(): void }): void => {
   call.cancel()
@@ -324,8 +352,8 @@ const listen = <Request, Response>(
     end(message)
     call.cancel()
   })
-  // A call that fails emits `error` and `status`, a successful one only `status`. Only the status OK waits for all
-  // data; see drain.ts.
+  // Ignore `error`, because every call also emits `status`. grpc-js delivers all remaining data before the status only
+  // if the status is OK; see drain.ts.
   call.on("error", () => {})
   call.on("status", (status) => {
     const code = Number(status.metadata.get(codeTrailer)[0] ?? status.code)
@@ -376,10 +404,16 @@ const metadataOf = (options: CallOptions | undefined, token: TokenSource | undef
 const deadlineOf = (options: CallOptions | undefined): grpc.CallOptions =>
   options?.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs }
 
-/** How grpc-js reports REFUSED_STREAM, which also ends the streams above the last id of a GOAWAY. Source: RFC 9113, 8.7. */
+/**
+ * Matches grpc-js's messages for REFUSED_STREAM, which means that the server has not processed the stream. Streams
+ * above the last id of a GOAWAY end in the same way. Source: RFC 9113, 8.7.
+ */
 const streamRefused = /^Stream refused by server$|^Write error: .*NGHTTP2_REFUSED_STREAM$/
 
-/** For one call, in the event-loop tick in which it takes its token. */
+/**
+ * Returns a function that converts the status of one call into a GrpcError. Call this in the event-loop tick in which
+ * the call reads its token, because it records which token was sent.
+ */
 const errorsOf = (usesTls: boolean, token: TokenSource | undefined) => {
   const sent = token?.renewals?.() ?? 0
   return ({ code, details, metadata }: grpc.StatusObject): GrpcError => {

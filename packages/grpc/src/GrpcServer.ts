@@ -29,28 +29,30 @@ export const RECEIVE_BYTES_MAX = 64 * MIB
 const CONCURRENT_STREAMS_MAX = 100_000
 
 /**
- * The most bytes of requests whose calls have not started, of all calls together. Above it, requests that need more fail.
- * Without this limit a client could begin a large request on each of its streams.
+ * The most bytes that all calls together may buffer for requests whose handler has not started. Beyond this, a request
+ * that needs more memory fails. Without this limit a client could begin a large request on each of its streams.
  */
 const HELD_BYTES_MAX = 1024 * MIB
 /**
- * A connection is closed if the client has not sent its preface and its settings by then; also if it has neither a certificate nor an
- * accepted call, where calls can be refused.
+ * A connection is closed if the client has not sent its HTTP/2 preface and settings within this time. On a server with
+ * access rules, a client without a certificate must also have made an accepted call by then.
  */
 const GREETING_MS = 10_000
 
 export interface GrpcServerOptions {
   readonly bindings: ReadonlyArray<Binding>
-  /** How long open calls may take to finish after the scope is closed. A function is called at that time. */
+  /**
+   * How long open calls may take to finish after the scope is closed. A function is evaluated when the scope closes.
+   */
   readonly graceMs: number | (() => number)
   readonly receiveBytesMax?: number
   readonly heldBytesMax?: number
-  /** Default: that of the process. */
+  /** The memory budget for replies. Default: the process's shared budget. */
   readonly replies?: ReplyMemory
   readonly greetingMs?: number
   /**
-   * Why the client of a call is not accepted; undefined: it is. Called before the server receives a request, so that it holds
-   * nothing for unknown clients. Their calls fail with UNAUTHENTICATED.
+   * Returns why the client of a call is not accepted, or undefined if it is accepted. A refused call fails with
+   * UNAUTHENTICATED. The check runs before the request is read, so that the server buffers nothing for unknown clients.
    */
   readonly refusalOf?: ((call: Call) => string | undefined) | undefined
 }
@@ -63,8 +65,8 @@ export interface Address {
 /** The kernel probes a connection without traffic for this long, and closes it if the client does not respond. */
 const TCP_KEEPALIVE_MS = 60_000
 /**
- * After the last call, connections get this long to close by themselves; then the server closes them. Until then a client's write
- * does not fail. A client that is later reads before it writes (afterInput.ts in network-client).
+ * How long clients get to close their connections after the last call, before the server closes them. Until then, a
+ * client's write does not fail. A client that acts later must read before it writes (afterInput.ts in network-client).
  */
 const CLOSE_MS = 1_000
 
@@ -77,9 +79,9 @@ export interface GrpcServerService {
   stats(): GrpcServerStats
 }
 
-/** What the server holds at the moment. Without clients all are 0. */
+/** The resources that the server holds at the moment. Without clients, all values are 0. */
 export interface GrpcServerStats {
-  /** Calls without a status. */
+  /** The calls that have not yet ended with a gRPC status. */
   readonly openCalls: number
   /** HTTP/2 streams of open calls, and those whose responses have not been sent completely. */
   readonly openStreams: number
@@ -99,7 +101,10 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
   const run = Effect.runForkWith(yield* Effect.context())
   const warn = (line: string): void => void run(Effect.logWarning(line))
   const sessions = new Map<Http2Session, Duplex>()
-  /** Decided by the first request. A connection without one has no stream that GOAWAY could speak of. */
+  /**
+   * Whether a session gets a GOAWAY when the server stops. The first request decides this, because its user agent
+   * identifies Deno (denoAgent.ts). A session without any request needs no GOAWAY.
+   */
   const getsGoAway = new WeakMap<Http2Session, boolean>()
   let onNoSession = (): void => {}
 
@@ -110,7 +115,8 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
     }
     // Detects a client whose machine died without closing the connection.
     if (connection instanceof Socket) connection.setKeepAlive(true, TCP_KEEPALIVE_MS)
-    // After a reset by the client `close` follows, for the connection and for its calls, and does the cleanup.
+    // Ignore errors such as a reset by the client: the `close` event follows, and cleans up the connection and its
+    // calls.
     connection.on("error", () => {})
     const address = connection instanceof Socket ? `${connection.remoteAddress}:${connection.remotePort}` : "unknown"
     const peer = {
@@ -217,7 +223,10 @@ export const listenTcp = Effect.fnUntraced(function* (
   return { host, port: bound.port }
 })
 
-/** `whyNoAddress` is the explanation for a host that is not of this machine. */
+/**
+ * Converts a socket error into a ListenError. `whyNoAddress` is the explanation to show if the host is not an address
+ * of this machine.
+ */
 export const listenError = (address: string, error: NodeJS.ErrnoException, whyNoAddress: string): ListenError => {
   const make = (reason: ListenError["reason"], why: string) =>
     new ListenError({ reason, address, message: `cannot listen on ${address}: ${why}` })

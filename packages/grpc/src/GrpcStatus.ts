@@ -30,7 +30,10 @@ export class GrpcError extends Data.TaggedError("GrpcError")<{
   readonly message: string
   /** The server has not started the call and never will, so it is safe to send it again. */
   readonly notStarted?: boolean
-  /** With UNAUTHENTICATED: how often the client's token had been renewed when the call began, and when it ended. */
+  /**
+   * Set for UNAUTHENTICATED: how often the client's token had been renewed when the call began (`sent`), and when it
+   * ended (`latest`).
+   */
   readonly tokenNumbers?: { readonly sent: number; readonly latest: number }
   readonly cause?: unknown
 }> {}
@@ -40,8 +43,8 @@ export const isDenial = ({ code }: { readonly code: number }): boolean =>
   code === GrpcCode.unauthenticated || code === GrpcCode.permissionDenied
 
 /**
- * The error of a call that could not be sent begins with this text of grpc-js. If the reason is a problem of TLS, it follows
- * after a colon.
+ * The text with which grpc-js begins the error of a call that could not be sent. If a TLS problem is the cause, its
+ * description follows after a colon.
  */
 export const notConnected = "No connection established"
 

@@ -9,7 +9,7 @@ import { GrpcCode } from "./GrpcStatus.ts"
 
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = health.HealthCheckResponse_ServingStatus
 
-/** The most open Watch streams; a new one above it is rejected. */
+/** The most open Watch streams. Further Watch calls are rejected. */
 const WATCHERS_MAX = 1_024
 
 export interface Health {

@@ -1,17 +1,20 @@
 /**
- * Closes the connection of a channel whose server has become silent, but not while a caller waits for an answer that only this
- * connection can bring. The pings of grpc-js cannot make that exception, so the probe is a call, to which any answer counts.
+ * Closes a channel's connection when its server stops responding. The connection is kept while a caller still waits for
+ * a response that only this connection can deliver. The keepalive pings of grpc-js cannot make that exception, so the
+ * probe is an ordinary call, and any response to it counts as a sign of life.
  */
 import type { Socket } from "node:net"
 
-/** No server has this method. It answers UNIMPLEMENTED without any work. */
+/**
+ * The method that the probe calls. No server implements it, so a server answers UNIMPLEMENTED without doing any work.
+ */
 export const probePath = "/reefkv.Keepalive/Probe"
 
 interface KeepaliveOptions {
   readonly intervalMs: number
   readonly isInUse: () => boolean
   readonly probe: (done: (isAnswered: boolean) => void) => void
-  /** For how much longer the current callers wait. */
+  /** Returns how much longer the current callers will wait for their responses. */
   readonly awaitedMs: () => number
 }
 
@@ -24,14 +27,19 @@ export class Keepalive {
     this.options = options
   }
 
-  /** Watches the channel's new connection instead of the last one. Undefined: the channel is closed. */
+  /**
+   * Starts watching the channel's new connection instead of the previous one. Pass undefined when the channel closes.
+   */
   watch(socket: Socket | undefined): void {
     clearTimeout(this.timer)
     this.socket = socket
     if (socket !== undefined) this.checkLater(socket)
   }
 
-  /** `leftMs` is fixed at the first probe without an answer, so later callers cannot keep a dead connection forever. */
+  /**
+   * Schedules the next probe. `leftMs` is how much longer an unresponsive connection is kept. It is fixed at the first
+   * unanswered probe, so that later callers cannot keep a dead connection open forever.
+   */
   private checkLater(socket: Socket, leftMs?: number): void {
     const { awaitedMs, intervalMs, isInUse, probe } = this.options
     const onProbed = (isAnswered: boolean): void => {
@@ -50,5 +58,8 @@ export class Keepalive {
   }
 }
 
-/** After a blocked event loop, timers fire before the sockets are read. A write to a closed socket would discard its input. */
+/**
+ * Runs the task after the event loop has read the sockets. After a blocked event loop, timers fire before the sockets
+ * are read, and writing to a socket that the server has closed would discard its unread input.
+ */
 const afterRead = (task: () => void): void => void setImmediate(() => setImmediate(task))

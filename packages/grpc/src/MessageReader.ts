@@ -4,7 +4,7 @@
  * alive. The memory of an incomplete message depends on what has been received, not on the announced length alone.
  */
 const headBytes = 5
-/** An incomplete message has memory for this many times the bytes that have been received. */
+/** The buffer of an incomplete message grows to at most this multiple of the bytes received so far. */
 const growth = 32
 
 /** Receives the messages. After `onTooLarge` the reader must not be used any more. */
@@ -23,7 +23,7 @@ export class MessageReader {
   private compressed = false
   /** The length of the current message; -1 until its prefix is complete. */
   private length = -1
-  /** The current message if it did not arrive at once, with room for its next bytes. */
+  /** The buffer of the current message, if it arrives in several pieces. It has spare capacity for the next bytes. */
   private message = noBytes
   private received = 0
 
@@ -31,11 +31,11 @@ export class MessageReader {
     this.bytesMax = bytesMax
   }
 
-  /** The memory of the current message. */
+  /** The size of the buffer for the current incomplete message. */
   get heldBytes(): number {
     return this.message.length
   }
-  /** False within a message. */
+  /** True between messages, and false while a message is partly received. */
   get isEmpty(): boolean {
     return this.headLength === 0 && this.length < 0
   }
@@ -74,7 +74,7 @@ export class MessageReader {
   private hold(next: Buffer): void {
     const held = this.received + next.length
     if (held > this.message.length) {
-      // Not filled with zeros: every byte is written before the message is passed on.
+      // The buffer need not be zeroed, because every byte is written before the message is passed on.
       const larger = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(this.length, held * growth)).buffer)
       larger.set(this.message.subarray(0, this.received))
       this.message = larger

@@ -1,7 +1,7 @@
 /**
- * A connection with one long stream of requests, for raft messages and snapshots between stores. It sends each request to the socket
- * before `write` returns, so the other store works on it while this one writes its log. `GrpcChannel` sends it some
- * event-loop ticks later, and uses several times the CPU time.
+ * A connection with one long stream of requests, for Raft messages and snapshots between stores. Each request is passed
+ * to the socket before `write` returns, so the receiving store can process it while the sender writes its own log.
+ * `GrpcChannel` would send the request some event-loop ticks later, and use several times the CPU time.
  *
  * The caller opens the socket, with or without TLS. Use `GrpcChannel` for all other calls.
  */
@@ -20,7 +20,10 @@ import { MessageReader } from "./MessageReader.ts"
 import { connectTimeoutMs, Dialer } from "./names/Dialer.ts"
 import { Security } from "./tls/Tls.ts"
 
-/** Opens a socket to an address. It must be ready to write, for TLS after the handshake. The scope's end closes it. */
+/**
+ * Opens a socket to an address. The returned socket must be ready for writing, so with TLS the handshake must be
+ * complete. The socket is closed with the scope.
+ */
 export type Connect = (host: string, port: number) => Effect.Effect<Duplex, GrpcError, Scope.Scope>
 
 /** Uses TLS if `Security` has certificates. The socket is closed when `host` has moved to another address. */
@@ -46,13 +49,13 @@ export const connectTcp: Connect = (host, port) =>
         return Effect.sync(() => {
           dialer.close()
           socket?.destroy()
-          // The dialer may have connected in this event-loop tick.
+          // Destroy the socket again afterwards, because the dialer may have connected in this event-loop tick.
           void opened.then(() => socket?.destroy())
         })
       })
     ),
     (socket) => Effect.sync(() => void (socket.writableEnded || socket.destroy())),
-    // Otherwise the end of the scope would wait for a host that does not answer.
+    // Connecting must be interruptible, or closing the scope would wait for a host that does not answer.
     { interruptible: true }
   )
 
@@ -65,11 +68,14 @@ export interface RequestLinkOptions extends ClientSessionOptions {
 export interface RequestLink<Request> extends Pick<RequestStream<Request>, "write" | "end" | "cancel"> {
   /** Like `write`, for the next part of the bytes that `frameRequest` has returned. */
   writePart(bytes: Uint8Array): boolean
-  /** Calls back when the server has received everything that was written, except for what waits for `writable`. */
+  /**
+   * Calls back when the server has received everything that was written. Data that is still buffered because of flow
+   * control is not included.
+   */
   ping(onAnswer: () => void): void
 }
 
-/** A request as it appears in its stream. Throws WireError. */
+/** Encodes a request with its gRPC length prefix. Throws WireError. */
 export const frameRequest = <Request, Response>(method: Method<Request, Response>, request: Request): Uint8Array => {
   const body = encodeBorrowed(method.request, request)
   const head = Buffer.alloc(5)
@@ -82,7 +88,10 @@ const noBytes = new Uint8Array(0)
 /** The largest response; the methods of this link answer with an empty message. */
 const responseBytesMax = 64 * 1024
 
-/** Starts the call on a connected socket. The end of the call closes the connection, and the other way round. */
+/**
+ * Starts the call on a connected socket. When the call ends, the connection is closed; when the connection closes, the
+ * call ends.
+ */
 export const openRequestLink = <Request, Response>(
   socket: Duplex,
   method: Method<Request, Response>,
@@ -153,7 +162,7 @@ export const openRequestLink = <Request, Response>(
     },
     writePart: (bytes) => {
       const sent = ended || session.stream.send(bytes, noBytes)
-      // A `ping` usually follows, and the two leave together.
+      // Flush only if the caller has to wait. A `ping` usually follows, and is sent in the same write as these bytes.
       if (!sent) session.flush()
       return sent
     },
@@ -180,7 +189,7 @@ const requestHeaders = (path: string, scheme: string, { authority, headers }: Re
     ...Object.entries(headers ?? {})
   ])
 
-/** The result of the call if these headers end it. */
+/** Returns the call's result if these headers end the call, and undefined otherwise. */
 const statusOf = (headers: HeaderList): "ok" | GrpcError | undefined => {
   const all = new Map(headers)
   const status = all.get("grpc-status")

@@ -62,7 +62,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   /** True once the call has a status or the client is gone. */
   private finished = false
   private headersSent = false
-  /** The handler, if it wants notifications. */
+  /** The handler's callbacks, if it wants notifications. */
   private told: Outbound | undefined
   /** The handler of a request stream. */
   private inbound: Inbound<Uint8Array> | undefined
@@ -71,11 +71,17 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   /** True if the handler has paused the requests, or `isHeldBack`. */
   private paused = false
   private isPausedByHandler = false
-  /** The client is over its share, so the requests wait until it has read this stream's responses. */
+  /**
+   * True while requests are held back because the client exceeds its share of the reply memory. They resume when the
+   * client has read this stream's responses.
+   */
   private isHeldBack = false
   private onBytes: (() => void) | undefined
   private messages = noMessages
-  /** What was received of a request that has not begun, and responses that the client has not read. */
+  /**
+   * The bytes held for a request that has not reached its handler. `responsesHeld` counts the bytes of responses that
+   * are not yet sent.
+   */
   private requestHeld = 0
   private responsesHeld = 0
   /** Bytes received while paused; they are returned to the client's window after `resume`. */
@@ -126,7 +132,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.told?.cancelled?.()
   }
 
-  // ---- from the stream
+  // ---- Events from the HTTP/2 stream
 
   data(content: Buffer): void {
     if (this.paused) this.withheld += content.length
@@ -251,7 +257,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.calls.onOver()
   }
 
-  // ---- from the memory for replies
+  // ---- Calls from ReplyMemory
 
   progress(): number | undefined {
     return this.stream.progress
@@ -263,18 +269,20 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
 
   cutOff(): void {
     const wasOpen = this.finish()
-    // Clients open a stream again after UNAVAILABLE. Any other status would end the watches of etcd's clients for good.
+    // End a stream with UNAVAILABLE, after which clients reopen it. Any other status would permanently end the watches
+    // of etcd's clients.
     const code = this.binding.kind === "unary" ? GrpcCode.resourceExhausted : GrpcCode.unavailable
     this.stream.abandon(headerBlock(statusHeaders(code, stalledText)))
     if (wasOpen) this.told?.cancelled?.()
   }
 
-  // ---- from the handler
+  // ---- Calls from the handler
 
   /** Sends the single response and ends the call. */
   send(response: Uint8Array): void {
     if (this.finished) return
-    // First, because the bytes are borrowed, and the end of the call runs other code.
+    // Send before finishing: `response` is in a reused buffer, and finishing the call runs other code that may
+    // overwrite it.
     this.respond(response)
     this.finish()
     this.stream.trailers(okBlock)
@@ -315,7 +323,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.deliver()
   }
 
-  /** Ends a pause that has no reason left, and delivers the requests that have waited. */
+  /** Resumes the stream unless there is still a reason to pause, and delivers the queued requests. */
   private deliver(): void {
     if (!this.paused || this.isPausedByHandler || this.isHeldBack) return
     this.paused = false

@@ -1,11 +1,14 @@
 /**
- * The TCP connections of one channel. Ends those whose server has accepted them and has not answered the handshake of TLS or
- * HTTP/2, and all of them with the channel.
+ * Tracks the TCP connections of one channel. It closes a connection whose server does not complete the TLS or HTTP/2
+ * handshake in time, and closes all connections when the channel closes.
  */
 import type { Socket } from "node:net"
 import { connectTimeoutMs } from "./names/Dialer.ts"
 
-/** For the last frames of a closed channel. A frozen server never closes its side, and the socket would keep the process alive. */
+/**
+ * How long a closed channel's socket stays open to send its last frames. It is then destroyed, because a frozen server
+ * never closes its side, and the socket would keep the process alive.
+ */
 const lingerMs = 100
 
 export class Sockets {
@@ -25,7 +28,8 @@ export class Sockets {
       socket.destroy()
       return
     }
-    // Without the error, a frozen server would look like one that has closed the connection because it needs TLS.
+    // Destroy the socket with an error. Otherwise a frozen server would look like a server that closed the connection
+    // because it needs TLS.
     const giveUp = () => this.isConnecting() && socket.destroy(new Error("handshake ETIMEDOUT"))
     const timer = setTimeout(giveUp, this.handshakeMs).unref()
     this.open.set(socket, timer)
@@ -35,7 +39,7 @@ export class Sockets {
     })
   }
 
-  /** Call it before the channel closes. */
+  /** Closes all sockets. Call this before the channel closes. */
   close(): void {
     this.isClosed = true
     for (const [socket, timer] of this.open) {

@@ -1,8 +1,10 @@
 /**
- * Lets a client of grpc-js use our TCP connections. It has no option for that, and its own are not good enough: it keeps the
- * addresses of a name for 30 s, waits for a silent address as long as the kernel does, and cannot end that wait when it is closed.
+ * Makes a grpc-js client use TCP connections that we open. grpc-js has no option for that, so this patches its
+ * internals. Its own way of connecting is not good enough: it caches DNS results for 30 s, waits for an unresponsive
+ * address as long as the kernel does, and cannot abort that wait when the client is closed.
  *
- * Source: grpc-js `subchannel-pool.ts` and `transport.ts`. The version is pinned, and the client must have a local pool.
+ * Source: grpc-js `subchannel-pool.ts` and `transport.ts`. The grpc-js version is pinned, and the client must use a
+ * local subchannel pool.
  */
 import type { Socket } from "node:net"
 import type * as grpc from "@grpc/grpc-js"
@@ -16,7 +18,10 @@ interface Internals {
   }
 }
 
-/** grpc-js takes the address of this scheme as it is, and looks nothing up. */
+/**
+ * Returns the grpc-js target for an address. The scheme `unix:` makes grpc-js take the address as it is, without a DNS
+ * lookup.
+ */
 export const targetOf = (address: string): string => `unix:${address}`
 
 export const connectWith = (client: grpc.Client, connect: () => Promise<Socket>): grpc.Client => {

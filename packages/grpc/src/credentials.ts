@@ -1,12 +1,12 @@
 /**
- * How a channel turns a TCP connection into the one that it uses: as it is, or with TLS.
+ * Custom grpc-js credentials, which use each TCP connection either as it is or with TLS. They solve three problems:
  *
- * - grpc-js keeps the process alive as long as a connection has a stream, and clients have streams that stay open while
- *   they wait for the next call. Only the credentials can reach the socket of a connection.
- * - grpc-js passes the host as a server name to TLS, which runtimes refuse for IP addresses. Stores and schedulers are
- *   mostly known by those. So the TLS connection is opened here, with the certificates of that moment.
- * - grpc-js waits without a limit for the server's side of a handshake, and opens no other connection meanwhile. A frozen machine accepts
- *   connections and says nothing, so `onSocket` lets the channel end that wait.
+ * - grpc-js keeps the process alive while a connection has a stream, and clients keep idle streams open between calls.
+ *   Only the credentials can reach a connection's socket to unref it.
+ * - grpc-js passes the host to TLS as the server name, which runtimes refuse for an IP address. Stores and schedulers
+ *   are mostly addressed by IP. So the TLS connection is opened here, with the current certificates.
+ * - grpc-js waits indefinitely for the server's side of a handshake, and opens no other connection meanwhile. A frozen
+ *   machine accepts connections but never responds, so `onSocket` lets the channel time out the handshake.
  */
 import { isIP, type Socket } from "node:net"
 import { checkServerIdentity, connect as connectTls, type TLSSocket } from "node:tls"
@@ -14,7 +14,7 @@ import * as grpc from "@grpc/grpc-js"
 import type { Tls } from "./tls/Tls.ts"
 
 export interface CredentialsOptions {
-  /** Without port and brackets. */
+  /** The server's host, without the port and without IPv6 brackets. */
   readonly host: string
   readonly keepsProcess: boolean
   readonly tls: Tls | undefined
@@ -44,14 +44,14 @@ export const makeCredentials = ({ host, keepsProcess, onSocket, tls }: Credentia
   return credentials
 }
 
-/** The socket no longer keeps the process alive. */
+/** Stops the socket from keeping the process alive. */
 const release = (socket: Socket): void => {
   socket.unref()
-  // The HTTP/2 session would call it for its first stream.
+  // Disable `ref`, because the HTTP/2 session would call it for its first stream.
   socket.ref = () => socket
 }
 
-/** The connection after the handshake. Rejects if one side does not accept the other. */
+/** Performs the TLS handshake, and returns the secure socket. Rejects if either side does not accept the other. */
 export const secure = (socket: Socket, host: string, tls: Tls): Promise<TLSSocket> =>
   new Promise((resolve, reject) => {
     const secured = connectTls(

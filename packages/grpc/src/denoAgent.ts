@@ -1,6 +1,7 @@
 /**
- * Deno 2.9 can crash as a whole when its HTTP/2 client reads a GOAWAY frame (denoland/deno#36788). So a channel on Deno says that in
- * its user agent, and a server that stops closes such a connection without the frame.
+ * A workaround for Deno 2.9, whose process can crash when its HTTP/2 client reads a GOAWAY frame (denoland/deno#36788).
+ * A channel on Deno names Deno in its user agent, and a stopping server closes such a connection without sending
+ * GOAWAY.
  */
 import type { HeaderList } from "./http2/HpackDecoder.ts"
 

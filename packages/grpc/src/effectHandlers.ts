@@ -15,7 +15,8 @@ type ManyToOne<Request, Response> = Parameters<typeof clientStream<Request, Resp
 type ManyToMany<Request, Response> = Parameters<typeof bidi<Request, Response>>[0]
 
 /**
- * Makes bindings from Effects. Their services `R` are taken once. Closing the scope interrupts all running handlers.
+ * Makes bindings from Effects. The services `R` are captured once, when the binder is created. Closing the scope
+ * interrupts all running handlers.
  */
 export interface EffectBinder<R> {
   unary<Request, Response>(
@@ -92,7 +93,7 @@ interface CanFail {
   fail(code: number, message: string): void
 }
 
-/** A defect is a bug of ours, so the client gets no details. */
+/** Fails the call with the status for `cause`. A defect is a bug in the server, so the client gets no details of it. */
 const failWith = (cause: Cause.Cause<GrpcError>, call: CanFail): void => {
   const error = Cause.squash(cause)
   if (error instanceof GrpcError) call.fail(error.code, error.message)
@@ -100,7 +101,10 @@ const failWith = (cause: Cause.Cause<GrpcError>, call: CanFail): void => {
   else call.fail(GrpcCode.internal, "the handler failed unexpectedly")
 }
 
-/** Closed while the transport's buffer is full, and opened by `writable`, possibly before `wait` is called. */
+/**
+ * Creates a latch for backpressure. It is closed while the transport's buffer is full. `writable` opens it, possibly
+ * before `wait` is called.
+ */
 const makeRoom = () => {
   let full = false
   let waiting: (() => void) | undefined

@@ -1,9 +1,9 @@
 /**
- * A folder with the certificates of a cluster: `ca`, `server` and one for each client, in `NAME.pem` and `NAME-key.pem`. `token`
- * is a pair of keys for tokens.
+ * A folder with the certificates of a cluster: `ca`, `server` and one for each client, in `NAME.pem` and
+ * `NAME-key.pem`. `token` is the key pair that signs tokens.
  *
- * Existing files are kept, so clients can be added, and the same authority makes a deleted certificate anew. A certificate that is
- * renewed or gets another host keeps its key, so only one file has to be replaced.
+ * Existing files are kept. So clients can be added later, and a deleted certificate is reissued by the same authority.
+ * A certificate that is renewed or gets another host keeps its key, so only one file has to be replaced.
  */
 import { X509Certificate } from "node:crypto"
 import { existsSync } from "node:fs"
@@ -13,7 +13,7 @@ import { makeDirectory, writeWholeFile } from "@reefkv/disk"
 import { readPem } from "../tls/readPem.ts"
 import { makeTokenKeys } from "../tokens/token.ts"
 
-/** Paths. */
+/** The paths of the PEM files that one server or client needs. */
 export interface Pems {
   readonly ca: string
   readonly cert: string
@@ -21,23 +21,29 @@ export interface Pems {
 }
 
 export interface CertificateSetOptions {
-  /** Host names and IP addresses of the machines with stores and schedulers. Those of this machine are added. */
+  /**
+   * The host names and IP addresses of the machines with stores and schedulers. The loopback names and addresses are
+   * always added.
+   */
   readonly hosts: ReadonlyArray<string>
   /** The common names of the clients. */
   readonly clients: ReadonlyArray<string>
   readonly days: number
-  /** Those of `hosts` that are added to a certificate of the servers that exists. Default: none. */
+  /** The entries of `hosts` to add to an existing server certificate. Default: none. */
   readonly addedHosts?: ReadonlyArray<string>
-  /** Makes the existing certificates of the servers and of `clients` valid for `days` from now, and the authority if it would end before. */
+  /**
+   * Renews the existing certificates of the servers and of `clients` for `days` from now. Also renews the authority if
+   * it would expire before them.
+   */
   readonly renews?: boolean
 }
 
 const localHosts = ["localhost", "127.0.0.1", "::1"]
 const authorityName = "ReefKV cluster"
 const dayMs = 86_400_000
-/** The authority must outlive what it signs. */
+/** The validity of the authority, which must outlive the certificates that it signs. */
 export const authorityDays = 3650
-/** Only for the owner: a private key. */
+/** The file mode of a private key, which only its owner may read. */
 const keyMode = 0o600
 
 /** The files of one member of the set: `server`, or a client. */
@@ -52,7 +58,7 @@ export const makeCertificateSet = async (
   folder: string,
   { addedHosts = [], clients, days, hosts, renews = false }: CertificateSetOptions
 ): Promise<ReadonlyArray<string>> => {
-  // Few commands need the library, so it is loaded here.
+  // Load the X.509 library lazily, because few commands need it.
   const { hostsOf, issue, makeAuthority } = await import("./makeCertificates.ts")
   const made: Array<string> = []
   // Other users may read the certificates; the keys have a mode of their own.
@@ -61,14 +67,14 @@ export const makeCertificateSet = async (
     const { cert, key } = filesIn(folder, name)
     if (existsSync(cert)) return
     const pair = await make()
-    // The key first: a certificate that exists is not made again.
+    // Write the key first: after a crash, a certificate that exists would not be created again, and would lack its key.
     writeWholeFile(key, pair.key, keyMode)
     writeWholeFile(cert, pair.cert, 0o666)
     made.push(name)
   }
   await ensure("ca", () => makeAuthority(authorityName, authorityDays))
   const ca = filesIn(folder, "ca")
-  // The guide says to keep this key elsewhere.
+  // Read the authority's key only when it is needed, because the guide advises keeping it elsewhere.
   const authority = () => {
     if (!existsSync(ca.key))
       throw new Error("a new certificate needs ca-key.pem, the key of the authority: put it back")
@@ -90,7 +96,7 @@ export const makeCertificateSet = async (
       throw new Error(`${name}.pem was not made here with ca.pem, so it is not changed: delete it to get a new one`)
     }
     const all = [...new Set([...hostsOf(readPem(cert)), ...lacking])]
-    // Adding a host does not shorten the time.
+    // Adding a host must not shorten the certificate's validity.
     const validDays = renews ? days : Math.max(days, daysLeft(name))
     replace(name, await issue(authority(), { name, hosts: all, days: validDays, key: readPem(key) }))
   }

@@ -1,8 +1,9 @@
 /**
- * Certificates of an own authority, for a trial, for tests, and for clusters without another source of certificates.
+ * Creates a private certificate authority and issues certificates, for trials, for tests, and for clusters without
+ * another source of certificates.
  *
- * Runtimes can check certificates but not make them, and not every machine has `openssl`. So this needs a library: the
- * only well-kept one that uses the keys of the runtime.
+ * JavaScript runtimes can verify certificates but not create them, and not every machine has `openssl`. This file
+ * therefore uses `@peculiar/x509`, the only well-maintained library that works with the runtime's own keys.
  */
 import { hasMetadata } from "./reflectMetadata.ts"
 
@@ -16,22 +17,22 @@ if (!hasMetadata()) throw new Error("reflect-metadata is not loaded")
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" }
 const dayMs = 24 * 60 * 60 * 1000
-/** Certificates are valid from an hour before, because clocks of machines differ. */
+/** Certificates are backdated by an hour, because the clocks of machines differ. */
 const clockDifferenceMs = 60 * 60 * 1000
 
 export interface KeyPair {
-  /** Both are PEM text. */
+  /** `cert` and `key` are PEM text. */
   readonly cert: string
   readonly key: string
 }
 
 export interface Issue {
-  /** The common name: who it is. */
+  /** The common name, which identifies the certificate's holder. */
   readonly name: string
   /** Host names and IP addresses of a server. A client needs none. */
   readonly hosts?: ReadonlyArray<string>
   readonly days: number
-  /** The private key of the certificate that this one replaces, as PEM text. Default: a new one. */
+  /** The private key to reuse when a certificate is replaced, as PEM text. Default: a new key. */
   readonly key?: string
 }
 
@@ -53,7 +54,10 @@ const keyText = async (key: CryptoKey): Promise<string> =>
 const certText = (cert: x509.X509Certificate): string => `${cert.toString("pem")}\n`
 const nameOf = (name: string): x509.JsonName => [{ CN: [name] }]
 
-/** With the `key` of an authority of this name, all that the old one has signed stays valid. */
+/**
+ * Creates a self-signed authority. To renew an authority, pass its name and `key`; the certificates that it has signed
+ * then stay valid.
+ */
 export const makeAuthority = async (name: string, days: number, key?: string): Promise<KeyPair> => {
   const keys = await keysOf(key)
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
@@ -71,8 +75,9 @@ export const makeAuthority = async (name: string, days: number, key?: string): P
 }
 
 /**
- * With hosts it is for a server, which is a client of other servers too. Without hosts it is only for a client: some TLS libraries take
- * the common name for a host name, and a client could then pose as the server of that name.
+ * Issues a certificate. With `hosts`, it is valid for a server, and also for a client, because servers call each other.
+ * Without `hosts`, it is valid only for a client. Some TLS libraries treat the common name as a host name, so a client
+ * could otherwise pose as a server of that name.
  */
 export const issue = async (authority: KeyPair, { days, hosts = [], key, name }: Issue): Promise<KeyPair> => {
   const ca = new x509.X509Certificate(authority.cert)
