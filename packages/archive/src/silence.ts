@@ -1,10 +1,16 @@
-/** A request to a server that sends nothing fails only after a minute. This is how the user learns of it sooner. */
+/**
+ * The callback that tells the user when a server does not answer. Without it the user would learn of that only after a
+ * minute, when the request fails.
+ */
 import { Context, Effect } from "effect"
 
 export const OnSilence = Context.Reference<(message: string) => void>("@reefkv/archive/OnSilence", {
   defaultValue: () => () => {}
 })
 
-/** While `work` waits for a silent server, `tell` gets a sentence that names the server. It gets at most one in ten seconds. */
+/**
+ * Runs `work`, and calls `tell` with a message that names the server whenever a request gets no answer for some
+ * seconds. `tell` is called at most once in ten seconds.
+ */
 export const tellingSilence = <A, E, R>(work: Effect.Effect<A, E, R>, tell: (message: string) => void) =>
   Effect.provideService(work, OnSilence, tell)

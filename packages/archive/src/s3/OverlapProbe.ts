@@ -1,9 +1,10 @@
 /**
- * Finds a server that checks `If-None-Match` only when an upload begins, as SeaweedFS 4.09 does. It passes
+ * Detects a server that checks `If-None-Match` only when an upload begins, as SeaweedFS 4.09 does. Such a server passes
  * `checkConditions`, but a stalled upload of an old writer can replace an object of its successor.
  *
- * The probe sends several different bodies to one new name at once. Only two successes are a finding. The verdict is
- * saved in the archive, unencrypted, so that it outlasts restarts and changes of the key.
+ * The probe sends several different bodies to one new name at once. The server fails the probe only if two uploads
+ * succeed. The verdict is saved in the archive, unencrypted, so that it survives restarts and changes of the encryption
+ * key.
  */
 import { randomUUID } from "node:crypto"
 import { Clock, Effect, Stream } from "effect"
@@ -18,30 +19,42 @@ import { putRequest } from "./upload.ts"
 const verdictName = ".probe-overlap"
 const uploadPrefix = `${verdictName}-`
 const uploads = 4
-/** Large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
+/** The size of each upload. It is large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
 const uploadBytes = 500_000
-/** A fast server can finish one upload before the next begins, so the probe is repeated within these bounds. */
+/**
+ * The probe runs up to `roundsMax` rounds within `repeatWithinMs`, because a fast server can finish one upload before
+ * the next begins.
+ */
 const roundsMax = 3
 const repeatWithinMs = 1_000
-/** On a slow line, a short-lived program never completes a probe, and must not pay for one at each start. */
+/**
+ * The maximum number of starts that attempt a probe. On a slow link, a short-lived program never completes a probe, and
+ * must not pay for another attempt at each start.
+ */
 const attemptsMax = 3
 /** An interrupted probe waits only this long for the deletion of its object. */
 const cleanUpMsMax = 1_000
 
 const finding = 'accepted two overlapping uploads to one name, although both had the condition "If-None-Match: *"'
 
-/** A failed request says nothing about conditions, and the backup's own requests report an archive that is away. */
+/**
+ * Logs a failed request at debug level. Such a failure says nothing about conditional writes, and the backup's own
+ * requests report an unreachable archive.
+ */
 const logFailure = ({ message }: { readonly message: string }) =>
   Effect.logDebug(`the check of overlapping uploads is incomplete: ${message}`)
 
 export class OverlapProbe implements OverlapCheck {
   uploadMs = 0
   private readonly bucket: Bucket
-  /** A finding stays, because a writer that probed at each retry would eventually miss the race. */
+  /**
+   * The result of the probe. "failed" is final, because a writer that probed again at each retry would eventually miss
+   * the race and pass.
+   */
   private verdict: "passed" | "failed" | undefined
   private isSaved = false
   private hasProbed = false
-  /** How many probes of earlier starts have left no verdict. */
+  /** The number of probes in earlier starts that ended without a verdict. */
   private attempts = 0
 
   constructor(bucket: Bucket) {
@@ -60,7 +73,8 @@ export class OverlapProbe implements OverlapCheck {
   readonly checkExisting = Effect.gen({ self: this }, function* () {
     if (this.verdict === undefined) yield* this.load()
     if (this.verdict === undefined && this.attempts < attemptsMax) {
-      // This also stops credentials that could not save the verdict.
+      // Record the attempt first. If the credentials do not allow that, the probe is skipped, since its verdict could
+      // not be saved either.
       yield* this.save(`attempt ${this.attempts + 1}`)
       yield* this.probe()
     }
@@ -69,7 +83,10 @@ export class OverlapProbe implements OverlapCheck {
     this.isSaved = true
   }).pipe(Effect.catch(logFailure))
 
-  /** The clean-up of an interrupted probe can time out, or overtake an upload. A killed process has none. */
+  /**
+   * Deletes the objects that earlier probes have left. The cleanup of an interrupted probe can time out, or run before
+   * an upload has ended. A killed process does no cleanup at all.
+   */
   readonly removeLeftovers = Effect.fnUntraced({ self: this }, function* (ageMs: number) {
     const latestMs = (yield* Clock.currentTimeMillis) - ageMs
     yield* Stream.runForEach(listModifiedTimes(this.bucket, uploadPrefix), ({ modifiedMs, name }) =>
@@ -82,7 +99,10 @@ export class OverlapProbe implements OverlapCheck {
     return `${this.bucket.settings.name} ${finding}. The backup continues, but a takeover by another writer can damage it. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
   }
 
-  /** It has no condition, so that it replaces an attempt, or the verdict of an archive that was emptied. */
+  /**
+   * Saves the verdict or the number of the attempt. The write is unconditional, so that it replaces an earlier attempt,
+   * or the verdict left in an archive that was emptied.
+   */
   private save(text: string) {
     return this.bucket.send(putRequest(this.bucket, verdictName, Buffer.from(text)))
   }
@@ -121,10 +141,14 @@ export class OverlapProbe implements OverlapCheck {
     Effect.scoped
   )
 
-  /** Leaves the verdict open if an upload has failed without a finding, or if all were throttled. */
+  /**
+   * Sends one round of concurrent uploads, and sets the verdict. It stays undecided if all uploads were throttled, or
+   * if an upload failed and no two succeeded.
+   */
   private readonly sendRound = Effect.fnUntraced({ self: this }, function* () {
     const { bucket } = this
-    // With a shared name, the clean-up of another process could free it between two uploads.
+    // Use a unique name. With a shared name, the cleanup of another process could delete the object between two
+    // uploads.
     const name = uploadPrefix + randomUUID()
     const counts = { created: 0, refused: 0, throttled: 0 }
     const send = Effect.fnUntraced({ self: this }, function* (body: Uint8Array) {
@@ -132,7 +156,7 @@ export class OverlapProbe implements OverlapCheck {
       const outcome = yield* bucket.send<keyof typeof counts>({
         ...request,
         headers: { ...request.headers, "if-none-match": "*" },
-        // These are not retried, because a later upload would overlap with no other.
+        // Treat these responses as final instead of retrying, because a retry would not overlap with any other upload.
         onRefusal: (status, code) => {
           if (status === 429 || code === "SlowDown") return "throttled"
           return status === 409 || status === 412 || status === 413 ? "refused" : undefined

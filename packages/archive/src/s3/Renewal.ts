@@ -7,7 +7,7 @@ import type { CredentialSource } from "./credentials.ts"
 import { silenceMsMax, silenceMsTold } from "./exchange.ts"
 import { hidden } from "./secrets.ts"
 
-/** Credentials are renewed this long before they expire, or after half of their time if that is later. */
+/** Credentials are renewed this long before they expire, or after half of their lifetime if that is later. */
 const marginMs = 5 * 60_000
 /** The pause after a renewal that has failed, or that gave credentials which have expired by this machine's clock. */
 const pauseMs = 30_000
@@ -45,13 +45,16 @@ export class Renewal {
     })
   }
 
-  /** False if the source has no other credentials than the refused ones. */
+  /**
+   * Replaces credentials that the server has refused. Returns false if the source provides only the same credentials
+   * again.
+   */
   replace(refused: Credentials): Effect.Effect<boolean, ArchiveError> {
     const differ = (other: Credentials | undefined) => secretsOf(other).join() !== secretsOf(refused).join()
     return Effect.suspend(() => (differ(this.held) ? Effect.succeed(true) : Effect.map(this.renew(), differ)))
   }
 
-  /** Parallel requests share one call of the source, and its failure too. */
+  /** Loads new credentials. Concurrent callers share one call of the source, and its result or failure. */
   private renew(): Effect.Effect<Credentials, ArchiveError> {
     const before = this.last
     const renewing = Effect.gen({ self: this }, function* () {

@@ -1,4 +1,7 @@
-/** Credentials from profiles and from the roles of ECS, EKS and EC2. The AWS SDK finds them, and reads `process.env` for that. */
+/**
+ * Loads credentials from profiles and from the roles of ECS, EKS and EC2. The AWS SDK's provider chain finds them, and
+ * reads `process.env` for that.
+ */
 import { Effect, Predicate } from "effect"
 import { ArchiveError } from "../Archive.ts"
 import { type Environment, firstOf } from "../options.ts"
@@ -14,10 +17,16 @@ const roleVariables = [
 export const hasRoleVariables = (environment: Environment): boolean =>
   firstOf(...roleVariables.map((name) => environment[name])) !== undefined
 
-/** The SDK has no limit for a request to STS, whose connection would keep the process alive. */
+/**
+ * The timeout for requests to STS. The SDK sets no timeout itself, and a hanging connection would keep the process
+ * alive.
+ */
 const requestMsMax = 10_000
 
-/** What the SDK logs for a provider that the user has not set up. */
+/**
+ * Matches what the SDK logs for a provider that the user has not set up. Such lines are not shown as causes of a
+ * failure.
+ */
 const routine =
   /skipping|environment variable credentials|configuration not specified|not contain credential_process|could not be found in shared|from any providers/i
 const causesMax = 4
@@ -39,7 +48,8 @@ const sdk = Effect.tryPromise({
 export const loadFromChain = (region: string, environment: Environment): Effect.Effect<unknown, ArchiveError> =>
   Effect.flatMap(sdk, ({ defaultProvider }) => {
     const secrets = [environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]]
-    // The chain's own error says only that no provider has succeeded. Their causes go to the logger.
+    // Collect the providers' errors through the logger, because the chain's own error says only that no provider has
+    // succeeded.
     const causes = new Set<string>()
     const debug = (line: unknown): void => {
       const cause = /^@smithy\/property-provider \S+ (.*)/s.exec(String(line))?.[1]
@@ -47,11 +57,11 @@ export const loadFromChain = (region: string, environment: Environment): Effect.
     }
     return Effect.tryPromise({
       try: async () => {
-        // A new provider has no cached credentials, so that Renewal.ts alone decides when to renew.
+        // Create a new provider each time. It has no cached credentials, so Renewal.ts alone decides when to renew.
         return defaultProvider({
           ignoreCache: true,
           logger: { debug, info: debug, warn: debug, error: debug },
-          // The region of STS, unless the profile has one.
+          // STS is called in this region, unless the profile names a region.
           parentClientConfig: { region },
           clientConfig: { requestHandler: { requestTimeout: requestMsMax, throwOnRequestTimeout: true } }
         })()

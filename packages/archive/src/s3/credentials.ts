@@ -1,4 +1,7 @@
-/** Where credentials come from: the options, the two variables, or else the chain of the AWS SDK. */
+/**
+ * Chooses the source of the credentials: the options, the variables `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or
+ * else the provider chain of the AWS SDK.
+ */
 import { Effect, Predicate } from "effect"
 import { ArchiveError } from "../Archive.ts"
 import { type Credentials, type Environment, firstOf, invalidOption, type S3Options } from "../options.ts"
@@ -6,9 +9,12 @@ import { hasRoleVariables, loadFromChain } from "./awsChain.ts"
 import { causeOf } from "./secrets.ts"
 
 export interface CredentialSource {
-  /** Each run asks the source again. The message of an error is only the cause, without the archive's name. */
+  /**
+   * Loads the credentials from the source, without caching. An error's message contains only the cause, without the
+   * archive's name.
+   */
   readonly load: Effect.Effect<Credentials, ArchiveError>
-  /** Only a look-up can tell whether the user has provided any credentials. */
+  /** True if it is not known whether the user has provided any credentials until `load` has run. */
   readonly mayBeAbsent: boolean
 }
 
@@ -22,14 +28,15 @@ const checked = (source: string, given: unknown): Effect.Effect<Credentials, Arc
   const refusal = (problem: string) => Effect.fail(invalidOption(`${source}: ${problem}`))
   if (accessKeyId === undefined || secretAccessKey === undefined)
     return refusal("the result needs the strings accessKeyId and secretAccessKey")
-  // The runtime would refuse such a header with an error that repeats its value.
+  // Reject characters that are invalid in an HTTP header here. The runtime would reject them with an error that quotes
+  // the secret.
   if (/[^ -~]/.test(accessKeyId + (sessionToken ?? "")))
     return refusal("the access key id or the session token has a character that is not ASCII text")
-  // Neither a profile nor Docker's file of variables removes quotes.
+  // Quotes are a likely mistake, because neither an AWS profile nor Docker's env file strips them.
   if (/^(["']).*\1$/.test(accessKeyId))
     return refusal("the access key id is in quotes. Write the credentials without them")
   const time = (given as Credentials).expiration ?? undefined
-  // Credentials from JSON have the time as text.
+  // Accept a string too, because credentials that were parsed from JSON have the time as text.
   const expiration = time === undefined ? undefined : new Date(time)
   if (typeof time === "number" || Number.isNaN(expiration?.getTime())) return refusal("expiration must be a valid Date")
   return Effect.succeed({ accessKeyId, secretAccessKey, sessionToken, expiration })
@@ -45,7 +52,10 @@ const warnOfProfile = (environment: Environment): void => {
   )
 }
 
-/** The values of one key belong together, so they never come from two sources. */
+/**
+ * Chooses the source of the credentials. An access key id and its secret belong together, so they are never taken from
+ * two different sources.
+ */
 export const credentialSourceOf = Effect.fnUntraced(function* (
   name: string,
   region: string,
@@ -58,7 +68,8 @@ export const credentialSourceOf = Effect.fnUntraced(function* (
     if (isGiven || options.sessionToken !== undefined)
       return yield* invalidOption(`${name}: give s3.credentials or an access key, not both`)
     const call = Effect.tryPromise({
-      // Providers of the AWS SDK would otherwise return the credentials that the server has just refused.
+      // Force a refresh, because providers of the AWS SDK would otherwise return the cached credentials that the server
+      // has just refused.
       try: async () => credentials({ forceRefresh: true }),
       catch: (error) =>
         new ArchiveError({ reason: "unreachable", message: `s3.credentials has failed: ${causeOf(error)}` })
@@ -75,7 +86,8 @@ export const credentialSourceOf = Effect.fnUntraced(function* (
       mayBeAbsent: false
     }
   }
-  // A secret that failed to load must not make the backup run as another identity.
+  // Fail if only a part of an access key is given, instead of falling back to the provider chain. A secret that failed
+  // to load must not make the backup run as another identity.
   if (isGiven || firstOf(accessKeyId, secretAccessKey, options.sessionToken) !== undefined) {
     const both = isGiven ? "s3.accessKeyId and s3.secretAccessKey" : "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
     return yield* new ArchiveError({ reason: "denied", message: `${name} needs both ${both}` })

@@ -1,6 +1,7 @@
 /**
- * Reads an object in ranges. So memory is bounded on every runtime, a broken connection costs only one range, and no connection
- * has to stay open for a slow reader. The next range is fetched while the reader works on one.
+ * Downloads an object with range requests. That bounds the memory on every runtime, limits the loss from a broken
+ * connection to one range, and keeps no connection open for a slow reader. The next range is prefetched while the
+ * reader works on the current range.
  */
 import { Effect, Fiber, type Scope } from "effect"
 import type { ArchiveError, Chunks } from "../Archive.ts"
@@ -17,7 +18,8 @@ interface ObjectRange {
 
 const rangeIn = ({ body, headers, status }: Answer, start: number): ObjectRange | undefined => {
   const etag = headers.get("etag")
-  // A server may send a whole object instead of a range. An answer without an ETag is the page of some other server.
+  // A server may send the whole object instead of a range. A response without an ETag is rejected, because it is a web
+  // page from a server that is not S3.
   if (status === 200) return start === 0 && etag !== null ? { body, objectBytes: body.length, etag } : undefined
   const [, first, last, all] = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(headers.get("content-range") ?? "") ?? []
   const isWhole = Number(first) === start && body.length > 0 && Number(last) + 1 === start + body.length
@@ -32,9 +34,10 @@ const readRange = (bucket: Bucket, name: string, start: number, bytes: number) =
     headers: { range: `bytes=${start}-${start + bytes - 1}` },
     onSuccess: (answer) => rangeIn(answer, start),
     onRefusal: (status, code) => {
-      // A 404 can also mean a missing bucket, or come from a proxy. Neither says that the object is absent.
+      // Only the code NoSuchKey proves that the object is absent. A plain 404 can also mean a missing bucket, or come
+      // from a proxy.
       if (code === "NoSuchKey") return "absent"
-      // An empty object has no range.
+      // Status 416 means that the object is empty, because no range of it can be satisfied.
       return status === 416 ? { body: new Uint8Array(0), objectBytes: 0, etag: null } : undefined
     }
   })

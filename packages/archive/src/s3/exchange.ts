@@ -1,14 +1,23 @@
-/** One HTTP request and its whole answer, with deadlines. `fetch` alone would wait for minutes on a connection that has stalled. */
+/**
+ * Sends one HTTP request and reads its whole response, with timeouts. `fetch` alone would wait for minutes on a
+ * connection that has stalled.
+ */
 import { codeOf, isDenied } from "@reefkv/disk/internal"
 import { Effect } from "effect"
 
-/** The longest wait for an answer to begin, and for each further piece of it. */
+/** The timeout for a response to begin, and for each further piece of it. */
 export const silenceMsMax = 15_000
-/** A wait of this length is reported. */
+/** After this long without data, the user is told that the server does not answer. */
 export const silenceMsTold = 5_000
-/** When a small request without an answer is sent again. Source: "Performance design patterns for Amazon S3". */
+/**
+ * The delays after which a small request that has no response yet is hedged with another copy. Source: "Performance
+ * design patterns for Amazon S3".
+ */
 const repeatAfterMs = [2_000, 6_000]
-/** Reads ask for ranges and lists for pages, so only a server that ignores these limits sends more. */
+/**
+ * The maximum size of a response. Reads ask for ranges and listings for pages, so only a server that ignores these
+ * limits sends more.
+ */
 const answerBytesMax = 64 * 1024 * 1024
 
 export interface Answer {
@@ -17,16 +26,18 @@ export interface Answer {
   readonly body: Uint8Array
 }
 
-/** The request has no answer. The text comes from the runtime. */
+/** The failure of a request that got no response. `why` usually comes from the runtime. */
 export interface NoAnswer {
   readonly why: string
-  /** The runtime's permissions forbid the connection. */
+  /** True if the runtime's permissions forbid the connection. */
   readonly isForbidden: boolean
 }
 
 const noAnswer = (why: string): NoAnswer => ({ why, isForbidden: false })
 
-/** Node says only "fetch failed", and has the reason in `cause`. */
+/**
+ * Extracts the reason from an error of `fetch`. Node's message is only "fetch failed", and the reason is in `cause`.
+ */
 const failureOf = (error: unknown): NoAnswer => {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
   const text = cause instanceof Error ? cause.message : String(cause)
@@ -46,7 +57,10 @@ const within = <A>(extraMs: number, onSilence: Effect.Effect<void>, call: Effect
     })
   )
 
-/** `uploadMs` is the time for sending the body, whose progress `fetch` does not show. */
+/**
+ * Sends the request and reads the response. `uploadMs` extends the timeout by the time that sending the body may take,
+ * because `fetch` does not report the progress of an upload.
+ */
 export const exchange = Effect.fnUntraced(function* (
   url: string,
   request: RequestInit,
@@ -57,7 +71,7 @@ export const exchange = Effect.fnUntraced(function* (
   const signal = yield* Effect.abortSignal
   // A redirect is never followed: the data and the session token must reach only the configured server.
   const send = calling(() => fetch(url, { ...request, redirect: "manual", signal }))
-  // The first request stays open, so a server that is only slow can still answer it.
+  // Hedged copies do not cancel the first request, so a server that is only slow can still answer it.
   const repeats = mayRepeat ? repeatAfterMs.map((ms) => Effect.delay(send, ms + uploadMs)) : []
   const { body, headers, status } = yield* within(uploadMs, onSilence, Effect.raceAllFirst([send, ...repeats]))
   const reader = body?.getReader()

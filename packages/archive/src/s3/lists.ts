@@ -5,18 +5,23 @@ import { type ArchiveError, compareNames, isHidden, isName, type ListedObject, t
 import type { Bucket } from "./Bucket.ts"
 import { childrenOf, childText, rootOf, type XmlElement } from "./xml.ts"
 
-/** The limit of S3. */
+/** The maximum number of objects in a page that S3 allows. */
 const pageObjectsMax = 1000
 
 type Query = Readonly<Record<string, string | undefined>>
 
-/** XML cannot hold every character of a key, so the request asks for URL encoding. Not all servers use it. A space is then `+`. */
+/**
+ * Reads a key from a page of a listing, and decodes it if the server has URL-encoded it, with `+` for a space. The
+ * request asks for that encoding because XML cannot hold every character of a key, but not all servers comply.
+ */
 const keyIn = (page: XmlElement, parent: XmlElement, field: string): string => {
   const text = childText(parent, field) ?? ""
   return childText(page, "EncodingType") === "url" ? unescapeQuery(text.replaceAll("+", " ")) : text
 }
 
-/** `positionAfter` gives the query fields that ask for the next page. */
+/**
+ * Streams the pages of a listing. `positionAfter` returns the query fields that ask for the page after a given page.
+ */
 const pagesOf = (
   bucket: Bucket,
   action: string,
@@ -64,9 +69,10 @@ export const listObjects = (
     for (const entry of childrenOf(page, "Contents")) {
       const key = keyIn(page, entry, "Key")
       const name = key.slice(root.length)
-      // Consoles show an empty folder by an object whose name ends with a slash.
+      // Skip hidden objects and invalid names, such as the objects ending in a slash by which S3 consoles represent
+      // empty folders.
       if (key.startsWith(query.prefix) && (!isName(name) || isHidden(name))) continue
-      // Callers search the list for the end of a log, and would find a wrong one.
+      // Fail if the listing is out of order. Callers search it for the end of a log, and would find the wrong end.
       if (!key.startsWith(query.prefix) || compareNames(name, last) <= 0) {
         return yield* bucket.failure("unsupported", action, "the server does not list the wanted objects in order")
       }
@@ -80,7 +86,10 @@ export const listObjects = (
   })).pipe(Stream.mapEffect(objectsIn), Stream.flattenIterable, Stream.take(limit))
 }
 
-/** Unlike `listObjects`, this includes hidden objects. `modifiedMs` is NaN if the server does not report the time. */
+/**
+ * Lists objects with their modification times. Unlike `listObjects`, this includes hidden objects. `modifiedMs` is NaN
+ * if the server does not report the time.
+ */
 export const listModifiedTimes = (bucket: Bucket, prefix: string) => {
   const root = bucket.settings.prefix
   const query = { "list-type": "2", prefix: root + prefix }
@@ -101,7 +110,10 @@ export interface UnfinishedUpload {
   readonly startedMs: number
 }
 
-/** MinIO lists uploads only for the whole name of an object. It removes old uploads by itself. */
+/**
+ * Lists the unfinished multipart uploads under a prefix. MinIO lists an upload only if the prefix is its object's whole
+ * name, but it removes old uploads by itself.
+ */
 export const listUploads = (bucket: Bucket, prefix: string): Stream.Stream<UnfinishedUpload, ArchiveError> => {
   const root = bucket.settings.prefix
   const query = { uploads: "", prefix: root + prefix }
@@ -111,7 +123,7 @@ export const listUploads = (bucket: Bucket, prefix: string): Stream.Stream<Unfin
       const name = key.slice(root.length)
       const uploadId = childText(entry, "UploadId")
       const startedMs = Date.parse(childText(entry, "Initiated") ?? "")
-      // A request to abort without an id would delete the object.
+      // Skip an entry without an upload id, because an abort request without that id would delete the object itself.
       return key.startsWith(query.prefix) && isName(name) && uploadId ? [{ name, uploadId, startedMs }] : []
     })
   return pagesOf(bucket, "list the unfinished uploads", "ListMultipartUploadsResult", query, (page) => ({

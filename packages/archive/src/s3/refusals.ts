@@ -11,11 +11,11 @@ const again: Meaning = { reason: "unreachable" }
 const wrongToken: Meaning = { reason: "denied", advice: "The credentials need a valid session token" }
 
 const byCode: ReadonlyMap<string, Meaning> = new Map([
-  // These have status 400, but the request was only too slow or was damaged on its way.
+  // These errors have status 400, but are retried, because the request was only too slow or was damaged in transit.
   ["RequestTimeout", again],
   ["IncompleteBody", again],
   ["BadDigest", again],
-  // `removeUnfinished` or a lifecycle rule has removed the upload.
+  // `removeUnfinished` or a lifecycle rule has removed the multipart upload, so it must start again.
   ["NoSuchUpload", again],
   ["RequestTimeTooSkewed", { reason: "unreachable", advice: "Set the clock of this machine" }],
   ["InvalidAccessKeyId", { reason: "denied", advice: "Check the credentials: the access key id and the endpoint" }],
@@ -40,7 +40,9 @@ export const isNotImplemented = (status: number, code: string): boolean => statu
 
 export const isTooLarge = (status: number, code: string): boolean => status === 413 || code === "EntityTooLarge"
 
-/** `code` is empty if the answer has no error of S3, like that of a proxy. */
+/**
+ * Classifies an error response. `code` is empty if the response contains no S3 error, as when it comes from a proxy.
+ */
 export const meaningOf = (status: number, code: string): Meaning => {
   const known = byCode.get(code)
   if (known !== undefined) return known
@@ -49,15 +51,17 @@ export const meaningOf = (status: number, code: string): Meaning => {
   if (isTooLarge(status, code)) {
     const advice =
       "The server or its proxy limits the size of requests. Raise that limit to at least 8 MiB (client_max_body_size in nginx)"
-    // A writer retries after a proxy's answer, so it continues as soon as the limit is raised.
+    // Treat a proxy's refusal as transient, so that a writer keeps retrying and continues as soon as the limit is
+    // raised.
     return { reason: code === "" ? "unreachable" : "invalid", advice }
   }
   if (status === 401 || status === 403) return { reason: "denied", advice: "Check the credentials" }
-  // An error with status 200 has happened after S3 began its answer. 409 is a conflict with a concurrent request.
+  // These failures are transient. An error with status 200 has happened after S3 began its response, and 409 is a
+  // conflict with a concurrent request.
   if (status < 300 || status >= 500 || [307, 408, 409, 429].includes(status)) return again
   if (status < 400)
     return { reason: "invalid", advice: "Redirects are not followed. Check the endpoint and the region" }
-  // A proxy answers 404 while the server behind it restarts.
+  // Retry an error that does not come from S3. For example, a proxy answers 404 while the server behind it restarts.
   if (code === "") return { reason: "unreachable", advice: "Check that the endpoint is that of an S3 server" }
   return { reason: "invalid" }
 }

@@ -9,13 +9,16 @@ export interface S3Settings {
   /** `s3://bucket/prefix`, for messages. */
   readonly name: string
   readonly bucket: string
-  /** Empty, or with a `/` at its end. */
+  /** The prefix of all object keys. It is empty or ends with `/`. */
   readonly prefix: string
   /** The URL of the bucket, without a `/` at its end. Undefined for Amazon, where it depends on the region. */
   readonly url: string | undefined
   readonly region: string
   readonly credentials: CredentialSource
-  /** For the request that begins an object. S3 refuses them in a read or a part. */
+  /**
+   * The headers for server-side encryption. They are sent only with the request that begins an object, because S3
+   * refuses them in a read or in the upload of a part.
+   */
   readonly encryptionHeaders: Readonly<Record<string, string | undefined>>
 }
 
@@ -31,16 +34,23 @@ const optionNames = [
 ]
 const encryptions = ["AES256", "aws:kms", "aws:kms:dsse"]
 
-/** A region becomes a part of a host name. */
+/** True if the text is a valid region name. The check matters because a region becomes part of a host name. */
 export const isRegion = (text: string): boolean => /^[\w-]{1,32}$/.test(text)
 
-/** Amazon's certificates do not cover a host name with a bucket that has dots, and the oldest buckets are no host names at all. */
+/**
+ * Returns the URL of the bucket. On Amazon, the bucket is put into the host name if possible, and otherwise into the
+ * path. Amazon's certificates do not cover a bucket name with dots, and the oldest bucket names are not valid host
+ * names.
+ */
 export const bucketUrl = ({ bucket, url }: S3Settings, region: string): string => {
   const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`
   return url ?? (/^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`)
 }
 
-/** Other servers than Amazon's get the bucket in the path, unless the endpoint has a place for it. */
+/**
+ * Returns the bucket's URL on a server other than Amazon's. The bucket is appended to the path, unless the endpoint
+ * contains the placeholder `{bucket}`.
+ */
 const urlAt = (endpoint: string, bucket: string): Effect.Effect<string, ArchiveError> => {
   const url = URL.parse(endpoint.replace("{bucket}", bucket))
   if (url === null || !["http:", "https:"].includes(url.protocol)) {
@@ -71,7 +81,7 @@ const encryptionHeadersOf = Effect.fnUntraced(function* (name: string, options: 
 const wrongOptions = (options: S3Options): string | undefined => {
   if (typeof options !== "object") return `The option s3 must be an object, got ${shownType(options)}`
   for (const [name, value] of Object.entries(options)) {
-    // A misspelled `endpoint` would send the backup to Amazon.
+    // Refuse unknown options, because a misspelled `endpoint` would send the backup to Amazon.
     if (!optionNames.includes(name))
       return `The option s3 has ${shown(name)}, but can have only ${optionNames.join(", ")}`
     const type = name === "credentials" ? "function" : "string"

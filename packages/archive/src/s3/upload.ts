@@ -1,6 +1,6 @@
 /**
- * Creates an object on the condition that its name is free: with one PUT if it is smaller than a part, otherwise as a multipart
- * upload. One part is sent while the next one is filled, so an upload holds at most two parts in memory.
+ * Creates an object on the condition that its name is free: with one PUT if it is smaller than a part, and otherwise as
+ * a multipart upload. One part is sent while the next part is filled, so an upload holds at most two parts in memory.
  */
 import { Effect, Exit, Fiber } from "effect"
 import type { ArchiveError, Chunks, CreateOptions } from "../Archive.ts"
@@ -10,16 +10,19 @@ import { exists } from "./download.ts"
 import { isNotImplemented, isTooLarge } from "./refusals.ts"
 import { childText, escapeXml, rootOf } from "./xml.ts"
 
-/** S3 needs at least 5 MiB in each part but the last, and some servers need parts of equal size. */
+/** The size of each part except the last. S3 needs at least 5 MiB, and some servers need parts of equal size. */
 export const partBytes = 8 * 1024 * 1024
-/** The limit of S3. */
+/** The maximum number of parts that S3 allows. */
 const partsMax = 10_000
-/** A failed or interrupted upload waits only this long for its removal. */
+/** The timeout for aborting a multipart upload that has failed or was interrupted. */
 const abortMsMax = 2000
 
 type Outcome = "created" | "exists"
 
-/** Sends the request that makes the object appear. */
+/**
+ * Sends the request that makes the object appear, on the condition that the object does not exist. If conditions are
+ * optional and the server does not support them, checks for the object first instead.
+ */
 const sendIfAbsent = Effect.fnUntraced(function* <A>(
   bucket: Bucket,
   request: S3Request<A> & { readonly name: string }
@@ -49,7 +52,7 @@ export const putRequest = (
   name,
   headers: bucket.settings.encryptionHeaders,
   body,
-  // A server that answers 200 to everything has stored nothing.
+  // Require an ETag, because a server that answers 200 to everything has stored nothing.
   onSuccess: ({ headers }) => (headers.has("etag") ? "created" : undefined)
 })
 
@@ -86,11 +89,12 @@ const complete = Effect.fnUntraced(function* (
     query: { uploadId },
     headers: { "content-type": "application/xml" },
     body: Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`),
-    // S3 sends the status 200 before it knows the outcome, so only the body tells.
+    // Check the body, because S3 sends the status 200 before it knows the outcome.
     onSuccess: ({ body }) => (rootOf(body)?.name === "CompleteMultipartUploadResult" ? "created" : undefined),
     onRefusal: (status, code) => {
       if (status === 412 || code === "PreconditionFailed") return "exists"
-      // After a conflict, the upload cannot be completed. An unknown upload can be one whose completion lost its answer.
+      // Both errors mean that this upload is over, so check below whether the object exists. After a conflict, the
+      // upload cannot be completed. An unknown upload may have been completed by an attempt whose response was lost.
       return code === "ConditionalRequestConflict" || code === "NoSuchUpload" ? "ended" : undefined
     }
   })
@@ -114,7 +118,8 @@ const putInParts = Effect.fnUntraced(function* <E>(
     headers: bucket.settings.encryptionHeaders,
     onSuccess: ({ body }) => childText(rootOf(body), "UploadId")
   })
-  // The parts cost money until they are removed. If that fails too, `removeUnfinished` finds them later.
+  // Abort the upload unless it has created the object, because its parts cost money until they are removed. If the
+  // abort fails, `removeUnfinished` finds them later.
   yield* Effect.addFinalizer((exit) =>
     Exit.isSuccess(exit) && exit.value === "created"
       ? Effect.void
@@ -145,8 +150,9 @@ const putInParts = Effect.fnUntraced(function* <E>(
 }, Effect.scoped)
 
 /**
- * Only a store with raised size limits has a log object above `partBytes`. If the server refuses such a request, the
- * object is sent in parts after all, because the log could otherwise never continue.
+ * Uploads an object in a single request, whatever its size. If the server refuses the request as too large, the object
+ * is sent in parts after all, because the backup's log could otherwise never continue. Only a store with raised size
+ * limits has log objects above `partBytes`.
  */
 const putWhole = Effect.fnUntraced(function* (
   bucket: Bucket,

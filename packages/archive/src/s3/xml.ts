@@ -3,7 +3,10 @@ import { parseXml, XmlElement, XmlError } from "@rgrove/parse-xml"
 
 export type { XmlElement }
 
-/** Undefined if the body is not well-formed XML, for example because it was cut. */
+/**
+ * Parses a response, and returns its root element. Returns undefined if the body is not well-formed XML, for example
+ * because it was truncated.
+ */
 export const rootOf = (body: Uint8Array): XmlElement | undefined => {
   try {
     // S3 sends white space before the XML declaration, to keep a slow request alive.

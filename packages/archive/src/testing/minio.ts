@@ -6,24 +6,33 @@ import { join } from "node:path"
 import { AwsClient } from "aws4fetch"
 import type { Subprocess } from "bun"
 
-/** This package lies below `scaled` of @reefkv/process, so it reads the setting itself. */
+/**
+ * The timeout for MinIO's start. It reads `TEST_TIME_SCALE` itself, because this package must not import `scaled` from
+ * @reefkv/process.
+ */
 const startMsMax = 60_000 * Number(process.env["TEST_TIME_SCALE"] || 1)
 const lookIntervalMs = 50
 const bucket = "backups"
 
-/** Undefined without MinIO. Use it as `describe.skipIf(minioPath === undefined)(withMinio("title"), …)`. */
+/**
+ * The path of MinIO, or undefined if it is not installed. Use it as `describe.skipIf(minioPath ===
+ * undefined)(withMinio("title"), …)`.
+ */
 export const minioPath: string | undefined = Bun.which("minio") ?? undefined
 
-/** The title of a test, which says so if the test is skipped. */
+/** Returns the title of a test, with a note if the test is skipped for lack of MinIO. */
 export const withMinio = (title: string): string =>
   minioPath === undefined ? `${title} (skipped: no minio on PATH)` : title
 
 export interface Minio extends AsyncDisposable {
-  /** For the option `s3`. */
+  /** The value for the option `s3` that connects to this server. */
   readonly s3: Readonly<Record<"endpoint" | "region" | "accessKeyId" | "secretAccessKey", string>>
-  /** The same as variables for a process. They also override those that the test has inherited. */
+  /**
+   * The settings of `s3` as environment variables for a child process. They override any values that the test has
+   * inherited.
+   */
   readonly env: Readonly<Record<string, string>>
-  /** `s3://backups/prefix`. */
+  /** Returns the location `s3://backups/<prefix>`. */
   location(prefix: string): string
   /** Sends a signed request for a path such as `/backups/a/b`, for example to change an object. */
   request(path: string, init?: RequestInit): Promise<Response>
@@ -35,7 +44,10 @@ export interface Minio extends AsyncDisposable {
   stop(): Promise<void>
 }
 
-/** Below the ports that systems choose, so that no other socket gets the server's port before its start or during a restart. */
+/**
+ * The ports for MinIO. They are below the range of ephemeral ports, so that no other socket takes the server's port
+ * before its start or during a restart.
+ */
 const ports = { first: 21_000, count: 1_000 }
 let portsTried = 0
 

@@ -1,16 +1,19 @@
-/** A TCP proxy on loopback, which makes the way to a server slow or cuts it. */
+/** A TCP proxy on loopback that adds latency to the connections to a server, or drops their traffic. */
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
 
 export interface TcpProxy extends Disposable {
   readonly endpoint: string
-  /** The bytes that are dropped. A connection that has dropped any stays silent for good. */
+  /**
+   * Which direction of traffic is dropped. Once a connection has dropped bytes, it forwards nothing more in that
+   * direction.
+   */
   drops: "nothing" | "requests" | "answers"
   /** The PUT requests so far. */
   uploads: number
 }
 
-/** `delayMs` is added to each round trip. */
+/** Starts a proxy in front of `endpoint`. `delayMs` is added to each round trip. */
 export const startProxy = async (endpoint: string, delayMs: number): Promise<TcpProxy> => {
   const { hostname, port } = new URL(endpoint)
   const sockets = new Set<Socket>()

@@ -1,4 +1,7 @@
-/** A bucket in memory on loopback, with the endpoints of a container's role and of STS. It does not verify signatures. */
+/**
+ * A fake S3 server on loopback with one bucket in memory. It also serves the credential endpoints of a container's role
+ * and of STS. It does not verify signatures.
+ */
 
 const refusal = (status: number, code: string) => new Response(`<Error><Code>${code}</Code></Error>`, { status })
 
@@ -69,7 +72,7 @@ export const startStandIn = (conditions: "obeyed" | "refused" | "ignored" = "obe
     /** With these variables, the AWS SDK contacts no other host. */
     env,
     containerEnv: { ...env, AWS_CONTAINER_CREDENTIALS_FULL_URI: `${endpoint}/role` },
-    /** The bucket refuses all earlier credentials from now on. */
+    /** Rotates the credentials. The bucket refuses all earlier credentials from then on. */
     rotate: (): void => {
       generation += 1
     },

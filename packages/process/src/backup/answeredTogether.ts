@@ -1,17 +1,24 @@
 /**
- * If all nodes stop at once, each of them asks the leader for a flush. A node that has its answer stops, which would fail the
- * requests of the others. So an answer waits for the requests that arrive a little later, and for the flushes that are running.
+ * Makes the leader answer concurrent flush requests at the same moment. If all nodes stop at once, each asks the leader
+ * for a flush of the backup. A node stops as soon as it has its answer, which would make the flushes of the other nodes
+ * fail. Each answer therefore waits for the requests that arrive a little later, and for all running flushes.
  */
 import { Duration, Effect, Latch } from "effect"
 
-/** The signals for the nodes of a cluster do not arrive in the same millisecond. */
+/**
+ * How long the first request waits for further requests, because the nodes of a cluster do not get their stop signals
+ * at exactly the same time.
+ */
 const gatherMs = 1_000
 
-/** `answerMsMax`: no request waits for others beyond this time after its arrival, since its sender would give up. */
+/**
+ * Wraps `flush` so that concurrent calls return together. A call waits for other calls only until `answerMsMax` after
+ * its arrival, because its sender would then give up.
+ */
 export const answeredTogether = <A>(flush: Effect.Effect<A>, answerMsMax: number): Effect.Effect<A> => {
   let running = 0
   const noneRunning = Latch.makeUnsafe(true)
-  // The requests of one stop must be answered at the same moment, so only the first of them gathers.
+  // Only the first request waits for `gatherMs`. If each request did, they would not be answered at the same moment.
   const gathered = Effect.zipWith(flush, Effect.sleep(gatherMs), (result) => result, { concurrent: true })
   const counted = Effect.acquireUseRelease(
     Effect.sync(() => {
@@ -19,7 +26,8 @@ export const answeredTogether = <A>(flush: Effect.Effect<A>, answerMsMax: number
       return running++
     }),
     (earlier) => (earlier === 0 ? gathered : flush),
-    // Unlike `open`, this resumes the others at once. In a later task, the leader could have its own answer and end its term.
+    // `openUnsafe` resumes the other requests synchronously, unlike `open`. If they resumed in a later task, the leader
+    // could already have its own answer and end its term.
     () => Effect.sync(() => --running === 0 && noneRunning.openUnsafe())
   )
   return Effect.gen(function* () {

@@ -1,4 +1,7 @@
-/** The routes `/backups` of the schedulers' leader. Any scheduler forwards them. TLS and the token come from `Security`. */
+/**
+ * An HTTP client for the routes `/backups` of the scheduler group's leader. Any scheduler forwards these requests to
+ * the leader. The TLS settings and the token come from `Security`.
+ */
 import { request as plainRequest } from "node:http"
 import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
@@ -74,7 +77,7 @@ const exchange = Effect.fnUntraced(function* (
   })
 })
 
-/** Tries the addresses in turn, so the request must be safe to repeat. */
+/** Sends the request to each address in turn until one is available. The request must therefore be idempotent. */
 export const askLeader = Effect.fnUntraced(function* (addresses: ReadonlyArray<string>, request: LeaderRequest) {
   let failure = unavailable("no address of a scheduler is known")
   for (const address of addresses) {
@@ -86,7 +89,7 @@ export const askLeader = Effect.fnUntraced(function* (addresses: ReadonlyArray<s
   return yield* failure
 })
 
-/** Repeats the requests while the schedulers have no leader. */
+/** Retries the requests while the scheduler group has no leader. */
 export const untilLeaderAnswers = <A>(requests: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
   Effect.retry(requests, { while: ({ reason }) => reason === "unavailable", schedule: Schedule.spaced(askAgainMs) })
 

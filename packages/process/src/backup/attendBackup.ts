@@ -1,11 +1,14 @@
-/** What every process with `backup.to` does, whether it leads the schedulers or not. */
+/** The backup tasks of every process with `backup.to`, whether or not it leads the scheduler group. */
 import { Context, Effect, Exit, Layer } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"
 import { askLeader, askReports, sendReport, untilLeaderAnswers } from "./askLeader.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 import { keepComparingFolder } from "./compareFolder.ts"
 
-/** The leader's answer, with its reason, must arrive before this process gives up. */
+/**
+ * This process waits this much longer than the leader's own flush timeout, so that the leader's answer with its reason
+ * arrives first.
+ */
 const answerMarginMs = 500
 const retryMs = 100
 
@@ -18,12 +21,15 @@ export const OnBackupIncomplete = Context.Reference<(message: string) => Effect.
 )
 
 /**
- * Call it when the process serves at `address`, so that its finalizer runs before anything stops.
+ * Starts this process's checks of the backup, and registers a flush for its stop. Call it once the process serves at
+ * `address`, so that the flush runs before anything else stops.
  *
- * - A leader with `backup.to` reports before it serves. So if there is no report, the leader lacks the setting, and this process
- *   makes the status say so.
- * - Another archive or a wrong key would show only when this process leads, so it checks them at its start.
- * - A stop waits until the archive has all commits. Followers wait too: if all nodes stop together, the leader needs their stores.
+ * - A leader with `backup.to` saves a report before it serves. If there is no report, the leader therefore lacks the
+ *   setting, and this process sends a report that says so.
+ * - The process checks its archive and its key at the start, because a mistake would otherwise show only when it
+ *   becomes the leader.
+ * - A stop waits until the archive has all commits. Followers wait too, because the leader needs their stores if all
+ *   nodes stop together.
  */
 export const attendBackup = Effect.fnUntraced(function* (
   values: { readonly backup: BackupValues; readonly security: SecurityValues },
@@ -35,7 +41,10 @@ export const attendBackup = Effect.fnUntraced(function* (
   const security = yield* Layer.build(securityLayer(values.security))
   const onIncomplete = yield* OnBackupIncomplete
 
-  /** Returns the leader's report, if it is about the same archive. */
+  /**
+   * Compares this process's archive with the leader's. Returns the leader's report if both are the same, and otherwise
+   * reports the mismatch.
+   */
   const compare = Effect.gen(function* () {
     const known = (yield* askReports([address])).find(({ source }) => source === "option")
     if (known?.to === archive.name) return known
@@ -62,7 +71,8 @@ export const attendBackup = Effect.fnUntraced(function* (
   }).pipe(
     Effect.catch(({ _tag, message, reason }) => {
       if (_tag === "KvError") return Effect.logError(`the backup to ${archive.name} does not run: ${message}`)
-      // An outage ends by itself, and the leader's retention may delete an object during this check.
+      // Only warn about errors that may be transient: an outage ends by itself, and the leader's retention may delete
+      // an object during this check.
       const mayPass = _tag !== "ArchiveError" || reason === "unreachable"
       return mayPass
         ? Effect.logWarning(`the archive cannot be checked: ${message}`)
@@ -80,7 +90,7 @@ export const attendBackup = Effect.fnUntraced(function* (
     timeoutMs
   })
   const flush = ask.pipe(
-    // The leader may have stopped first, and the next one continues the backup.
+    // Retry once, because the leader may have stopped first, and the next leader continues the backup.
     Effect.catchIf(
       ({ reason }) => reason === "unavailable",
       () => Effect.delay(ask, retryMs)
@@ -100,6 +110,6 @@ export const attendBackup = Effect.fnUntraced(function* (
     }),
     Effect.provide(security)
   )
-  // A process that has failed must end at once.
+  // Skip the flush if the process has failed, because it must then exit at once.
   yield* Effect.addFinalizer((exit) => (Exit.isSuccess(exit) || Exit.hasInterrupts(exit) ? flush : Effect.void))
 })

@@ -1,4 +1,7 @@
-/** The archive that the section [backup] names. The packages for backups are loaded only if it names one. */
+/**
+ * Opens the archive that the configuration section [backup] names. The packages for backups are loaded only if an
+ * archive is configured.
+ */
 
 import type { Access } from "@reefkv/backup/internal"
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
@@ -8,7 +11,10 @@ import { Context, Effect } from "effect"
 
 export type BackupValues = Values<typeof schedulerKeys>["backup"]
 
-/** The keys and credentials in the options of `open`. They are no settings, so no message and no route can show them. */
+/**
+ * The encryption keys and credentials from the options of `open`. They are kept apart from the settings, so that no
+ * message and no route can show them.
+ */
 export const BackupSecrets = Context.Reference<Access>("@reefkv/process/BackupSecrets", {
   defaultValue: () => ({})
 })
@@ -19,11 +25,15 @@ const keepMsMin = 1_000
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 
-/** Returns undefined without `backup.to`. It checks the settings and reads the keys, but does not contact the archive. */
+/**
+ * Validates the settings, reads the keys, and returns the archive without contacting it. Returns undefined if
+ * `backup.to` is not set.
+ */
 export const backupArchive = Effect.fnUntraced(function* (values: BackupValues, directory?: string) {
   const { intervalMs, keepMs, keyFile, oldKeyFiles, restoreIfEmpty, s3Endpoint, s3Region, to } = values
   if (to === "") {
-    // With a variable that is not set, a cluster would start empty and without a backup.
+    // Refuse these settings without `backup.to`. It may be empty because of an unset variable, and the cluster would
+    // then start empty and without a backup.
     const needsArchive = restoreIfEmpty ? "restore-if-empty" : keyFile !== "" ? "key-file" : undefined
     return needsArchive === undefined ? undefined : yield* problem(`backup.${needsArchive}: needs backup.to`)
   }

@@ -4,14 +4,18 @@ import { Effect } from "effect"
 import { askLeader } from "./askLeader.ts"
 import { loadBackups } from "./backupArchive.ts"
 
-/** Both must be well below `backupSilentMs`, after which the leader drops a finding. */
+/**
+ * The pauses between two comparisons. Both must be well below `backupSilentMs`, after which the leader forgets that a
+ * folder differs.
+ */
 const pauseMs = { short: 2_000, long: 10_000 }
 
 export const keepComparingFolder = Effect.fnUntraced(function* (to: string, address: string) {
   const { hasSample } = yield* loadBackups
   const send = (result?: FolderCheck["result"]) =>
     askLeader([address], { method: "POST", path: "/backups/folder", body: { address, result, to } })
-  // The leader may have a finding from before this process started.
+  // True if the leader may believe that this process's folder differs. That belief can date from before this process
+  // started.
   let mayHaveFinding = true
   const compare = Effect.gen(function* () {
     const sample = parseFolderSample(yield* send())
@@ -24,7 +28,8 @@ export const keepComparingFolder = Effect.fnUntraced(function* (to: string, addr
     mayHaveFinding = false
     return pauseMs.long
   }).pipe(
-    // An election, a leader of release 0.10 and an unreadable folder say nothing about whether the folder is shared.
+    // Only log a failure. A leader election, a leader of release 0.10 or an unreadable folder says nothing about
+    // whether the folder is shared.
     Effect.catch(({ message, reason }) =>
       Effect.as(
         Effect.logDebug(`the backup's folder was not compared: ${message}`),

@@ -1,4 +1,7 @@
-/** A directory that becomes a node hands the reports of its backups to the cluster, so they cannot end there unnoticed. */
+/**
+ * When an embedded directory becomes a node, passes the reports of its backups to the cluster. The cluster's status
+ * then shows if such a backup is not continued.
+ */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { KvError } from "@reefkv/client"
@@ -12,13 +15,17 @@ const problem = "the directory has become a node of this cluster, and no writer 
 const onFiles = <A>(use: () => A) =>
   Effect.try({ try: use, catch: (error) => new KvError({ reason: "refused", message: String(error) }) })
 
-/** It works in the background, because the cluster may have no leader yet. */
+/**
+ * Sends the directory's reports to the cluster, and deletes their files. It works in the background, because the
+ * cluster may have no leader yet.
+ */
 export const inheritReports = Effect.fnUntraced(function* (
   directory: string,
   security: SecurityValues,
   address: string
 ) {
-  // The folder is that of `reportFiles.ts` in the package `backup`, which other nodes must not load.
+  // Check for the folder of `reportFiles.ts` directly, so that a node without reports does not load the package
+  // `backup`.
   if (!existsSync(join(directory, "scheduler", "backups"))) return
   const { forgetReport, readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
   const handOver = Effect.gen(function* () {

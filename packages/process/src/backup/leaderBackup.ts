@@ -1,6 +1,7 @@
 /**
- * The continuous backup of a cluster. The leader of the schedulers runs the writer for the time of its term, as a client of its own
- * port, and reports to itself once a second. A leader without `backup.to` reports that nothing continues the backup.
+ * The continuous backup of a cluster. The leader of the scheduler group runs the writer during its term, connected as a
+ * client to its own port. It saves the writer's status in the scheduler once a second. A leader without `backup.to`
+ * reports that nothing continues the backup.
  */
 import type { Archive, BackupNotice } from "@reefkv/backup/internal"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
@@ -12,22 +13,28 @@ import { answeredTogether } from "./answeredTogether.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 
 const reportEveryMs = 1_000
-/** While a backup stands still, the log repeats that at this interval. */
+/** While a backup makes no progress, the warning is logged again at this interval. */
 const warnEveryMs = 600_000
-/** A problem with a new cause is logged after this time. */
+/** The shorter interval after which a warning is logged if its cause has changed. */
 const newCauseMsMin = 10_000
 const bootstrapPollMs = 50
 const noticesMax = 64
-/** Set when `restore-if-empty` has done its work. Later leaders then serve at once, and need no archive for that. */
+/**
+ * The record that is set once `restore-if-empty` has run. Later leaders then serve at once, without contacting the
+ * archive.
+ */
 const restoredRecord = "backup-restore-checked"
 
-/** A report fails if the term is ending or the disk is full. Both have their own lines in the log. */
+/**
+ * Saves a status report. That fails if the term is ending or the disk is full. Both causes are logged elsewhere, so the
+ * failure is only logged at debug level.
+ */
 const report = (scheduler: SchedulerServiceShape, next: BackupReport) =>
   Effect.catch(scheduler.backups?.report(next) ?? Effect.void, ({ message }) =>
     Effect.logDebug(`the backup's report was not saved: ${message}`)
   )
 
-/** Also for backups of `ctl backup --follow`. */
+/** Logs a warning for each backup that makes no progress, including the backups of `ctl backup --follow`. */
 const logProblems = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
   const warned = new Map<string, { readonly atMs: number; readonly cause: string }>()
   for (;;) {
@@ -54,7 +61,10 @@ const reportNoWriter = Effect.fnUntraced(function* (scheduler: SchedulerServiceS
   return { flush: Effect.succeed(problem) }
 })
 
-/** Fails if the settings are wrong. `name` says which process this is. `gate` keeps clients away during a restore. */
+/**
+ * Prepares the backup that this process runs when it leads. Fails if the settings are wrong. `name` identifies this
+ * process in reports. The returned `gate` refuses clients during a restore.
+ */
 export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValues, name: string) {
   const archive = yield* backupArchive(values)
   let whyClosed = values.restoreIfEmpty ? `the cluster is being restored from ${archive?.name}` : undefined
@@ -87,7 +97,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
   ) {
     const { flushMsMax, isFolder, keepBackup, makeSharedFolder } = yield* loadBackups
     const connect = connectTo(scheduler, endpoint)
-    // If the record cannot be read, the restore checks again that the cluster has data.
+    // Treat an unreadable record as absent. The restore then checks again, and finds that the cluster has data.
     const isChecked = yield* Effect.orElseSucceed(scheduler.getRecord(restoredRecord), () => undefined)
     if (isChecked !== undefined) whyClosed = undefined
     const notices = yield* Queue.sliding<BackupNotice>(noticesMax)
@@ -117,7 +127,8 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
       const others = folder?.withOtherFolder() ?? []
       return report(scheduler, { ...kept.report(), ...(others.length > 0 && { unshared_with: others.join(" and ") }) })
     })
-    // The first report precedes the first request of the term, so `open` cannot miss a restore.
+    // Save the first report before the term's first request is served, so that a client's `open` cannot miss a running
+    // restore.
     yield* reportNow
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
     const reported = (flush: typeof kept.flush) => Effect.tap(flush, () => reportNow)
