@@ -1,8 +1,14 @@
-/** The options of collection for workloads with transactions: a life time so short that versions are deleted within a run. */
+/**
+ * Garbage collection options for workloads with transactions. The GC life time is so short that old versions are
+ * deleted within a run.
+ */
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import { Rng } from "@reefkv/sim-world/internal"
 
-/** Share of runs in which clients move the safe point too. Their first move ends the cluster's own. */
+/**
+ * The share of runs in which clients also advance the GC safe point. Once a client has done so, the cluster stops
+ * advancing the safe point automatically.
+ */
 const clientRuns = 0.3
 
 export const drawCollecting = (seed: number): Pick<SchedulerConfig, "gcLifeTimeMs" | "gcHoldMaxMs"> => {

@@ -1,7 +1,7 @@
 /**
- * Raw commands and transactions on the same keys of a cluster with API version dual, while regions split at keys of both kinds,
- * move and merge. Each key is used by a single client, which knows what each kind may hold there. A value of the other kind, or a
- * key that the other kind has deleted, fails the run.
+ * Runs raw commands and transactions on the same keys of a cluster with the API version DUAL, while regions split at
+ * keys of both kinds, move and merge. Each key is used by a single client, which tracks the possible raw value and the
+ * possible transactional value. The run fails if a write or delete of one kind is visible to the other kind.
  */
 import type { KvError, RawClientService, TxnClientService } from "@reefkv/client/parts"
 import { makeSimClient, makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
@@ -13,11 +13,11 @@ import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
 
-/** A write that is sent twice could be applied after the client's next one. */
+/** Writes are not resent, because a duplicate could be applied after the client's next write. */
 const settings = { timeoutMs: 2_000, attemptTimeoutMs: 400, resendWrites: false }
 const lastReadsMaxMs = 30_000
 const historyMs = 1_500
-/** A transaction stores a value of this length in the family `default`. */
+/** The length of a long value. A transaction stores such a value in the column family `default`. */
 const longBytes = 260
 
 const draw = (seed: number): RunOptions => {
@@ -71,7 +71,10 @@ interface Clients {
   readonly txn: TxnClientService
 }
 
-/** The last write that was acknowledged, and all whose outcome is unknown: those may be applied at any time. */
+/**
+ * The possible values of a key: that of the last acknowledged write, and those of all writes with an unknown outcome,
+ * which may be applied at any time.
+ */
 interface Possible {
   last: Value
   readonly unknown: Set<Value>
@@ -84,7 +87,10 @@ class Owner implements Acting {
   private readonly run: Run
   private readonly name: string
   private readonly rng: Rng
-  /** Ascending. No memcomparable key lies between the long ones. */
+  /**
+   * The client's keys in ascending order. The long keys are chosen so that no memcomparable-encoded key sorts between
+   * them.
+   */
   private readonly keys: ReadonlyArray<string>
   private readonly possible = new Map<string, Possible>()
   private written = 0
@@ -184,7 +190,10 @@ class Owner implements Acting {
     this.perform(`${kind} scan`, read, done)
   }
 
-  /** For transactions: at the stored key, or at a raw key between its lock and its versions. */
+  /**
+   * Splits a region at the key. For a transactional key, the boundary is either its encoded form, or a raw key that
+   * sorts between its lock and its versions.
+   */
   private split(kind: Kind, key: string, done: () => void): void {
     const at = kind === "raw" ? key : encodeMemcomparable(new TextEncoder().encode(key), this.rng.below(2))
     this.perform(`split at the ${kind} key ${key}`, ({ raw }) => Effect.ignore(raw.splitRegions([at])), done)

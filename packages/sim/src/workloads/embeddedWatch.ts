@@ -1,4 +1,7 @@
-/** It is separate from `watch`, which also runs in browsers, because the embedded store needs Node's modules. */
+/**
+ * Tests watches on an embedded store. This workload is separate from `watch`, which also runs in browsers, because the
+ * embedded store needs Node's modules.
+ */
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
@@ -31,7 +34,8 @@ export const embeddedWatch: Workload = {
     starts.end()
     run.until("all writers are idle", () => (starts.isIdle ? undefined : "a transaction has not ended"), endMsMax)
     host.kill()
-    // Every run ends with the checks of its cluster, which the embedded store does not use.
+    // Start the cluster, although the embedded store does not use it, because every run ends with checks of its
+    // cluster.
     run.start()
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The random faults. `begin` starts a fault and returns the function that ends it. To add one, add an entry to `faults`: the
- * seed then decides which runs have it.
+ * The random faults. `begin` starts a fault and returns the function that ends it. To add a fault, add an entry to
+ * `faults`. The seed then decides which runs use it.
  */
 import type { Cluster, Host, Rng, SchedulerProcess, SimStore } from "@reefkv/sim-world/internal"
 
@@ -22,7 +22,7 @@ export const killed = (store: SimStore, power: boolean): End => {
   store.kill(power)
   return () => store.start()
 }
-/** A graceful stop. The store starts when both the stop and the fault have ended. */
+/** Stops the process gracefully. It is restarted when both the stop and the fault have ended. */
 export const stopped = ({ world }: Cluster, store: SimStore | SchedulerProcess): End => {
   const { host } = store
   if (!host.isUp || host.paused) return none
@@ -50,7 +50,7 @@ export const stalled = ({ disk }: SimStore | SchedulerProcess, rng: Rng): End =>
     disk.stallDataMs = 0
   }
 }
-/** Starts the store later, because a disk failure can end its process with a delay. */
+/** Restarts the store after a random delay, because a disk failure may take some time to end the store's process. */
 const startSoon = ({ world }: Cluster, store: SimStore, rng: Rng): void => {
   world.after(rng.between(100, 900), undefined, () => store.start())
 }
@@ -65,7 +65,7 @@ export const halved = ({ network, world }: Cluster, rng: Rng, all: ReadonlyArray
   network.partition([hosts.slice(0, at), hosts.slice(at)])
   return () => network.heal()
 }
-/** Disconnects the store from the other stores, but not from clients. It must not serve stale reads. */
+/** Disconnects the store from the other stores, but not from clients. The isolated store must not serve stale reads. */
 const isolated = ({ network, stores }: Cluster, store: SimStore): End => {
   network.partition([[store.host], stores.filter((one) => one !== store).map(({ host }) => host)])
   return () => network.heal()
@@ -110,7 +110,7 @@ export const faults = {
   killAtWrite: {
     lastsMs: downMs,
     begin: (cluster, rng) => {
-      // Half of the time at a leader, which has more writes.
+      // Pick a leader half of the time, because leaders write more.
       const store = rng.chance(0.5) ? someLeader(cluster, rng) : someStore(cluster, rng)
       const point = rng.pick([undefined, "append", "write", "sync", "compact"] as const)
       const power = rng.chance(0.8)
@@ -149,7 +149,7 @@ export const faults = {
     }
   },
   isolateLeader: { lastsMs: cutMs, begin: (cluster, rng) => isolated(cluster, someLeader(cluster, rng)) },
-  /** The old leader is isolated during its transfer, and does not learn that it has ended. */
+  /** Isolates a leader during a leader transfer, so that it does not learn that the transfer has ended. */
   cutInTransfer: {
     lastsMs: cutMs,
     begin: (cluster, rng) => {
@@ -179,7 +179,7 @@ export const faults = {
       return () => cluster.network.heal()
     }
   },
-  /** The links to a store, or from it, carry few bytes per second. */
+  /** Limits the bandwidth of a store's incoming or outgoing links. */
   narrowLink: {
     lastsMs: [500, 5_000],
     begin: (cluster, rng) => {
@@ -242,7 +242,10 @@ export const faults = {
       }
     }
   },
-  /** All reads fail. If that is short, the store may continue. Otherwise its process ends when it reads its own records. */
+  /**
+   * All reads fail. The store may survive a short fault. During a longer fault its process exits when it reads its own
+   * records.
+   */
   diskReadFailure: {
     lastsMs: [1, 400],
     begin: (cluster, rng) => {

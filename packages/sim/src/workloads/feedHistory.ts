@@ -1,6 +1,7 @@
 /**
- * Feeds in a cluster that loses no commit (docs/feed-history.md). Stores are killed and lose power, while regions split,
- * merge and compact their logs. No feed may be told that its history is lost, and none may miss a change.
+ * Tests change feeds in a cluster that loses no commit (docs/feed-history.md). Stores are killed and lose power, while
+ * regions split, merge and compact their logs. No feed may fail with a report of lost history, and no feed may miss a
+ * change.
  */
 import { Rng } from "@reefkv/sim-world/internal"
 import type { Workload } from "../Workload.ts"

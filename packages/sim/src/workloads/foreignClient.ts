@@ -1,4 +1,7 @@
-/** Simulated clients of other languages. They route requests as our client does, and choose the requests themselves. */
+/**
+ * Helpers that imitate TiKV clients in other languages. Requests are routed by ReefKV's client, but the workload builds
+ * each request itself.
+ */
 import type { KvError, RegionReply, Routing, UnaryMethod } from "@reefkv/client/parts"
 import { makeSimTxnRouting } from "@reefkv/sim-world/internal"
 import type { CommandRequest } from "@reefkv/storage"
@@ -37,7 +40,7 @@ export const send = <Request extends CommandRequest, Response extends Pick<Regio
 export const newTimestamp = ({ pd, runner }: Routing): Effect.Effect<bigint, KvError> =>
   pd.timestamp(runner.nowMs() + settings.timeoutMs)
 
-/** Returns a function that is true when `program` has ended. If it fails, the run fails. */
+/** Starts `program`, and returns a function that reports whether it has ended. If the program fails, the run fails. */
 export const startForeignClient = (
   { cluster }: Run,
   name: string,

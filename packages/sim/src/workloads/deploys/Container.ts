@@ -1,4 +1,7 @@
-/** A container without a volume: an embedded store in memory with `restoreIfEmpty`, and a program that writes to it. */
+/**
+ * Simulates a container without a persistent volume. It runs an in-memory embedded store with `restoreIfEmpty`, and a
+ * program that writes to the store.
+ */
 import { type Archive, ArchiveError, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
 import { type BackupEndpoint, embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import type { Clients } from "@reefkv/client"
@@ -11,7 +14,10 @@ import type { Run } from "../../Run.ts"
 import { decodeUtf8 } from "../backup/Witness.ts"
 import { type Objects, start } from "../backup/Writers.ts"
 
-/** An `order` increments the counter, a `look` only reads it, and both store what they have read under a key of their own. */
+/**
+ * A write that was acknowledged to the program. An `order` increments a shared counter, and a `look` only reads the
+ * counter. Both store the counter's value under a new key.
+ */
 export interface Acknowledged {
   readonly kind: "order" | "look" | "raw"
   readonly key: string
@@ -23,7 +29,10 @@ export interface Acknowledged {
 export interface ContainerPlan {
   /** The time between `open` and the first write. */
   readonly quietMs: number
-  /** It is killed at this step. Each creation of an object has two: before and after it. */
+  /**
+   * The step at which the container is killed. Each creation of an archive object counts as two steps, one before and
+   * one after the creation.
+   */
   readonly lastStep?: number | undefined
   readonly faultRate: number
   readonly isDurable: boolean
@@ -34,7 +43,10 @@ export interface Span {
   readonly toMs: number
 }
 
-/** On a busy machine, the writes that wait for a takeover reach the store before the writer's feed does. */
+/**
+ * Delays the opening of the backup writer's commit feed. This imitates a busy machine, where writes that waited for a
+ * takeover reach the store before the feed is open.
+ */
 const withLateFeed = (endpoint: BackupEndpoint, delayMs: number): BackupEndpoint => {
   const open = endpoint.data.openCommitFeed
   if (open === undefined || delayMs === 0) return endpoint
@@ -44,10 +56,13 @@ const withLateFeed = (endpoint: BackupEndpoint, delayMs: number): BackupEndpoint
 export class Container {
   readonly host: Host
   readonly acknowledged: Array<Acknowledged> = []
-  /** With `durable`: the keys of the writes that a read or a watch has shown. */
+  /** The keys of the writes that a read or a watch has returned. Only recorded with `durable`. */
   readonly shown = new Set<string>()
   readonly warnings: Array<string> = []
-  /** The times in which it was frozen or cut off for so long that it may count as killed. */
+  /**
+   * The periods in which the container was paused or cut off from the archive, possibly for so long that other
+   * containers considered it dead.
+   */
   readonly absences: Array<Span & { readonly isCut: boolean }> = []
   killedAtMs: number | undefined
   hasAttempted = false
@@ -57,7 +72,7 @@ export class Container {
   private readonly rng: Rng
   private readonly connection: MemoryArchive
   private steps = 0
-  /** Its uploads arrive, and their answers do not. */
+  /** While true, the container's uploads reach the archive, but the answers are lost. */
   private isDeaf = false
 
   constructor(run: Run, name: string, objects: Objects, plan: ContainerPlan) {
@@ -85,7 +100,10 @@ export class Container {
     this.host.kill()
   }
 
-  /** A container that is cut off goes on running, but cannot reach the archive. */
+  /**
+   * Pauses the container for `ms`. With `isCut`, the container instead keeps running but loses its connection to the
+   * archive.
+   */
   beAbsent(ms: number, isCut: boolean): void {
     const { cluster, world } = this.run
     this.absences.push({ fromMs: world.nowMs, toMs: world.nowMs + ms, isCut })
@@ -163,7 +181,7 @@ export class Container {
       Effect.suspend(() => Stream.runForEach(txn.snapshot().scan(range), ([, value]) => note(value))),
       Stream.runForEach(txn.watch(range), (change) => note(change.type === "put" ? change.value : undefined))
     ]
-    // A read may fail. It must only not show what can be lost.
+    // Ignore failed reads. The only requirement is that a read never returns data that can still be lost.
     return Effect.forEach(reads, (read) => Effect.forever(Effect.delay(Effect.ignore(read), 400)), {
       concurrency: reads.length
     })
@@ -185,7 +203,7 @@ export class Container {
             if (kind === "order") own.put("counter", String(counter))
             own.put(key, String(counter))
             if (plan.isDurable) own.put(`newest/${kind}`, key)
-            // With these keys the commit has two phases.
+            // Sometimes add three long keys, which force a two-phase commit.
             if (rng.chance(0.1)) for (const end of "abc") own.put(end.padStart(1_500, kind), "")
             return counter
           })

@@ -7,16 +7,23 @@ import { mapEndpoint } from "../backup/mapEndpoint.ts"
 import type { Objects } from "../backup/Writers.ts"
 import type { Acknowledged, Container } from "./Container.ts"
 
-/** The interval of the log, and a few repeated requests. */
+/** How far the archive may lag behind acknowledged writes: the interval of the backup log, plus a few retries. */
 const lagMsMax = 3_000
-/** After an outage, the writer can be in its longest pause. */
+/** How long the backup writer may take to resume after an outage, because it may be in its longest retry backoff. */
 const recoveryMsMax = 12_000
 
-/** Raw keys are sent only every ten minutes, and at a release. */
+/**
+ * Returns true if the write may not have reached the archive by `endMs`. This holds for any earlier raw write, because
+ * raw keys are uploaded only every ten minutes and when the container releases the archive.
+ */
 const isInLag = ({ atMs, kind }: Acknowledged, endMs: number): boolean =>
   atMs <= endMs && (kind === "raw" || atMs > endMs - lagMsMax)
 
-/** A frozen container checks the archive before its next acknowledgment. One that is cut off cannot. */
+/**
+ * Returns true if the write may be missing because its container was paused or cut off. A paused container checks the
+ * archive before its next acknowledgment, so only writes from just before the pause qualify. A container that is cut
+ * off cannot check, so its writes during the outage qualify too.
+ */
 const isOfAbsence = ({ absences }: Container, write: Acknowledged): boolean =>
   absences.some(
     ({ fromMs, isCut, toMs }) =>

@@ -1,6 +1,7 @@
 /**
- * Up to three containers overlap on one archive. They close, are killed, freeze, or lose their connection. The seed also chooses
- * the step at which the first container dies, so that consecutive seeds crash at each step from the very first one.
+ * Up to three containers with overlapping lifetimes share one archive. They are closed, killed, paused, or cut off from
+ * the archive. In even seeds, the seed also selects the step at which the first container is killed, so that a range of
+ * seeds covers a crash at each step of the first start.
  */
 import { Host } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
@@ -13,11 +14,17 @@ import { checkWrites } from "./checkWrites.ts"
 
 const rounds = 7
 const containersMax = 3
-/** A first start has fewer steps, up to its first object with changes. */
+/**
+ * The number of crash points that are tried. A first start takes fewer steps than this until it has uploaded its first
+ * object with changes.
+ */
 const firstSteps = 24
 const settleMs = 15_000
 const stepMsMax = 60_000
-/** Far less than the wait for a killed holder. */
+/**
+ * How long a container may take to write after a clean close of its predecessor. This is far less than the wait after a
+ * predecessor was killed.
+ */
 const coldStartMsMax = 4_000
 
 const play = (run: Run, isDurable: boolean): void => {
@@ -65,7 +72,7 @@ const play = (run: Run, isDurable: boolean): void => {
     else rng.pick([stop, stop, beAbsent, beAbsent, (one: Container) => one.kill()])(rng.pick(living()))
   }
 
-  // Exactly one of the containers that want to write does so, without the help of a person.
+  // Check that exactly one of the containers that want to write succeeds, without manual intervention.
   while (living().length < 2) deploy({})
   for (let before = -1; before !== living().length; ) {
     before = living().length
@@ -88,7 +95,7 @@ const play = (run: Run, isDurable: boolean): void => {
   }
   const check = Effect.as(checkWrites(run, objects, all, isDurable), true)
   run.wait("the restore", (done) => start(new Host(world, "restore"), check, done), stepMsMax)
-  // Every run ends with the checks of its cluster, which the containers do not use.
+  // Start the cluster, although the containers do not use it, because every run ends with checks of its cluster.
   run.start()
 }
 

@@ -1,6 +1,7 @@
 /**
- * The clients of a disturbed cluster: the real client with its default timeouts. Each key has one client, so no call waits for
- * another one's lock. Results go into the history, and calls and leaders to the checker of bystanders.
+ * The clients of a disturbed cluster. They use the real client with its default timeouts. Each key has one caller, so
+ * no call waits for another call's lock. Results are added to the history. Calls and observed leaders are reported to
+ * the Bystanders checker.
  */
 import type { Clients, KvError } from "@reefkv/client"
 import { Host, makeSimClients, type Operation, type SimStore } from "@reefkv/sim-world/internal"
@@ -16,7 +17,9 @@ import type { Steps } from "../scenarios/steps.ts"
 const pauseMsMax = 2_000
 const sightingEveryMs = 100
 const callsMsMax = 60_000
-/** One page with all large rows would take more than half of the memory for replies. */
+/**
+ * The large rows, sized so that one page with all of them would take more than half of the memory budget for replies.
+ */
 const large = { rows: 40, rowBytes: 100_000, replyBudgetBytes: 6 * 1024 * 1024, start: "a/large/", end: "a/large0" }
 const schedulers = "schedulers"
 
@@ -43,7 +46,7 @@ export class Callers {
     this.run = run
     this.steps = steps
     this.host = new Host(run.world, "application")
-    // A write that is sent again can take effect twice, which the history does not allow.
+    // Do not resend writes, because a resent write can take effect twice, which the history's checker does not allow.
     const connect = makeSimClients(wiresOf(run, this.host), { resendWrites: false })
     this.clients = run.wait("the application has started", (done) => start(this.host, connect, done))
   }
@@ -68,7 +71,10 @@ export class Callers {
     this.must("the large rows are written", Effect.forEach(Array(large.rows).keys(), put))
   }
 
-  /** Calls go on until `stop`. With `lists`, one more client reads the first of the large rows again and again. */
+  /**
+   * Starts the callers, which run until `stop`. With `lists`, an additional caller repeatedly reads the first of the
+   * large rows.
+   */
   start(bystanders: Bystanders, lists: boolean): void {
     const { cluster, world } = this.run
     const rng = world.rng("callers")
@@ -103,7 +109,10 @@ export class Callers {
     this.run.forMs(sightingEveryMs)
   }
 
-  /** A new client lists the large rows, and reads its replies at this rate. The result ends that client. */
+  /**
+   * Starts a new client that lists the large rows and reads its replies at the given rate. Returns a function that
+   * kills that client.
+   */
   listSlowly(bytesPerSecond: number): () => void {
     const { run } = this
     const host = new Host(run.world, "laptop")

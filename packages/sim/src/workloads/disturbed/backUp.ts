@@ -17,7 +17,7 @@ export const backUpAndRestore = (run: Run): Readonly<Record<"raw" | "txn", Reado
     const { pd, raw } = yield* makeSimClient(wires, {})
     const txn = yield* makeSimTxnClient(wires, {}, "DUAL")
     const data = yield* dataOf({ apiVersion: "DUAL", keyspace: undefined }, { raw, txn }, { hasFamilies: false })
-    // The simulated scheduler has no API of etcd.
+    // Leave out `etcd`, because the simulated scheduler has no etcd API.
     const { etcd: _, ...endpoint } = clusterEndpoint(pd, data)
     const archive = makeMemoryArchive({ objects: new Map() })
     yield* writeBase(endpoint, archive, { timestamp: yield* data.timestamp, jobs: 2, isCompressed: false })

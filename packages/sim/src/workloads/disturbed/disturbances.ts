@@ -1,4 +1,7 @@
-/** The disturbances that destroy nothing. Each is a fault for the nemesis, with the replica moves that it may cause. */
+/**
+ * Disturbances: temporary faults that destroy no data. Each entry defines the fault, and a limit on the replica moves
+ * that it may cause.
+ */
 import type { ReadFault, Rng, SimDisk, SimStore } from "@reefkv/sim-world/internal"
 import { type End, type Fault, faults, killed, stopped } from "../faults.ts"
 import { bytesOf } from "../scenarios/steps.ts"
@@ -15,11 +18,11 @@ export interface Disturbance {
   readonly victims: ReadonlyArray<number>
   /** The seed picks one of these numbers of stores. With three, a replica has no other store to move to. */
   readonly stores: ReadonlyArray<number>
-  /** The fewest and the most repetitions, and the pause after each. */
+  /** `repeats` is the range for the number of repetitions. `pauseMs` is the range for the pause between them. */
   readonly repeats: readonly [min: number, max: number]
   readonly pauseMs: readonly [min: number, max: number]
   readonly fault: (scene: Scene) => Fault
-  /** The most replicas that may be created, for each region and victim. */
+  /** The maximum number of replicas that may be created, per region and per disturbed machine. */
   readonly movesMax: (repeats: number) => number
   /** If true, the cluster may need a restart of the victims to recover. */
   readonly mayNeedRestart?: boolean
@@ -34,16 +37,23 @@ const all =
     for (const end of ends) end()
   }
 
-/** A scheduler on the store's machine has its files on the same device. */
+/**
+ * Returns the disks of a machine: the store's, and that of a scheduler on the same machine, whose files are on the same
+ * device.
+ */
 const disksOf = ({ beside, disk }: SimStore): ReadonlyArray<SimDisk> => (beside ? [disk, beside.disk] : [disk])
 
-/** A start reads what a running store has in memory, so some faults begin with one. */
+/**
+ * Builds a fault that makes reads fail. Sometimes the fault also restarts a victim, because a starting store reads data
+ * that a running store has in memory.
+ */
 const failingReads =
   (lastsMs: Fault["lastsMs"], draw: (rng: Rng) => ReadonlyArray<ReadFault>) =>
   ({ victims }: Scene): Fault => ({
     lastsMs,
     begin: ({ regions }, rng) => {
-      // The bound of moves and the status judge a victim's halted replicas.
+      // Allow damaged replicas on the victims. The limit on moves and the status check catch replicas that are halted
+      // needlessly.
       regions.mayBeDamaged = (storeId) => victims.some((victim) => victim.storeId === storeId)
       const drawn = draw(rng)
       const ends = victims.flatMap(disksOf).flatMap((disk) => drawn.map((fault) => disk.readErrors.add(fault)))
@@ -82,7 +92,10 @@ const ofOneMachine = {
   pauseMs: [500, 6_000],
   movesMax: () => 0
 } as const
-/** Each replica leaves once and returns once, however often the disk crosses the limit. */
+/**
+ * Defaults for faults of one disk. Each replica may leave once and return once, however often the disk usage crosses
+ * the limit.
+ */
 const ofOneDisk = { victims: [1], stores: [4], repeats: [2, 4], pauseMs: [6_000, 10_000], movesMax: () => 2 } as const
 
 export const disturbances = {
@@ -100,7 +113,7 @@ export const disturbances = {
     victims: [1, 2],
     repeats: [1, 3],
     fault: failingReads([1_000, 14_000], drawOutage),
-    // A page that stays unreadable costs its replica.
+    // Each outage may cause one move, because a replica is replaced if one of its pages stays unreadable.
     movesMax: (repeats) => repeats,
     mayNeedRestart: true
   },

@@ -1,9 +1,10 @@
 /**
- * A disturbance that destroys nothing leaves nothing behind. Each workload repeats one kind of disturbance on a cluster with the
- * times of production, and then checks:
+ * Checks that a temporary fault that destroys no data has no lasting effect. Each workload repeats one kind of
+ * disturbance on a cluster with production timeouts, and then checks:
  *
- * - The status becomes healthy, with no command except a restart.
- * - No protected call has failed (checkers/Bystanders.ts), and the number of replica moves is within the disturbance's bound.
+ * - The status becomes healthy, with no intervention except a restart.
+ * - No protected call has failed (checkers/Bystanders.ts), and the number of replica moves is within the disturbance's
+ *   limit.
  * - Every key can be read and written, a backup has the same values, and the history is linearizable.
  */
 import { defaultStoreConfig } from "@reefkv/core"
@@ -23,14 +24,17 @@ import { backUpAndRestore } from "./backUp.ts"
 import { Callers, keys, machineOf } from "./Callers.ts"
 import { type Disturbance, disturbances } from "./disturbances.ts"
 
-/** The status keeps a fault that has come and gone for up to a minute. */
+/**
+ * How long the status may take to become healthy. It keeps reporting a fault for up to a minute after the fault has
+ * ended.
+ */
 const recoveryMsMax = 90_000
 const wellMs = 3_000
-/** The balancer looks at least every five seconds. */
+/** A wait in which the balancer runs at least once. Its interval is at most five seconds. */
 const balancedMs = 6_000
-/** The balancer learns the size of a region from its next heartbeat. */
+/** A wait in which each region sends a heartbeat, from which the balancer learns the region's size. */
 const measuredMs = 1.5 * defaultStoreConfig.regionHeartbeatIntervalMs
-/** A supervisor starts a process again that has ended. */
+/** The interval at which a simulated supervisor restarts processes that have exited. */
 const superviseEveryMs = 1_000
 const lookEveryMs = 250
 
@@ -42,7 +46,7 @@ const draw = (seed: number, disturbance: Disturbance): RunOptions => {
     ...calmOptions(seed, { stores, network: { duplication: 0, reorder: false } }),
     settleMs: 120_000,
     store: { ...defaultStoreConfig, scrubIntervalMs: rng.pick([200, 1_000]) },
-    // A merge would move replicas for a reason of its own.
+    // Disable merges, because they move replicas for reasons unrelated to the disturbance.
     scheduler: { mergeScheduleLimit: 0 },
     group: hasGroup ? { size: 3, spares: 0, sharesMachines: true, member: {} } : undefined,
     hasProductionTimes: true,
@@ -95,7 +99,7 @@ class Plot {
     callers.stop()
     this.judge(bystanders, disturbance.movesMax(repeats) * regionPrefixes.length * victims.length)
 
-    // What a store has wrongly stored shows only after its next start.
+    // Sometimes restart the victims, because wrongly persisted state only shows after a store's next start.
     if (rng.chance(0.5)) this.restart(victims)
     this.checkData(callers)
     run.until("the status is healthy at the end", () => this.whyNotWell(), recoveryMsMax, lookEveryMs)

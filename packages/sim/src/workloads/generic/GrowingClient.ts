@@ -27,7 +27,10 @@ export class GrowingClient {
   private untilMs = 0
   /** True if a scan of this round has succeeded after the last required put. */
   private scanned = false
-  /** By number of the key: true if it must exist, false if its put has an unknown outcome. */
+  /**
+   * The keys written in this round, indexed by their number. True if the key must exist, and false if its put has an
+   * unknown outcome.
+   */
   private written: Array<boolean> = []
 
   /** `keys`: the client puts at least `min` keys per round, even if that takes longer, and at most `max`. */
@@ -39,7 +42,10 @@ export class GrowingClient {
     this.rng = run.world.rng(`growing ${id}`)
   }
 
-  /** Starts a round. It ends after `untilMs`, when the client has put enough keys, with a scan. */
+  /**
+   * Starts a round. The round ends once `untilMs` has passed, the client has put enough keys, and a final scan has
+   * succeeded.
+   */
   begin(round: number, untilMs: number): void {
     this.round = round
     this.untilMs = untilMs
@@ -49,7 +55,7 @@ export class GrowingClient {
     this.pause()
   }
 
-  /** Compares the pairs with this client's prefix to its writes. Returns the first difference. */
+  /** Compares the pairs that have this client's prefix with the client's writes. Returns the first difference. */
   compare(pairs: ReadonlyArray<readonly [key: string, value: string]>): string | undefined {
     const found = pairs.filter(([key]) => key.startsWith(this.prefix))
     let at = 0
@@ -74,7 +80,7 @@ export class GrowingClient {
         this.busy = false
         return
       }
-      // Repeated until it is acknowledged. That is safe, because no other client writes this key.
+      // Retry until the delete is acknowledged. That is safe, because no other client writes this key.
       this.client.delete(this.keyOf(n), ({ type }) => next(type === "done" ? n + 1 : n))
     }
     this.run.world.after(0, this.run.cluster.clients, () => next(0))
@@ -129,7 +135,7 @@ export class GrowingClient {
   private get prefix(): string {
     return `${allKeys.from}${String(this.id).padStart(2, "0")}-`
   }
-  /** "." follows "-". */
+  /** The exclusive end of the prefix's range. The prefix ends in "-", and "." is the next character in ASCII. */
   private get afterPrefix(): string {
     return `${this.prefix.slice(0, -1)}.`
   }

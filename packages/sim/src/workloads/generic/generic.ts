@@ -9,7 +9,7 @@ import { allKeys, GrowingClient } from "./GrowingClient.ts"
 import { injectors } from "./injectors.ts"
 import { drawGenericOptions, type GenericRun, keysOf, roundCount } from "./options.ts"
 
-/** Longest time in which clients end their last operations, or delete all keys. */
+/** How long clients may take to finish their last operations, or to delete all keys. */
 const endOfRoundMaxMs = 30_000
 
 export const generic = (what: GenericRun): Workload => ({
@@ -80,9 +80,10 @@ const readAll = (run: Run, reader: KvClient): ReadonlyArray<readonly [key: strin
   )
 
 /**
- * Waits until no earlier request of a client can change data any more. A write whose client has timed out can still be under
- * way, in a mailbox or in a log. After all frames have arrived and all requests are answered, or lost with their process, the
- * write is either in the logs of all future leaders or never applied.
+ * Waits until no earlier request of a client can change data any more. A write whose client has timed out can still be
+ * in the network, in a mailbox or in a log. This function waits until all frames have arrived, and all requests are
+ * answered or lost with their process. The write is then either in the logs of all future leaders, or will never be
+ * applied.
  */
 const silence = (run: Run): void => {
   const { cluster, options } = run

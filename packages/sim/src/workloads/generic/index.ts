@@ -1,4 +1,7 @@
-/** The generic runs with all combinations of clients and faults in TinyKV's tests, and the runs with a plot. */
+/**
+ * The generic runs, with each combination of clients and faults that TinyKV's tests use, and the scripted runs of
+ * plots.ts.
+ */
 import type { Workload } from "../../Workload.ts"
 import { type CalmChange, calmOptions, workloadsOf } from "../scenarios/calm.ts"
 import { generic } from "./generic.ts"

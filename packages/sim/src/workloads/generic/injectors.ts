@@ -1,6 +1,6 @@
 /**
- * The faults of generic runs, by letter. Each injector also checks at the end that its fault has happened. Without the fault
- * every run would pass.
+ * The fault injectors of the generic runs, each identified by a letter. At the end of a run each injector checks that
+ * its fault really happened, because a run without the fault would pass trivially.
  */
 import type { Run } from "../../Run.ts"
 import { halved, killed, stopped } from "../faults.ts"
@@ -21,8 +21,8 @@ export interface Injector {
 const lossRate = 0.1
 
 /**
- * U: single Raft messages and whole snapshots are lost. Chunks of a snapshot, and calls of clients and the scheduler, are not
- * lost one by one, because a connection loses nothing without breaking.
+ * U: drops single Raft messages and whole snapshots. Single chunks of a snapshot, and calls of clients and of the
+ * scheduler, are never dropped, because a real connection loses nothing without breaking.
  */
 export const loss = (run: Run): Injector => {
   const { world, cluster } = run
@@ -44,8 +44,8 @@ export const loss = (run: Run): Injector => {
 }
 
 /**
- * P: a partition divides the stores into two random groups, with new groups after each one to two election timeouts. Clients
- * and the scheduler can reach all stores.
+ * P: partitions the stores into two random groups, and picks new groups every one to two election timeouts. Clients and
+ * the scheduler can reach all stores.
  */
 export const partitions = (run: Run): Injector => {
   const { world, rng, options } = run
@@ -135,7 +135,10 @@ export const logGc = (run: Run): Injector => {
 /** Interval of conf changes, in milliseconds. */
 const changeEveryMs = { min: 30, max: 150 } as const
 
-/** C: a random region gets a peer on a random store, or loses the one that it has there. */
+/**
+ * C: picks a random region and a random store. Adds a peer on that store, or removes the region's peer if the store
+ * already has one.
+ */
 export const confChanges = (run: Run): Injector => {
   const { world, rng, cluster } = run
   const atFirst = new Set(cluster.knownRegions().flatMap(({ peers }) => peers.map(({ id }) => id)))
@@ -194,7 +197,7 @@ export const splits = (run: Run): Injector => {
   }
 }
 
-/** In the order in which they start and are checked. */
+/** All injectors, in the order in which they start and are checked. */
 export const injectors: ReadonlyArray<readonly [letter: string, begin: (run: Run) => Injector]> = [
   ["U", loss],
   ["P", partitions],

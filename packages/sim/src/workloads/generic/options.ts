@@ -3,8 +3,14 @@ import { Rng } from "@reefkv/sim-world/internal"
 import { drawOptions, type RunOptions } from "../options.ts"
 
 /**
- * U loses 10 % of all Raft messages, P partitions the stores two ways, R stops and starts all of them each round, S compacts the
- * log early, C adds and removes peers, X splits small regions.
+ * Describes one generic run. Each letter in `faults` enables one fault:
+ *
+ * - U drops 10 % of all Raft messages.
+ * - P partitions the stores into two groups.
+ * - R restarts all stores after each round.
+ * - S compacts the log early.
+ * - C adds and removes peers.
+ * - X splits small regions.
  */
 export interface GenericRun {
   readonly name: string
@@ -14,18 +20,18 @@ export interface GenericRun {
 }
 
 export const roundCount = 3
-/** Entries that a log may keep in runs that compact it early. */
+/** The number of entries that a log may keep in runs that compact logs early. */
 export const logGcLimit = 20
 /** A region above `max` is split into regions of about `size`. */
 const splitBytes = { size: 200, max: 300 } as const
 
 /** Average interval of the operations of all clients together. */
 const opsEveryMs = 12
-/** Keys per round of all clients together. */
+/** The number of keys per round, summed over all clients. */
 const keysOfRound = { min: 20, max: 60 } as const
 const keysOfClientMin = 3
 
-/** Keys of one client in one round. */
+/** Returns the number of keys that one client writes in one round. */
 export const keysOf = ({ clients }: GenericRun): { readonly min: number; readonly max: number } => {
   const min = Math.max(keysOfClientMin, Math.ceil(keysOfRound.min / clients))
   return { min, max: Math.max(min, Math.floor(keysOfRound.max / clients)) }
@@ -40,7 +46,7 @@ export const drawGenericOptions = (what: GenericRun, seed: number): RunOptions =
     ...drawn,
     stores: 5,
     clients: what.clients,
-    // Only for the final checks: the generic clients have their own keys.
+    // These keys are only used by the final checks. The generic clients have their own keys.
     keys: 3,
     troubleMs: roundCount * roundMs,
     faults: [],
@@ -58,7 +64,7 @@ export const drawGenericOptions = (what: GenericRun, seed: number): RunOptions =
       logGcThreshold: has("S") ? 5 : 50_000,
       consistencyCheckIntervalMs: rng.pick([0, 1_000])
     },
-    // With three of five stores in use, peers can be added and removed.
+    // Use only three replicas on the five stores if peers must be added and removed.
     scheduler: { ...drawn.scheduler, maxReplicas: has("C") || has("X") ? 3 : 5 }
   }
 }
