@@ -1,6 +1,7 @@
 /**
- * The bytes that the kernel has accepted for a TCP connection and that the client has not acknowledged. A socket becomes writable
- * only after a third of its buffer has drained, which can be more than a megabyte. This number shows a slow reader's progress sooner.
+ * Reads the size of a TCP connection's send queue: the bytes that the kernel has accepted and the client has not
+ * acknowledged. This number shows a slow reader's progress sooner than the socket does. A socket becomes writable only
+ * after a third of its buffer has drained, which can be more than a megabyte.
  *
  * Source: Linux `Documentation/networking/proc_net_tcp.rst`.
  */
@@ -8,10 +9,16 @@ import { readFileSync } from "node:fs"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 
-/** By local and remote port. One reading serves all connections that are checked in the same event-loop tick. */
+/**
+ * The queue sizes by local and remote port. They are cached briefly, so that /proc is read once for all connections
+ * that are checked together.
+ */
 let queues: Map<string, number> | undefined
 
-/** Undefined on other systems. Connections with the same two ports are added up, which can only show more progress. */
+/**
+ * Returns the size of the socket's send queue, or undefined on systems other than Linux. Connections with the same two
+ * ports are added up, which at worst makes a stalled client appear to progress.
+ */
 export const kernelQueueOf = (socket: Duplex): number | undefined => {
   if (process.platform !== "linux" || !(socket instanceof Socket)) return undefined
   if (queues === undefined) {
@@ -32,7 +39,9 @@ const parseQueues = (table: string): Map<string, number> => {
   return found
 }
 
-/** Empty without IPv6, and where the process may not read /proc. */
+/**
+ * Reads a table from /proc. Returns "" if it is missing, as `tcp6` is without IPv6, or if the process may not read it.
+ */
 const readTable = (name: string): string => {
   try {
     return readFileSync(`/proc/self/net/${name}`, "latin1")

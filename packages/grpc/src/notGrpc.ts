@@ -1,6 +1,7 @@
 /**
- * The answer to a request over HTTP/2 that is no gRPC call: status 415, with a text for the person who sent it. It waits for the
- * end of the request, because tools such as curl report a reset stream instead of the answer.
+ * Answers an HTTP/2 request that is not a gRPC call with status 415 and an explanation. The response is sent only after
+ * the request has ended. An earlier response would reset the stream, and tools such as curl would report the reset
+ * instead of the response.
  */
 import type { Http2Stream } from "./http2/Http2Stream.ts"
 import { headerBlock } from "./http2/headerBlock.ts"

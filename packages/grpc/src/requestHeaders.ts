@@ -8,7 +8,7 @@ import type { HeaderList } from "./http2/HpackDecoder.ts"
 export interface Peer {
   readonly address: string
   readonly certificateName: string | undefined
-  /** The server has accepted one of its calls. */
+  /** True once the server has accepted a call from this client. */
   isAccepted: boolean
   readonly replies: ReplyClient
   /** See kernelQueue.ts. */
@@ -26,7 +26,7 @@ export const isGrpc = (headers: HeaderList): boolean => {
   return type === "application/grpc" || type.startsWith("application/grpc+") || type.startsWith("application/grpc;")
 }
 
-/** A call that gets its account once it is accepted. */
+/** A Call whose `replies` account is set later, once the call is accepted. */
 export type NewCall = Omit<Call, "replies"> & { replies: ReplyAccount | undefined }
 
 export const callOf = (path: string, headers: HeaderList, peer: Peer): NewCall => {

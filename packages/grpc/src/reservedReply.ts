@@ -1,9 +1,15 @@
-/** Reserves memory for unary responses whose size is known only when the handler has its result. They are encoded after that. */
+/**
+ * Reserves memory for unary responses whose size is known only when the handler has its result. A response is encoded
+ * only after the memory is reserved.
+ */
 import { type Reservation, SMALL_REPLY_BYTES, type WaitEnd, waitersText } from "@reefkv/wire/internal/replies"
 import { type Call, type Outbound, type Reply, unary } from "./Binding.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
 
-/** As `unary`, for responses that refer to data which the server has in memory anyway. Such a response waits as it is. */
+/**
+ * Like `unary`, but a large response waits until memory for its encoding is reserved. Use it for responses that only
+ * refer to data that the server holds in memory anyway, so that waiting costs no extra memory.
+ */
 export const reservedUnary: typeof unary = (method, handler) =>
   unary(method, (request, reply, call) => {
     const send: typeof reply.send = (response) => {
@@ -20,8 +26,8 @@ export const reservedUnary: typeof unary = (method, handler) =>
   })
 
 /**
- * For a read that `forward` sends to another server. A response for which there is no memory is discarded, and the read is sent again
- * once the memory is reserved.
+ * Runs a read that `forward` sends to another server, and reserves memory for its response. If memory is short, the
+ * response is discarded, and the read is sent again once the memory is reserved.
  */
 export const forwardedRead = <Response>(
   call: Call,
@@ -65,7 +71,7 @@ const awaitMemory = (
   reservation.wait(resume, () => Date.now() > deadlineEpochMs)
 }
 
-/** About the tag and the length of a field, or a number. */
+/** The estimated size of a field's tag and length, or of a numeric field. */
 const fieldBytes = 4
 
 /** The approximate size of a message when it is encoded. */

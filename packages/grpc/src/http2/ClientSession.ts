@@ -1,9 +1,10 @@
 /**
- * The client side of one HTTP/2 connection with a single stream, which lasts as long as the connection. Independent of
- * gRPC. Calls of other kinds use `GrpcChannel`.
+ * The client side of one HTTP/2 connection with a single stream, which lasts as long as the connection. It is
+ * independent of gRPC. Only RequestLink uses it; all other calls use `GrpcChannel`.
  *
- * States: open → closed. The stream is sent in the first write, together with the preface. The connection is closed
- * when the stream has ended, when the server breaks the protocol, or when it does not answer a ping.
+ * States: open → closed. The stream's headers are sent right after the preface, without waiting for the server. The
+ * connection is closed when the stream has ended, when the server violates the protocol, or when the server does not
+ * answer a ping.
  */
 import type { Duplex } from "node:stream"
 import { FrameReader } from "./FrameReader.ts"
@@ -36,14 +37,14 @@ export interface ClientHandler {
   data(content: Buffer): void
   /** All waiting data has been sent, after `send` returned false. */
   writable(): void
-  /** The stream and its connection have ended. Called exactly once, as the last method. */
+  /** The stream and its connection have ended. Called exactly once, after all other callbacks. */
   closed(why: string): void
 }
 
 export interface ClientSessionOptions {
   /** A connection on which the server sends nothing for this long gets a ping. Infinity: never. */
   readonly keepaliveMs: number
-  /** It is closed if the server sends nothing for this long after the ping. */
+  /** The connection is closed if the server sends nothing for this long after the ping. */
   readonly keepaliveTimeoutMs: number
 }
 
@@ -58,7 +59,7 @@ export class ClientSession implements StreamOwner {
   private credit = 0
   private block: Buffer | undefined
   private closed = false
-  /** The server has sent something since the last look. */
+  /** True if the server has sent anything since the last keepalive check. */
   private heard = false
   private pinged = false
   /** The callers of `ping` that wait for their answers, oldest first. */
@@ -97,7 +98,7 @@ export class ClientSession implements StreamOwner {
     this.stream.headers(headers, false)
     this.sender.flush()
     this.watch()
-    // Its events are over, so none of the listeners above would be called.
+    // A socket that is already destroyed emits no more events, so none of the listeners above would be called.
     if (socket.destroyed) queueMicrotask(() => this.close("the connection was closed"))
   }
 
@@ -127,7 +128,7 @@ export class ClientSession implements StreamOwner {
     this.handler.closed(why)
   }
 
-  // ---- in
+  // ---- Received frames
 
   private onChunk(chunk: Buffer): void {
     if (this.closed) return
@@ -188,7 +189,10 @@ export class ClientSession implements StreamOwner {
     if ((flags & Flag.endStream) !== 0) this.close("the server ended the stream without trailers")
   }
 
-  /** The end of the stream is in the first frame of a header block, so `block` of a continued one is never the last. */
+  /**
+   * Collects a header block, which may be continued in further frames. Passes the decoded headers to the handler once
+   * the block is complete.
+   */
   private onHeaders(flags: number, block: Buffer): void {
     if (block.length > headerBytesMax) throw new ConnectionError(ErrorCode.calm, "headers too large")
     if ((flags & Flag.endHeaders) === 0) {
@@ -223,7 +227,7 @@ export class ClientSession implements StreamOwner {
     if (this.stream.isWaiting) this.sender.sendWaiting(this.stream)
   }
 
-  // ---- the stream's owner
+  // ---- StreamOwner
 
   afterLocalEnd(): void {}
   forget(stream: Http2Stream): void {

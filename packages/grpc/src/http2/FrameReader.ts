@@ -4,7 +4,10 @@
  */
 import { ConnectionError, ErrorCode, frameBytesMax, frameHeadBytes, preface } from "./frames.ts"
 
-/** `payload` is a view that is only valid during the call. Return false to ignore the rest. */
+/**
+ * Receives one frame. `payload` is a view that is only valid during the call. Return false to discard the remaining
+ * input.
+ */
 export type OnFrame = (type: number, flags: number, streamId: number, payload: Buffer) => boolean
 
 export class FrameReader {
@@ -20,7 +23,8 @@ export class FrameReader {
   /** Throws ConnectionError if the preface is wrong or a frame is too large. */
   read(chunk: Buffer): void {
     let at = 0
-    // Join only what an incomplete frame lacks: a chunk can have many more frames.
+    // Append only the bytes that the incomplete frame lacks. The chunk may hold many more frames, which need not be
+    // copied.
     while (this.rest !== undefined && at < chunk.length) {
       const next = chunk.subarray(at, at + this.missing(this.rest))
       at += next.length
@@ -29,13 +33,16 @@ export class FrameReader {
     if (at < chunk.length) this.readFrames(at === 0 ? chunk : chunk.subarray(at))
   }
 
-  /** Bytes up to the end of the preface, of a frame's header, or of the frame. */
+  /** Returns how many bytes `rest` lacks to complete the preface, the frame's header, or the frame. */
   private missing(rest: Buffer): number {
     if (!this.greeted) return preface.length - rest.length
     return frameHeadBytes + (rest.length < frameHeadBytes ? 0 : rest.readUIntBE(0, 3)) - rest.length
   }
 
-  /** Returns false if the rest is to be ignored. */
+  /**
+   * Passes each complete frame to `onFrame`, and keeps an incomplete one. Returns false if `onFrame` asked to discard
+   * the remaining input.
+   */
   private readFrames(bytes: Buffer): boolean {
     let at = this.greeted ? 0 : this.greet(bytes)
     while (this.greeted && at + frameHeadBytes <= bytes.length) {

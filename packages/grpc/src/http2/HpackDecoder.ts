@@ -23,7 +23,7 @@ const tableBytesMax = 4_096
 const entryOverheadBytes = 32
 const staticCount = staticTable.length
 
-// ---- Huffman: a binary tree in an array, two places for each node
+// ---- Huffman decoding: a binary tree in an array, with two elements per node
 
 const endMark = 256
 const noNode = 0
@@ -85,7 +85,7 @@ const decodeHuffman = (bytes: Uint8Array, from: number, to: number): string => {
 }
 
 export class HpackDecoder {
-  /** Newest first. */
+  /** The entries of the dynamic table, newest first. */
   private readonly entries: Array<readonly [name: string, value: string]> = []
   private bytes = 0
   private maxBytes = tableBytesMax

@@ -44,11 +44,12 @@ import { contentLengthOf, isRequest } from "./requestHeaders.ts"
 import { Sender } from "./Sender.ts"
 
 export const headerBytesMax = 64 * 1024
-/** The most frames of one header block. Without this limit a client could send empty ones for ever. */
+/** The most frames of one header block. Without this limit a client could send empty CONTINUATION frames for ever. */
 const headerFramesMax = 64
 /**
- * While data arrives, the connection's window is refilled at least this often. On a slow link a client's ping waits behind its
- * data, and the client would otherwise hear nothing and close the connection.
+ * While data arrives, a WINDOW_UPDATE for the connection is sent at least this often, as a sign of life. On a slow link
+ * the client's keepalive ping is queued behind its data, so the client would otherwise receive nothing, and close the
+ * connection.
  */
 const windowUpdateMs = 1_000
 /** A client that sends pings or settings but does not read the answers is disconnected at this many unsent bytes. */
@@ -133,7 +134,7 @@ export class Http2Session implements StreamOwner {
     this.socket.end()
   }
 
-  // ---- in
+  // ---- Received frames
 
   private onChunk(chunk: Buffer): void {
     if (this.state === "closed") return
@@ -199,7 +200,8 @@ export class Http2Session implements StreamOwner {
     this.giveBack(payload.length)
     const stream = this.streams.get(streamId)
     if (stream === undefined) {
-      // The client may have sent this before it received the server's reset. Otherwise it has closed the stream itself.
+      // The stream is closed. If the server has reset it, the client may have sent this frame before it received the
+      // reset, so ignore it. Otherwise the frame is an error.
       if (!this.sender.hasReset(streamId)) this.sender.reset(streamId, ErrorCode.streamClosed)
       return
     }
@@ -405,7 +407,7 @@ export class Http2Session implements StreamOwner {
     this.credit = 0
   }
 
-  // ---- the end of things
+  // ---- Closing streams and the connection
 
   /** Resets a stream, whether it is open or not. */
   private streamError(streamId: number, code: number): void {
@@ -418,7 +420,9 @@ export class Http2Session implements StreamOwner {
     this.forget(stream, true)
   }
 
-  /** The server has ended the stream. If the client has not, a reset tells it to stop sending. */
+  /**
+   * Called when the server has ended its side of the stream. If the client is still sending, a reset tells it to stop.
+   */
   afterLocalEnd(stream: Http2Stream): void {
     if (!stream.remoteEnded) this.sender.reset(stream.id, ErrorCode.none)
     this.forget(stream, false)

@@ -19,7 +19,7 @@ export interface StreamListener {
   reset(): void
   /** All waiting data has been sent, after `send` returned false. */
   writable(): void
-  /** The stream has been removed. Called exactly once, as the last method. */
+  /** The stream has been removed. Called exactly once, after all other callbacks. */
   over(): void
 }
 
@@ -51,7 +51,7 @@ export class Http2Stream implements Waiter {
   private waiting: Array<Uint8Array> = []
   private waitingTrailers: Uint8Array | undefined
   private toldFull = false
-  /** The waiting data that has been sent. */
+  /** How many bytes have been sent from `waiting`. */
   private sentBytes = 0
 
   constructor(id: number, sender: Sender, owner: StreamOwner) {
@@ -74,8 +74,8 @@ export class Http2Stream implements Waiter {
   }
 
   /**
-   * Sends `head` followed by `body`. Returns false if a part of it must wait; `writable` is called when everything has
-   * been sent. Both may change after the call.
+   * Sends `head` followed by `body`. Returns false if a part must wait; `writable` is then called when everything has
+   * been sent. The caller may reuse both buffers after the call.
    */
   send(head: Uint8Array, body: Uint8Array): boolean {
     if (this.gone || this.localEnded) return true
@@ -134,8 +134,9 @@ export class Http2Stream implements Waiter {
   }
 
   /**
-   * A number that changes whenever the client takes data; undefined if none waits. A stream that waits for the connection is judged by
-   * the connection. Otherwise it is judged by its own window, which the client opens as it reads.
+   * A counter that changes whenever the client takes data; undefined if no data is waiting. If the stream is blocked by
+   * the connection, the counter follows the whole connection. Otherwise it follows the stream's own window, which the
+   * client opens as it reads.
    */
   get progress(): number | undefined {
     const { sender } = this
@@ -144,7 +145,10 @@ export class Http2Stream implements Waiter {
     return this.isBehindSocket ? sender.sentBytes + sender.receivedBytes : this.sentBytes
   }
 
-  /** The stream waits for the connection: until it is next in the round robin, or until the long replies on it have reached the client. */
+  /**
+   * True if the stream is blocked by the connection, not by a client that does not read this stream. It then waits for
+   * its place in the round robin, for the socket, or for earlier long replies to reach the client.
+   */
   get isBehindSocket(): boolean {
     return this.sendWindow > 0 || this.sender.isCongested || this.sender.isDelivering
   }
@@ -157,7 +161,7 @@ export class Http2Stream implements Waiter {
     this.trailers(block)
   }
 
-  // ---- for the sender and the session
+  // ---- Used by the sender and the session
 
   get isWaiting(): boolean {
     return this.waiting.length > 0

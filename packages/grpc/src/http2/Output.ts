@@ -1,6 +1,6 @@
 /**
- * The output buffer of one connection: all frames of one event-loop tick are sent in one write. The buffer is
- * used again once the kernel has its bytes. Before that the socket may still read them.
+ * The output buffer of one connection: all frames of one event-loop tick are sent in one write. The buffer is reused
+ * only after the kernel has taken its bytes, because until then the socket may still read them.
  */
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
@@ -11,7 +11,10 @@ import { frameHeadBytes } from "./frames.ts"
  */
 const bufferBytesMin = 1024
 const bufferBytesMax = 256 * 1024
-/** With so many pending bytes a full buffer is passed to the socket at once. With fewer they are moved to the next one. */
+/**
+ * When the buffer is full, up to this many pending bytes are copied into the next buffer. More than that are passed to
+ * the socket at once.
+ */
 const moveBytesMax = 4 * 1024
 
 const noBuffer = Buffer.alloc(0)
@@ -24,7 +27,7 @@ export class Output {
   private to = 0
   private flushDue = false
   private readonly flushNow = () => this.flush()
-  /** The socket's buffer is full: send only frames without flow control. */
+  /** True while the socket's buffer is full. Only frames that are exempt from flow control should be sent then. */
   congested = false
 
   constructor(socket: Duplex) {
@@ -79,7 +82,10 @@ export class Output {
     }
   }
 
-  /** Begins at the start of the buffer if all of it is sent. Other streams than sockets may keep what they were given. */
+  /**
+   * Reuses the buffer from its start if all its bytes have been sent. This is safe only for a real socket, because
+   * another Duplex may keep the chunks that it was given.
+   */
   private rewind(): void {
     if (this.from !== this.to || !(this.socket instanceof Socket) || this.socket.writableLength > 0) return
     this.from = 0

@@ -11,7 +11,10 @@ const noBytes = new Uint8Array(0)
 const emptyTable = 0x20
 /** The most streams whose reset is remembered. */
 const resetsMax = 1_024
-/** A long reply has a probe after so many bytes, whose answer shows that a slow client is reading. */
+/**
+ * During a long reply, a ping (probe) is sent after every so many bytes. Its answer shows that a slow client is still
+ * reading.
+ */
 const probeEveryBytes = 128 * 1024
 const probe = new DataView(new ArrayBuffer(8))
 const probeBytes = new Uint8Array(probe.buffer)
@@ -33,20 +36,26 @@ export class Sender {
   /** The ids of the streams that this side has reset, oldest first. */
   private readonly resets = new Set<number>()
   private window = windowDefault
-  /** The receiver has limited the table of HPACK, so the next header block must begin with its size (RFC 7541, 4.2). */
+  /**
+   * True if the receiver has lowered the size limit of the HPACK table. The next header block must then begin with a
+   * table size update (RFC 7541, 4.2).
+   */
   owesTableSize = false
   /** The initial window of a new stream. */
   streamWindow = windowDefault
-  /** The data of all streams that has been sent. */
+  /** The number of data bytes sent on all streams. */
   sentBytes = 0
-  /** The part of it that the client has received, as its answer to a probe has shown. */
+  /** How many of `sentBytes` the client has confirmed by answering a probe. */
   receivedBytes = 0
   private probedBytes = 0
   private longRepliesEnd = 0
 
   private readonly hasProbes: boolean
 
-  /** Only a server needs probes. gRPC servers close the connection of a client that sends many pings. */
+  /**
+   * `hasProbes` turns probes on. Only a server should use them, because gRPC servers disconnect a client that sends
+   * many pings.
+   */
   constructor(socket: Duplex, hasProbes = false) {
     this.hasProbes = hasProbes
     this.output = new Output(socket)
@@ -60,12 +69,18 @@ export class Sender {
     return this.output.congested
   }
 
-  /** Call it after sending data of a stream that has to wait for the windows. */
+  /**
+   * Records that the data sent so far includes a part of a long reply, which is a reply that had to wait for the
+   * flow-control windows.
+   */
   onLongReply(): void {
     this.longRepliesEnd = this.sentBytes
   }
 
-  /** Such data is still on its way. A client may open the windows of all its streams together, after it has read that. */
+  /**
+   * True while the client has not confirmed all long replies that were sent. A client may reopen the windows of its
+   * streams only after it has read all of those replies.
+   */
   get isDelivering(): boolean {
     return this.receivedBytes < this.longRepliesEnd
   }
@@ -86,7 +101,10 @@ export class Sender {
     this.output.head(8, Frame.ping, 0, 0)
     this.output.bytes(payload)
   }
-  /** Sends a ping that names the data before it, if that has grown by at least `bytes` since the last one. */
+  /**
+   * Sends a probe, which is a ping with `sentBytes` as its payload. Does nothing unless at least `bytes` were sent
+   * since the previous probe.
+   */
   probeAfter(bytes: number): void {
     if (this.sentBytes - this.probedBytes < bytes) return
     this.probedBytes = this.sentBytes
@@ -113,7 +131,7 @@ export class Sender {
     if (trailers.length > 0) this.headers(streamId, trailers, true)
     else this.output.head(0, Frame.data, Flag.endStream, streamId)
   }
-  /** The caller has already reserved the bytes in the windows. */
+  /** Sends a DATA frame. The caller must already have reserved the bytes in the windows. */
   data(streamId: number, head: Uint8Array, body: Uint8Array): void {
     this.output.head(head.length + body.length, Frame.data, 0, streamId)
     this.sentBytes += head.length + body.length
@@ -169,7 +187,7 @@ export class Sender {
       sent += length
     }
   }
-  /** WINDOW_UPDATE for the connection. */
+  /** Handles a WINDOW_UPDATE for the connection. */
   widen(bytes: number): void {
     this.window += bytes
     if (this.window > windowMax) throw new ConnectionError(ErrorCode.flowControl, "a window above the maximum")
@@ -187,7 +205,7 @@ export class Sender {
 
   // ---- waiting
 
-  /** The socket can accept more. */
+  /** Called when the socket can accept data again. */
   drained(): void {
     this.output.congested = false
     this.sendAllWaiting()

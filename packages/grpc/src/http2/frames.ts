@@ -1,4 +1,4 @@
-/** The constants of HTTP/2 (RFC 9113, sections 4 to 7), and the limits of servers and clients here. */
+/** The constants of HTTP/2 (RFC 9113, sections 4 to 7), and the limits that this package's server and client use. */
 
 export const Frame = {
   data: 0,
@@ -44,10 +44,16 @@ export const windowDefault = 65_535
 /** The size of the table of HPACK before any setting. */
 export const tableBytesDefault = 4_096
 export const windowMax = 2 ** 31 - 1
-/** The default limit of HTTP/2, which every receiver must accept. Used for received and sent frames. */
+/**
+ * The largest frame payload, for both received and sent frames. It is HTTP/2's default, which every receiver must
+ * accept.
+ */
 export const frameBytesMax = 16_384
 
-/** The same for streams and the connection: clients on Bun stall if the connection's window is twice a stream's. */
+/**
+ * The receive window. Streams and the connection use the same size, because clients on Bun stall if the connection's
+ * window is twice a stream's.
+ */
 export const receiveWindow: number = 1024 * 1024
 
 /** An error of the protocol that ends the connection, with its HTTP/2 error code. */

@@ -10,7 +10,10 @@ const literal = (name: string, value: string): Buffer => {
   return Buffer.concat([Buffer.from([0]), length(nameBytes.length), nameBytes, length(valueBytes.length), valueBytes])
 }
 
-/** An integer with a 7-bit prefix. The first bit is 0: not Huffman-coded. */
+/**
+ * Encodes a string's length as an HPACK integer with a 7-bit prefix. The first bit is 0, which means that the string is
+ * not Huffman-coded.
+ */
 const length = (value: number): Buffer => {
   if (value < 0x7f) return Buffer.from([value])
   const bytes = [0x7f]
@@ -30,7 +33,7 @@ const indexed: Readonly<Record<string, number>> = {
   ":scheme http": 6
 }
 
-/** A value is text in latin1, one character per byte. */
+/** Encodes a list of headers. Values are encoded as latin1, one byte per character. */
 export const headerBlock = (headers: ReadonlyArray<readonly [name: string, value: string]>): Buffer =>
   Buffer.concat(
     headers.map(([name, value]) => {

@@ -9,7 +9,10 @@ const connectionHeaders: ReadonlySet<string> = new Set([
   "upgrade"
 ])
 
-/** True if each pseudo-header occurs once and before all others, and there are no headers of HTTP/1.1. */
+/**
+ * True if each pseudo-header occurs once and before the regular headers, and there are no connection-specific headers
+ * of HTTP/1.1.
+ */
 export const isRequest = (headers: HeaderList): boolean => {
   let method = 0
   let scheme = 0

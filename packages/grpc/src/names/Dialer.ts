@@ -1,8 +1,9 @@
 /**
- * Opens TCP connections to one `host` and `port`, for channels and for links of Raft.
+ * Opens TCP connections to one `host` and `port`, for channels and for Raft links.
  *
- * Each attempt looks the name up anew, and again while no address answers. The addresses are tried side by side, each a moment after
- * the one before (RFC 8305). So an address that has become silent delays a connection only until the name has a new one.
+ * Each attempt resolves the host name anew, and keeps resolving it while no address answers. The addresses are tried in
+ * parallel, with staggered starts (Happy Eyeballs, RFC 8305). An unresponsive address therefore delays the connection
+ * only until the name resolves to a new address.
  */
 import { connect, isIP, type Socket } from "node:net"
 import { followName } from "./followName.ts"
@@ -10,26 +11,26 @@ import { isUnknownName, lookUp } from "./lookUp.ts"
 
 /** Without an answer for this long, a host counts as unreachable. */
 export const connectTimeoutMs = 5_000
-/** Source: RFC 8305, 5, Connection Attempt Delay. */
+/** The delay before the next address is tried. Source: RFC 8305, 5, Connection Attempt Delay. */
 const stepMs = 250
 
 export class Dialer {
   private readonly host: string
   private readonly port: number
   private readonly onMoved: (socket: Socket) => void
-  /** The address of the last connection, for the time in which the name server fails. */
+  /** The IP address of the last connection. It is used while the name server fails or is slow. */
   private last: string | undefined
   private readonly attempts = new Set<(error: Error) => void>()
   private isClosed = false
 
-  /** `onMoved` is called every second for a connection whose address the name has left. */
+  /** `onMoved` is called every second for each connection whose IP address the host name no longer resolves to. */
   constructor(host: string, port: number, onMoved: (socket: Socket) => void) {
     this.host = host
     this.port = port
     this.onMoved = onMoved
   }
 
-  /** The caller owns the socket. Its errors are followed by `close`. */
+  /** Opens a connection. The caller owns the socket, and need only listen for `close`, which follows every error. */
   dial(): Promise<Socket> {
     const { host, port } = this
     if (this.isClosed) return Promise.reject(new Error("the channel is closed"))
@@ -96,7 +97,10 @@ export class Dialer {
     for (const end of this.attempts) end(new Error("connect ETIMEDOUT"))
   }
 
-  /** Fails the open attempts and all later ones. An attempt at a silent address would keep the process alive. */
+  /**
+   * Fails the pending connection attempts and all later ones. A pending attempt at an unresponsive address would
+   * otherwise keep the process alive.
+   */
   close(): void {
     this.isClosed = true
     for (const end of this.attempts) end(new Error("the channel is closed"))

@@ -1,17 +1,24 @@
 /**
- * Notices that a host name has left the address of a connection. The connection does not show it: a machine that is gone closes
- * nothing, and its address may belong to another node by now. A name without any address ends no connection.
+ * Detects that a host name no longer resolves to the IP address of an open connection. The connection itself does not
+ * show this: a machine that is gone never closes it, and its address may belong to another node by now. A name that
+ * does not resolve at all does not count as moved.
  */
 import type { ClientRequest } from "node:http"
 import { isIP, type Socket } from "node:net"
 import { lookUp } from "./lookUp.ts"
 
 const roundMs = 1_000
-/** For so many rounds, a new connection may have come from an outdated answer of a cache. */
+/**
+ * A new connection is checked in each of its first rounds, up to this number, because its address may have come from an
+ * outdated DNS cache.
+ */
 const youngRounds = 60
-/** An older connection that receives data needs a lookup only in one of so many rounds. */
+/** An older connection that is receiving data is checked only once in this many rounds. */
 const busyRounds = 10
-/** Name servers with separate caches disagree for a while. So a move counts only if so many answers in a row show it. */
+/**
+ * A move counts only if this many lookups in a row show it, because name servers with separate caches disagree for a
+ * while.
+ */
 const answersNeeded = 8
 const confirmMs = 25
 
@@ -25,7 +32,10 @@ interface Follower {
 
 const followers = new Map<string, Set<Follower>>()
 
-/** Calls `onMoved` in each round in which `host` has none of the `addresses`, until the socket closes or the result is called. */
+/**
+ * Calls `onMoved` in each round in which `host` resolves to none of the `addresses`. Stops when the socket closes, or
+ * when the returned function is called.
+ */
 export const followName = (
   host: string,
   socket: Socket,
@@ -46,7 +56,7 @@ export const followName = (
   }
 }
 
-/** Fails an HTTP request when its host has moved, also while it connects. */
+/** Fails an HTTP request if its host name moves to another address, even while the request is still connecting. */
 export const followRequest = (request: ClientRequest): ClientRequest =>
   request.once("socket", (socket) => {
     const { host } = request

@@ -1,10 +1,16 @@
-/** The addresses of a host name, from the system's resolver. No answer is cached: the system knows for how long it is valid. */
+/**
+ * Resolves a host name with the system's resolver. Results are not cached here, because only the system knows how long
+ * they are valid.
+ */
 import dns from "node:dns"
 
-/** A lookup cannot be cancelled, and takes one of the runtime's few threads. So callers share the open one. */
+/**
+ * The pending lookups by name. Concurrent callers share a lookup, because it cannot be cancelled, and occupies one of
+ * the runtime's few threads.
+ */
 const open = new Map<string, Promise<ReadonlyArray<string> | Error>>()
 
-/** Never rejects. */
+/** Resolves to the name's addresses, or to an Error. Never rejects. */
 export const lookUp = (name: string): Promise<ReadonlyArray<string> | Error> => {
   const lookup = open.get(name) ?? ask(name).finally(() => open.delete(name))
   open.set(name, lookup)
@@ -21,5 +27,5 @@ const ask = async (name: string): Promise<ReadonlyArray<string> | Error> => {
   }
 }
 
-/** The name server has answered that the name has no address. Other failures say nothing about the name. */
+/** True if the name server has answered that the name has no address. Other failures say nothing about the name. */
 export const isUnknownName = (error: Error): boolean => codeOf(error.cause) === "ENOTFOUND"

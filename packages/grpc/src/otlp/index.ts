@@ -1,5 +1,5 @@
 /**
- * A tracer that sends its spans to an OpenTelemetry collector, as OTLP over HTTP. It is an entry of its own, so that
+ * A tracer that sends its spans to an OpenTelemetry collector, as OTLP over HTTP. It is a separate entry point, so that
  * programs without tracing do not load it.
  */
 import { Context, Effect, Layer, type Scope, Tracer } from "effect"
@@ -15,10 +15,13 @@ export interface OtlpOptions {
 /** How often spans are sent. */
 const exportInterval = "1 second"
 
-/** No spans are sent while an export waits, and `fetch` would wait for minutes on a connection that has been dropped. */
+/**
+ * The timeout of one export. No further spans are sent while an export is pending, and `fetch` alone would wait for
+ * minutes on a dropped connection.
+ */
 const answerMsMax = 30_000
 
-/** The exporter repeats a request after a transport error. */
+/** An HTTP client that reports a timeout as a transport error, which the exporter retries. */
 const clientWithTimeout = Layer.effect(
   HttpClient.HttpClient,
   Effect.map(
@@ -35,7 +38,10 @@ const clientWithTimeout = Layer.effect(
   )
 ).pipe(Layer.provide(FetchHttpClient.layer))
 
-/** A proxy cannot reach a collector on this machine, but Bun's `fetch` would ask the one in `http_proxy`. */
+/**
+ * Disables the proxy for a collector on this machine. Bun's `fetch` would use the proxy in `http_proxy`, which cannot
+ * reach that collector.
+ */
 const withoutProxy: RequestInit & { readonly proxy: false } = { proxy: false }
 const isLocal = (url: string): boolean => /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/i.test(url)
 

@@ -1,24 +1,26 @@
 /**
- * A value that is made from files, and made again when one of them changes. While the changed files cannot be used, because
- * only one of several has been replaced or one is half written, the last good value stays.
+ * A value that is loaded from files, and reloaded when any of them changes. The last good value is kept while the
+ * changed files are unusable, for example because only one of several has been replaced, or a file is half written.
  */
 import { statSync } from "node:fs"
 import { Effect, References } from "effect"
 
 export interface FileValue<A> {
-  /** The same object as long as no file has changed. Never throws. */
+  /** Returns the current value, which is the same object as long as no file has changed. Never throws. */
   readonly current: () => A
-  /** Why the files were not used at the last `current`; empty if they were. */
+  /** Returns why the last call of `current` could not use the files. The list is empty if they were usable. */
   readonly problems?: () => ReadonlyArray<string>
 }
 
 export interface FileValueOptions<A, E> {
   readonly paths: ReadonlyArray<string>
-  /** Throws an error with a message that names the file. */
+  /** Loads the value. If that fails, it must throw an error whose message names the file. */
   readonly load: () => A
-  /** The error that `load` threw, if the value cannot be made at the start. */
+  /** Converts the error that `load` throws at the first load. */
   readonly failed: (error: unknown) => E
-  /** Log messages: after a change, and before the reason why a change is not used. */
+  /**
+   * `changed` is logged after a successful reload. `unusable` is logged, followed by the reason, after a failed reload.
+   */
   readonly changed: string
   readonly unusable: string
 }
@@ -29,7 +31,7 @@ const versionOfFile = (path: string): string => {
     // `ctimeMs` changes with the permissions too, which can make a file readable.
     return `${ino} ${size} ${mtimeMs} ${ctimeMs}`
   } catch {
-    // Reading the file says why.
+    // Ignore the error here. `load` reports it when it reads the file.
     return "unreadable"
   }
 }
@@ -43,7 +45,7 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
   unusable
 }: FileValueOptions<A, E>): Effect.fn.Return<FileValue<A>, E> {
   const context = yield* Effect.context<never>()
-  // Differs after a file was written or replaced. A missing file differs too.
+  // A fingerprint of the files, which changes when a file is written, replaced or removed.
   const versionNow = (): string => paths.map(versionOfFile).join("/")
   let version = versionNow()
   let value = yield* Effect.try({ try: load, catch: failed })
