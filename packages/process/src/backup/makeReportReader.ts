@@ -5,10 +5,13 @@ import { askLeader, askReports } from "./askLeader.ts"
 
 type ClientOptions = Pick<NetworkClientOptions, "endpoints" | "tls" | "token">
 
-/** The leader answers a flush within 8 seconds. */
+/** The timeout of a flush request. It is longer than the 8 seconds within which the leader answers. */
 const flushAnswerMs = 10_000
 
-/** Returns the effect that sends a request with the options of a client of the cluster. */
+/**
+ * Returns an effect that runs the request `ask` with a client's endpoints, TLS settings and token. If the request is
+ * denied and the token can be renewed, it is retried once.
+ */
 const asClient = Effect.fnUntraced(
   function* <A>(options: ClientOptions, ask: (addresses: ReadonlyArray<string>) => Effect.Effect<A, KvError>) {
     const addresses = [options.endpoints].flat().flatMap((text) => text.split(",").map((one) => one.trim()))

@@ -1,4 +1,4 @@
-/** Collections and queues as the dashboard shows them, of a cluster or of a directory. */
+/** Reads the collections and queues of a cluster or a directory, in the form in which the dashboard shows them. */
 import type { KvError, Snapshot, TxnClientService } from "@reefkv/client"
 import { msOf, shown } from "@reefkv/format"
 import {
@@ -25,7 +25,10 @@ import { fromHex, hex } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { readPage } from "./pages.ts"
 
-/** If the rows of a page have more fields, each value is shown as a whole. */
+/**
+ * The maximum number of columns in a table. If the rows of a page have more fields, each value is shown whole in a
+ * single column.
+ */
 const columnsMax = 24
 const previewCharsMax = 200
 
@@ -157,7 +160,7 @@ const messageDetail = Effect.fnUntraced(function* (reads: Snapshot, queue: strin
   }
 })
 
-/** `client` runs for each request. */
+/** Implements the dashboard's reads of collections. The effect `client` is run anew for each request. */
 export const collectionsOver = (
   client: Effect.Effect<TxnClientService, KvError, Scope.Scope>
 ): Required<Omit<Collections, "changeQueue">> => {

@@ -1,4 +1,4 @@
-/** The network client, as the dashboard's requests for keys need it. */
+/** Adapts the network client to the interface through which the dashboard reads and writes keys. */
 import { makeNetworkClient } from "@reefkv/client"
 import type { ConnectKeys } from "@reefkv/server/dashboard"
 import { Effect, Stream } from "effect"
@@ -13,7 +13,7 @@ export const connectKeys: ConnectKeys = ({ apiVersion, endpoint }) =>
     ({ raw, txn }) => ({
       collections: {
         ...collectionsOver(Effect.succeed(txn)),
-        // Such a cluster refuses transactions, so it has no queues.
+        // A cluster with API version V1TTL refuses transactions, so it has no queues.
         ...(apiVersion === "V1TTL" ? { queues: Effect.succeed([]) } : {}),
         changeQueue: (change) => changeQueue({ clients: { raw, txn }, isEmbedded: false }, change)
       },

@@ -31,7 +31,10 @@ const input = {
   )
 }
 
-/** Only for one request: a page that stays open neither owns the directory nor keeps its old versions. */
+/**
+ * Opens the database for a single request. A browser page that stays open thus neither owns the directory nor holds
+ * back its GC.
+ */
 const clientsOf = Effect.fnUntraced(function* (directory: string) {
   if (!existsSync(join(directory, "store"))) {
     return yield* new KvError({

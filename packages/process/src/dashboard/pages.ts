@@ -1,4 +1,4 @@
-/** Cuts a page out of rows or messages, so that each page has an address from which both neighbours can be reached. */
+/** Paginates rows or messages with cursors. Each page has links to the previous and the next page. */
 import type { KvError } from "@reefkv/client"
 import type { PageLinks, PageRequest } from "@reefkv/server/internal/dashboard"
 import { fromHex, hex } from "@reefkv/wire"
@@ -9,8 +9,8 @@ const pageRows = 50
 const skippedMax = 10_000
 
 /**
- * `show` makes what the page has of an item, or undefined to skip it. It runs while the items are read, so that their values, which can
- * take megabytes each, are not kept.
+ * Reads one page. `show` converts an item to what the page displays, or returns undefined to skip it. It runs while the
+ * items are read, so that their values, which can take megabytes each, are not kept.
  */
 export const readPage = Effect.fnUntraced(function* <Item extends { readonly position: Uint8Array }, Shown>(
   { after, before, reverse }: PageRequest,
@@ -20,7 +20,7 @@ export const readPage = Effect.fnUntraced(function* <Item extends { readonly pos
   { readonly shown: ReadonlyArray<Shown>; readonly skipped: number; readonly links: PageLinks },
   KvError
 > {
-  // The page before another is read from its end.
+  // A request with `before` asks for the previous page, which is read backwards from its end.
   const isBackwards = before !== undefined
   const from = before ?? after
   const shown: Array<Shown> = []

@@ -1,2 +1,5 @@
-/** An entry of its own, so that an application's thread loads nothing of a node. */
+/**
+ * Exports the directory lock as a separate entry point, so that an application's thread need not load the code of a
+ * node.
+ */
 export { takeLock } from "@reefkv/engine-sqlite/internal"

@@ -1,4 +1,4 @@
-/** A scheduler and stores in this process, with the layers of the real processes. */
+/** Runs a scheduler and several stores in this process, built from the same layers as the real processes. */
 
 import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
@@ -17,19 +17,25 @@ import { localGroup } from "./localGroup.ts"
 
 export interface LocalClusterOptions {
   readonly stores: number
-  /** More than 1: a group, on `port` and the next ones. Default 1. */
+  /**
+   * The number of schedulers; 1 by default. More than one form a group, which listens on `port` and the following
+   * ports.
+   */
   readonly schedulers?: number
-  /** As `storage.engine`. */
+  /** The storage engine, as in the setting `storage.engine`. */
   readonly engine: string
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string
-  /** Where all of them listen; loopback if absent. */
+  /** The host on which all servers listen. The default is loopback. */
   readonly host?: string
-  /** The host in the addresses that clients get, if it is another one, as for a cluster in a container. */
+  /** The host in the addresses that clients get, if it differs from `host`, as for a cluster in a container. */
   readonly advertisedHost?: string
   /** The scheduler's port; 0 lets the system choose. */
   readonly port: number
-  /** The port of the first store; the others have the next ones. Absent or 0: the system chooses. */
+  /**
+   * The port of the first store. The other stores get the following ports. If it is absent or 0, the system chooses the
+   * ports.
+   */
   readonly storePort?: number
   /** Configuration flags for the scheduler. */
   readonly schedulerFlags?: Readonly<Record<string, string>>
@@ -38,7 +44,10 @@ export interface LocalClusterOptions {
   readonly dashboardFiles?: DashboardOptions["files"]
   readonly onStoreEvent: (event: StoreEvent) => void
   readonly onSchedulerEvent: (event: SchedulerEvent) => void
-  /** Gets a sentence with the error of a store that has stopped. The others go on. By default it is logged. */
+  /**
+   * Called with an error message when a store has stopped. The other stores keep running. By default the message is
+   * logged.
+   */
   readonly onStopped?: (message: string) => void
 }
 
@@ -57,19 +66,22 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
     (number) => startStore(options, endpoints.join(), number),
     { concurrency: "unbounded", discard: true }
   ).pipe(
-    // After the stores, so that they still serve when the backup sends its last changes.
+    // Register the backup's last flush after the stores have started, so that it runs while they still serve.
     Effect.andThen(Effect.flatMap(schedulerValues(options, {}), (values) => attendBackup(values, endpoints[0]!)))
   )
   return { schedulerAddress: endpoints[0]!, endpoints, startRest }
 })
 
-/** `number` counts from 1. */
+/** Returns the data directory of a store. `number` counts from 1. */
 export const storeDirectory = (directory: string, number: number): string => `${directory}/store-${number}`
 
 const loopback = "127.0.0.1"
 const usualReplicas = 3
 
-/** Memory for the caches and memtables of all stores together. Such clusters are for tests and for trying out. */
+/**
+ * The memory for the caches and memtables of all stores together. It is small because local clusters are for tests and
+ * experiments.
+ */
 const cacheBytes = (): number => Math.min(48 * 1024 ** 2, containerPlan().cacheBytes)
 
 /** The settings of a server's address. */
@@ -81,7 +93,8 @@ const addressFlags = ({ advertisedHost, host = loopback }: LocalClusterOptions, 
 const schedulerValues = (options: LocalClusterOptions, own: Readonly<Record<string, string>>) =>
   decodeConfig(schedulerKeys, {
     flags: {
-      // A cluster that is meant to have fewer stores lacks no replicas.
+      // With fewer than three stores, lower the number of replicas, so that the status does not report missing
+      // replicas.
       ...(options.stores < usualReplicas ? { "schedule.max-replicas": `${options.stores}` } : {}),
       ...options.schedulerFlags,
       "storage.engine": options.engine,
@@ -101,7 +114,10 @@ const startScheduler = Effect.fnUntraced(function* (options: LocalClusterOptions
   return Context.get(context, SchedulerServer).advertiseAddress
 })
 
-/** A member that fails, or is removed, ends alone. The others stop together, as none remains to take the leadership. */
+/**
+ * Starts a scheduler group. A member that fails or is removed stops without affecting the other members. When the scope
+ * closes, all members stop in parallel, because no member remains to take over the leadership.
+ */
 const startGroup = Effect.fnUntraced(function* (options: LocalClusterOptions, schedulers: number) {
   const members = yield* localGroup({ ...options, host: options.host ?? loopback, schedulers })
   const all = yield* Scope.fork(yield* Effect.scope, "parallel")

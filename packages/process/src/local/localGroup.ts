@@ -3,13 +3,19 @@ import { listen } from "@reefkv/server"
 import { Effect } from "effect"
 import { addressOf } from "../settings/address.ts"
 
-/** Members must know each other's ports before they start, so the system cannot choose them at the start. */
+/**
+ * Finds free ports by binding and releasing them. The members cannot simply listen on port 0, because they must know
+ * each other's ports before they start.
+ */
 const freePorts = (host: string, count: number) => {
   const bind = Effect.map(listen({ host, port: 0 }), ({ port }) => port)
   return Effect.scoped(Effect.replicateEffect(bind, count))
 }
 
-/** The first has `port` and the folder of a scheduler that runs alone, the others the next ports. With 0 all have free ones. */
+/**
+ * Returns the settings of each member. The first member gets `port` and the folder that a standalone scheduler would
+ * use, and the other members get the following ports. If `port` is 0, all members get free ports.
+ */
 export const localGroup = Effect.fnUntraced(function* (options: {
   readonly schedulers: number
   readonly host: string

@@ -32,14 +32,17 @@ export interface SharedConfigOptions {
   readonly path: Option.Option<string>
   /** The values of the command's own flags, by the names of the keys that they override. */
   readonly flags: Readonly<Record<string, string | undefined>>
-  /** Why the file cannot name certificates: the command's scheduler and clients would need them too. */
+  /**
+   * The explanation for the error if the file has security settings. They are refused because the command's scheduler
+   * and clients would need them too.
+   */
   readonly aboutTls: string
   readonly isOneProcess: boolean
 }
 
 /**
- * `settings` has the keys that the file or a flag sets, in the form of a store's flags, and `values` has all keys.
- * Logs the file's warnings, and fails with all its problems.
+ * Reads the file and applies the flags. Logs the file's warnings, and fails with all its problems. In the result,
+ * `settings` has only the keys that the file or a flag sets, in the form of a store's flags, and `values` has all keys.
  */
 export const readSharedConfig = Effect.fnUntraced(function* (options: SharedConfigOptions) {
   const path = Option.getOrUndefined(options.path)
@@ -58,7 +61,7 @@ export const readSharedConfig = Effect.fnUntraced(function* (options: SharedConf
   const problems: Array<string> = []
   const settings: Record<string, string> = {}
   for (const [name, { isInFile, text }] of written) {
-    // The example file has these values, and they change nothing.
+    // Skip empty values and the default of `cert-end-warning`. The example file contains them, and they change nothing.
     if (
       text.trim() === "" ||
       (name === "security.cert-end-warning" && text === storeKeys.security.certEndWarningMs.defaultText)
@@ -66,12 +69,13 @@ export const readSharedConfig = Effect.fnUntraced(function* (options: SharedConf
       continue
     const reason = reasons[name] ?? (name.startsWith("security.") ? options.aboutTls : undefined)
     if (isInFile && reason !== undefined) problems.push(`${name} (${path}) cannot be used here: ${reason}`)
-    // With the unit, the stores do not repeat the warning that a size has none.
+    // Add the unit to a size without a unit, so that each store does not repeat the warning about it.
     settings[name] = sizeKeys.has(name) ? text.trim().replace(/^\d+$/, "$&B") : text
   }
   if (problems.length > 0) return yield* new ConfigProblems({ problems })
   for (const { isWarning, text } of adjustments) if (isWarning) yield* Effect.logWarning(text)
-  // The path of an engine's module is relative to the file, which the stores do not know.
+  // Pass on the resolved engine. The path of an engine's module is relative to the configuration file, whose location
+  // the stores do not know.
   if (written.has("storage.engine")) settings["storage.engine"] = values.storage.engine
   return { settings: settings as Settings, values }
 })

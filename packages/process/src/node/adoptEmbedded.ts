@@ -1,11 +1,15 @@
 /**
- * A directory that was embedded alone becomes the first node of a cluster. Its store needs no change, and its scheduler has the
- * records of one that ran alone, so ids and timestamps go on. Only the scheduler's Raft log is missing.
+ * Converts the directory of a standalone embedded database into the first node of a cluster. Its store needs no change.
+ * Its scheduler already has the records of a standalone scheduler, so ids and timestamps continue. Only the scheduler's
+ * Raft log is missing. The steps are:
  *
- *   checks, and the wait for empty peers (no byte changes) ─▶ a directory of the first release gets one store (joinParts.ts)
- *     ─▶ the scheduler gets its log ─▶ the node starts, and founds its group in one write
+ * 1. Check the settings, and wait for the empty peers. This changes no file.
+ * 2. If the directory is from the first release, join its two stores into one (joinParts.ts).
+ * 3. Add the scheduler's Raft log.
+ * 4. Start the node, which creates its scheduler group in one write.
  *
- * After a crash the next start goes on. Until that last write the directory can still be opened alone.
+ * After a crash, the next start resumes the conversion. Until the write of step 4, the directory can still be opened as
+ * an embedded database.
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
@@ -29,8 +33,9 @@ const isEmbedded = (directory: string): boolean =>
   existsSync(join(directory, "scheduler/data.db")) && !existsSync(join(directory, "scheduler/raft.db"))
 
 /**
- * The store registers its address at its start; until then clients must not get the one of an embedded store. Empty nodes may start
- * before it, and take the API version from its record.
+ * Corrects the scheduler's records, and adds its Raft log. The store's address is cleared, because clients must not get
+ * the embedded store's address before the store registers its real address. The store's API version is set, because
+ * empty nodes may start before the store, and take the version from this record.
  */
 const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
   const { addRaftLog, SqliteEngine } = yield* Effect.promise(() => import("@reefkv/engine-sqlite"))
@@ -41,7 +46,7 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
       type: "store" as const,
       store: { ...store, address: "", apiVersion: "V2" }
     }))
-    // An embedded store of every release has collected its old versions, so its cluster does too.
+    // Turn automatic GC on for the cluster, because embedded stores of all releases collect their old versions.
     const { foundedMs = 0 } = yield* loadGcRecords(log)
     yield* log.write([...commands, automaticCommand(foundedMs)], { sync: true })
   })
@@ -49,7 +54,10 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
   yield* addRaftLog(directory)
 })
 
-/** Does nothing, and returns false, for any other directory. */
+/**
+ * Converts the node's directory if it holds an embedded database, and returns true. For any other directory it returns
+ * false.
+ */
 export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   const directory = expandHome(values.node.dataDir)
   const converted = yield* Effect.try({

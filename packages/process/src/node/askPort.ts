@@ -5,11 +5,17 @@ import { Effect, Schema } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
 
-/** A scheduler waits 3 s for a leader before it answers which peers are missing. */
+/**
+ * The timeout of a request. It is longer than the 3 s for which a scheduler waits for a leader before it answers which
+ * peers are missing.
+ */
 const answerMsMax = 4_000
 const closedCodes: ReadonlyArray<unknown> = ["ECONNREFUSED", "ECONNRESET"]
 
-/** The port is not open yet, or is only being tried. A port that is being tried has no TLS. */
+/**
+ * True if the error means that the port does not serve yet. That includes a TLS error, which occurs while a starting
+ * node has bound the port only to test that it is free.
+ */
 const isClosed = (error: Error): boolean =>
   ("code" in error && closedCodes.includes(error.code)) || /wrong.version.number/i.test(error.message)
 
@@ -58,6 +64,9 @@ const Readiness = Schema.Struct({
   code: Schema.optional(Schema.String)
 })
 
-/** The first reason of `GET /ready` of a scheduler or a store, and its code if it has one. */
+/**
+ * Asks `GET /ready` of a scheduler or a store. Returns the first reason why it is not ready, and the answer's code, if
+ * there are any.
+ */
 export const whyNotReady = (ask: AskPort, address: string) =>
   Effect.map(ask(address, "/ready", Readiness), ({ code, reasons }) => ({ code, reason: reasons?.[0] }))

@@ -1,15 +1,17 @@
 /**
- * Decides when the cluster can rely on a node that has started, so that a rolling deploy may stop the next one:
+ * Decides when the cluster can rely on a node that has started, so that a rolling deploy may stop the next node. All of
+ * these conditions must hold:
  *
- * 1. The scheduler group has its voters, and its leader hears this node's scheduler and stores.
+ * 1. The scheduler group has all its voters, and its leader receives messages from this node's scheduler and stores.
  * 2. No replica is left on a store that this node had before its volume was replaced.
- * 3. No region lacks a voter that this node could hold. Voters are added in pairs, so while the other node of the pair is
- *    silent or has not joined, a learner is enough.
- * 4. Each of its voters, and each such learner, has the entries that were committed at the first look.
- * 5. The stores with which it shares regions reach it, which they may not while their DNS has its old address.
+ * 3. No region lacks a voter that this node could hold. Voters are added in pairs, so a learner is enough while the
+ *    other node of the pair is silent or has not joined.
+ * 4. Each of this node's voters, and each such learner, has the log entries that were committed at the first check.
+ * 5. The stores with which this node shares regions can reach it. They cannot while their DNS cache has its old
+ *    address.
  *
- * A dead node does not keep this one waiting: the others must be able to restart and serve without it. Only routes that released
- * versions have are used, because the leader may run one during an upgrade.
+ * A dead node does not keep this node waiting, because the other nodes must be able to restart and serve without it.
+ * The check uses only routes that released versions have, because the leader may run such a version during an upgrade.
  */
 import { votersAmong } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
@@ -58,7 +60,7 @@ export interface OwnNode {
   readonly address: string
   /** The addresses of `node.peers`. */
   readonly peers?: ReadonlyArray<string>
-  /** The node's first store, and what it has measured of its links. */
+  /** `storeId` is the node's first store, and `links` returns that store's measurements of its network links. */
   readonly storeId: number
   readonly links: () => ReadonlyArray<Pick<metapb.LinkReport, "storeId" | "roundTripMs">>
 }
@@ -78,7 +80,7 @@ const whyNoSeat = ({ schedulers }: typeof Status.Type, address: string): string 
     : undefined
 }
 
-/** Reads all pages. Each begins with the last region of the page before. */
+/** Lists all replicas of a store, page by page. Each page begins with the last region of the previous page. */
 const replicasAt = Effect.fnUntraced(function* (ask: AskPort, { status_address }: Store) {
   const replicas = new Map<number, Replica>()
   for (let from = ""; ; ) {
@@ -90,11 +92,17 @@ const replicasAt = Effect.fnUntraced(function* (ask: AskPort, { status_address }
   }
 })
 
-/** Returns the effect that gives the reason to wait. After its first undefined it asks no more. */
+/**
+ * Returns an effect that checks the node. The effect yields the reason to keep waiting, or undefined once the node has
+ * caught up. From then on it yields undefined without further requests.
+ */
 export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnNode) {
   const { peers: listed = [] } = node
   const isPermanent = tenureOf(node.address, listed, false) === metapb.Tenure.Permanent
-  /** By the id of this node's peer. A target stays, because under load a follower is always a few entries behind. */
+  /**
+   * The log index that each of this node's peers must reach, by peer id. A target is fixed at the first check, because
+   * under load a follower is always a few entries behind the current index.
+   */
   const targets = new Map<number, number>()
 
   const lagging = Effect.fnUntraced(function* (
@@ -109,7 +117,8 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
         targets.has(ownPeer(region)?.id ?? 0) ? [] : region.peers.map((one) => one.store_id)
       )
     )
-    // A firewall may close the status port of another store. Then it only counts that the replica here has its data.
+    // Ignore stores that do not answer, because a firewall may block their status ports. It is then enough that the
+    // local replica has received its data.
     const answers = yield* Effect.forEach(
       others.filter(({ id }) => asked.has(id)),
       (store) => Effect.option(replicasAt(ask, store)),
@@ -137,7 +146,8 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
   })
 
   const look: Effect.Effect<string | undefined, NoAnswer> = Effect.gen(function* () {
-    // Until an empty scheduler has joined, the group lists the member that it replaces under the same address.
+    // Ask this node's scheduler first. Until an empty scheduler has joined, the group's status still lists its
+    // predecessor under the same address.
     const { reason: ofScheduler } = yield* whyNotReady(ask, node.address)
     if (ofScheduler !== undefined) return ofScheduler
     const status = yield* ask(node.address, "/status", Status)
@@ -147,7 +157,7 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     const all = stores.map(({ store }) => store)
     const isOwn = ({ node_address }: Store) => node_address === node.address
     const first = all.find(({ id }) => id === node.storeId)
-    // A store that is being removed gives its replicas away.
+    // A store that is being removed need not catch up, because its replicas are moving away.
     if (first?.state_name === "Offline") return undefined
     if (first === undefined || !isUp(first)) return "the leader receives no heartbeats from its store"
     const own = all.filter((store) => isOwn(store) && isUp(store))
@@ -168,12 +178,13 @@ export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnN
     const short = regions.filter((region) => votersOf(region).length < wanted && !votersOf(region).some(isOn(own)))
     if (short.length > 0) return `it has no voter yet in ${regionsText(short)} with fewer than ${wanted}`
 
-    // A busy node can be silent for a moment. That must not make this one ready before it has any data.
+    // Count silent nodes too when computing the planned number of voters. A busy node can be silent for a moment, and
+    // that must not make this node ready before it has any data.
     const members = new Set([...nodes, ...status.schedulers.map(({ address }) => address)])
     const planned = votersAmong(Math.min(status.regions.replicas_wanted, Math.max(members.size, listed.length)))
     const isGrowing = (region: Region) => isPermanent && votersOf(region).length < planned
     const unplaced = regions.filter(isGrowing).filter(({ peers }) => peers.length < planned && !peers.some(isOn(own)))
-    // The scheduler reports a replica that it cannot place, for example for lack of space.
+    // Do not wait for a replica that the scheduler reports it cannot place, for example for lack of space.
     const isBlocked = status.problems?.some(({ change }) => change === "missing") === true
     if (unplaced.length > 0 && !isBlocked) return `it has no replica yet in ${regionsText(unplaced)}`
 

@@ -1,6 +1,7 @@
 /**
- * The stores of a node after its first. A store is one thread, so each is a process: this program again, which gets its settings in a
- * message. It ends at once when the node's process is gone, so that a new start finds its directory and ports free.
+ * Runs a node's additional stores, beyond the first. A store uses only one thread, so each additional store is a child
+ * process. The child runs this same program, and gets its settings in an IPC message. It exits at once when the node's
+ * process is gone, so that a new start finds its directory and ports free.
  */
 
 import { spawn } from "node:child_process"
@@ -14,19 +15,25 @@ import type { StoreValues } from "../servers/storeProcess.ts"
 import { StartError } from "../settings/command.ts"
 import { type NodeParts, type NodeValues, storeAddresses, storeNumberOf } from "./nodeParts.ts"
 
-/** The only argument of such a process. */
+/** The only command-line argument of a child process that runs a store. */
 export const furtherStoreArgument = "store-of-node"
 export const storesMax = 64
 const portMax = 65_535
 
 export interface FurtherStore {
   readonly values: StoreValues
-  /** Names its place, which the store of a wiped node takes over. */
+  /**
+   * Identifies the store's position in the cluster: the node's address with `#2`, `#3`, …. After the node's directory
+   * is wiped, the new store with this address replaces the old store.
+   */
   readonly nodeAddress: string
   readonly tenure: metapb.Tenure
 }
 
-/** `entries`: the names in the node's directory. */
+/**
+ * Validates `node.stores` against the memory, the ports and the existing store folders. `entries` are the names in the
+ * node's directory.
+ */
 export const checkStores = (
   { node, storage }: NodeValues,
   entries: ReadonlyArray<string>
@@ -50,7 +57,10 @@ export const checkStores = (
   )
 }
 
-/** They differ from the first store in their folder and ports. The label `host` keeps the replicas of a region apart. */
+/**
+ * Derives the settings of the additional stores, which differ from the first store only in their folder and ports. They
+ * share its label `host`, which keeps two replicas of a region off the same machine.
+ */
 export const furtherStoresOf = (
   { node }: NodeValues,
   parts: NodeParts,
@@ -65,11 +75,17 @@ export const furtherStoresOf = (
   })
 }
 
-/** The executable has its program inside. */
+/**
+ * Returns the path of this program's script, as the argument for a child process. A compiled executable needs no such
+ * argument, because it contains its script.
+ */
 const ownProgram = (): ReadonlyArray<string> =>
   process.argv.slice(1, 2).filter((path) => !/^(\/\$bunfs\/|B:.~BUN)/.test(path))
 
-/** Returns when the store serves, with an effect that fails when it has ended. Closing the scope stops it gracefully. */
+/**
+ * Starts a store in a child process, and returns once it serves. The result is an effect that fails when the process
+ * ends. Closing the scope stops the store gracefully.
+ */
 export const runFurtherStore = Effect.fnUntraced(function* (
   store: FurtherStore
 ): Effect.fn.Return<Effect.Effect<never, StartError>, StartError, Scope.Scope> {
@@ -80,7 +96,8 @@ export const runFurtherStore = Effect.fnUntraced(function* (
     Deferred.doneUnsafe(ended, Effect.fail(new StartError({ message })))
   }
   const start = Effect.sync(() => {
-    // In a process group of its own, because the node stops it after its scheduler, also after Ctrl-C.
+    // Detach the child into its own process group, so that Ctrl-C does not reach it. The node must stop its stores
+    // itself, after its scheduler.
     const child = spawn(process.execPath, [...ownProgram(), furtherStoreArgument], {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
       serialization: "advanced",
@@ -106,7 +123,7 @@ export const runFurtherStore = Effect.fnUntraced(function* (
   return Deferred.await(ended)
 })
 
-/** In the store's process: asks the node for the settings. */
+/** Asks the parent node for the store's settings. It runs in the store's child process. */
 export const receiveFurtherStore: Effect.Effect<FurtherStore, StartError> = Effect.callback((resume) => {
   if (process.send === undefined) {
     return resume(

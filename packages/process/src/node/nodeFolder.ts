@@ -4,7 +4,10 @@ import { Effect } from "effect"
 import { loadEngine } from "../servers/engines.ts"
 import { StartError } from "../settings/command.ts"
 
-/** Call it just before the part starts, so that an earlier refusal leaves no folder. */
+/**
+ * Creates the folder of a store or a scheduler, unless its engine keeps no files. Call it just before that component
+ * starts, so that an earlier failure of the start leaves no folder behind.
+ */
 export const prepareNodeFolder = ({
   dataDir,
   engine

@@ -1,6 +1,6 @@
 /**
- * The scheduler of a node: a member of the group, or a standby. A member that learns of its removal deletes its folder and goes on
- * as a standby, while the node's store keeps running.
+ * Runs the scheduler of a node, as a member of the scheduler group or as a standby. A member that learns that it was
+ * removed from the group deletes its folder and continues as a standby, while the node's store keeps running.
  */
 
 import { existsSync, readdirSync, rmdirSync } from "node:fs"
@@ -20,7 +20,9 @@ import { StartError } from "../settings/command.ts"
 import { prepareNodeFolder } from "./nodeFolder.ts"
 import type { NodeValues } from "./nodeParts.ts"
 
-/** The folder is renamed first: a crash must not leave a part of it. */
+/**
+ * Deletes a scheduler's folder. It is renamed first, so that a crash cannot leave a partly deleted folder in its place.
+ */
 const deleteFolder = (folder: string, whose: "a removed" | "an unused") =>
   Effect.tryPromise({
     try: async () => {
@@ -35,13 +37,18 @@ const deleteFolder = (folder: string, whose: "a removed" | "an unused") =>
     catch: (cause) => new StartError({ message: `${folder} of ${whose} scheduler cannot be deleted: ${String(cause)}` })
   })
 
-/** The peers can refuse a start after its folder is made. */
+/**
+ * Deletes the folder if it is empty. That happens if the peers refuse the node's start after its folder was created.
+ */
 const deleteIfEmpty = (folder: string) =>
   Effect.try(() => {
     if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
   }).pipe(Effect.catch(({ cause }) => Effect.logWarning(`the empty folder ${folder} stays: ${String(cause)}`)))
 
-/** Tries all ports of the node, so that it does not join a group and fail afterwards. Returns the identity of its store. */
+/**
+ * Checks that all ports of the node are free, so that the node does not join a group and fail afterwards. Returns the
+ * identity of the node's store.
+ */
 const inspect = Effect.fnUntraced(function* (member: SchedulerValues, { server, storage }: StoreValues) {
   for (const address of [member.server.addr, server.addr, server.statusAddr]) {
     yield* listen(yield* parseAddress("node.host", address))
@@ -64,7 +71,8 @@ export const startNodeMember = Effect.fnUntraced(function* (
     const problem = `recovery.cluster-id: this node's store belongs to cluster ${foundClusterId}, not to ${lostClusterId}`
     return yield* new ConfigProblems({ problems: [problem] })
   }
-  // A node without a store cannot confirm the id, so it only joins that cluster.
+  // Only a node with a store recovers the cluster. A node without a store cannot confirm the cluster id, so it only
+  // joins that cluster.
   const isRecovering = lostClusterId !== undefined && foundClusterId !== undefined
   const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
   const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
@@ -72,8 +80,8 @@ export const startNodeMember = Effect.fnUntraced(function* (
     yield* prepareNodeFolder(parts.member.storage)
     const scope = yield* Scope.fork(all)
     let server: MemberServer["Service"] | undefined
-    // Peers that were slow or down during the first check can refuse the node after its files are created. This finalizer is the
-    // first of the scope, so it runs when the files are closed.
+    // Delete a new folder that was never used, because peers that were slow or down during the first check can refuse
+    // the node after its files are created. This finalizer is added first, so it runs last, when the files are closed.
     const deleteIfBlank = Effect.suspend(() =>
       isNew && server?.isBlank?.() === true ? deleteFolder(folder, "an unused") : Effect.void
     )
@@ -112,7 +120,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const running = yield* Effect.forkScoped(Effect.forever(untilRemoved))
   return {
     failed: Fiber.join(running),
-    /** Undefined for an empty directory. */
+    /** The id of the store in the node's directory, or undefined if the directory is empty. */
     foundStoreId: ident?.storeId,
     isRemovedWith: (storeId: number) => current.server.isRemovedWith?.(storeId) === true,
     localTso: () => current.server.localTso?.(),
@@ -124,12 +132,18 @@ export const startNodeMember = Effect.fnUntraced(function* (
 const lookAgainMs = 1_000
 const movePollMs = 50
 
-/** The store of a copy must not run: it has the id of its original, and the addresses of the other stores. */
+/**
+ * Waits while the scheduler finds out whether its directory was moved or copied. The store of a copy must not start,
+ * because it has the id of its original and the addresses of the other stores.
+ */
 const untilMoved = Effect.fnUntraced(function* (server: () => MemberServer["Service"]) {
   while (server().isMoving?.() === true) yield* Effect.sleep(movePollMs)
 })
 
-/** The server is replaced after a removal. */
+/**
+ * Waits until the scheduler group has a leader. It looks up the server again every second, because the server is
+ * replaced if this member is removed.
+ */
 const untilLed = (server: () => MemberServer["Service"]): Effect.Effect<void> =>
   Effect.timeoutOrElse(
     Effect.suspend(() => server().isLed),

@@ -1,4 +1,7 @@
-/** A node is a store, and a member or a standby of the group of schedulers. This derives the settings of both. */
+/**
+ * A node consists of a store, and of a scheduler that is a member or a standby of the scheduler group. This file
+ * derives the settings of both from the node's settings.
+ */
 import { join } from "node:path"
 import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
@@ -14,7 +17,7 @@ const portMax = 65_535
 /** Entries that are allowed in a new data directory, so that it can be the root of a file system or a home directory. */
 const isAllowedEntry = (name: string): boolean => name === "lost+found" || name.startsWith(".")
 
-/** The number of the store that has this folder of a node's directory. */
+/** Returns the store's number for a folder name such as `store-2`, and undefined for any other name. */
 export const storeNumberOf = (name: string): number | undefined =>
   /^store-[1-9]\d*$/.test(name) ? Number(name.slice("store-".length)) : undefined
 
@@ -43,7 +46,7 @@ const withFixedPort = (key: string, parsed: Effect.Effect<HostPort, ConfigProble
   )
 
 export interface NodeParts {
-  /** `host:port`, to which others connect. */
+  /** The `host:port` to which other nodes and clients connect. */
   readonly address: string
   readonly host: string
   /** Where the scheduler listens. The stores listen on the same host. */
@@ -64,11 +67,17 @@ export const storeAddresses = (
   statusAddr: addressOf(listen.host, statusPort)
 })
 
-/** Adds the label `host`, because the nodes of one machine fail together. A label cannot have the colons of an IPv6 address. */
+/**
+ * Adds the label `host` unless it is set, because the nodes of one machine fail together. Characters that a label
+ * cannot contain, such as the colons of an IPv6 address, are replaced.
+ */
 const withHostLabel = (labels: ReadonlyArray<string>, host: string): ReadonlyArray<string> =>
   labels.some((label) => /^host=/i.test(label)) ? labels : [...labels, `host=${host.replace(/[^\w./-]/g, "-")}`]
 
-/** `entries` are the names of the files and folders in the node's directory. */
+/**
+ * Validates the node's settings, and derives the settings of its store and its scheduler. `entries` are the names of
+ * the files and folders in the node's directory.
+ */
 export const nodeParts = Effect.fnUntraced(function* (
   values: NodeValues,
   entries: ReadonlyArray<string>
@@ -104,7 +113,7 @@ export const nodeParts = Effect.fnUntraced(function* (
     },
     // The node's own address is first, because its scheduler knows the current members and answers at once.
     pd: { endpoints: [...new Set([address, ...peers])] },
-    // Each store of a node has a process of its own.
+    // Divide the node's memory among its stores, because each store runs in a process of its own.
     storage: { ...storage, dataDir: join(directory, "store"), memory: Math.floor(storage.memory / node.stores) },
     log,
     tracing,

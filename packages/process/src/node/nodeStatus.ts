@@ -1,4 +1,4 @@
-/** How far the cluster of a node is, by the `GET /status` of the node's own port. */
+/** Reports how far the start of a node's cluster has progressed, from `GET /status` on the node's own port. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { nodeMark } from "@reefkv/client/embedded/toNode"
@@ -9,13 +9,15 @@ import { makeAskPort, whyNotReady } from "./askPort.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 import { whyNotOwnName } from "./ownName.ts"
 
-/** The fewest voters that outlive one of them. */
+/** The smallest number of voters that tolerates the failure of one voter. */
 const survivingVoters = 3
 
 export interface NodeStatus {
   /** False while no scheduler leads, or no store has joined. */
   readonly serves: boolean
-  /** What is missing until the cluster serves, or until it has the replicas that its peers allow. */
+  /**
+   * What the cluster still waits for before it serves, or before it has as many replicas as its number of peers allows.
+   */
   readonly waitsFor: string | undefined
   /** Why the cluster will not serve: `backup.restore-if-empty` cannot read its archive. */
   readonly failure?: string
@@ -50,18 +52,22 @@ const statusOf = (answer: typeof Answer.Type, peers: number, isFirstStart: boole
   return { serves: true, waitsFor }
 }
 
-/** Returns the effect that asks. Call it before the node starts: only its first start waits for replicas. */
+/**
+ * Returns an effect that queries the status. Call this function before the node starts, because it must see whether
+ * this is the node's first start. Only a first start waits for replicas.
+ */
 export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
   const parts = yield* nodeParts(values, [])
   const { address, listen, member } = parts
   const listening = addressOf(listen.host, listen.port)
-  // The node cannot check that its address leads to it, because another machine may forward the ports.
+  // The message for a closed port names both possible causes. The node cannot verify that its address leads to it,
+  // because another machine may forward the ports.
   const whileClosed = `the node is starting${listening === address ? "" : `, or ${address} does not lead to ${listening}, on which it listens`}`
   const isFirstStart = !existsSync(join(expandHome(values.node.dataDir), nodeMark))
   const ask = yield* makeAskPort(values.security)
   const waiting = (waitsFor: string): NodeStatus => ({ serves: false, waitsFor })
   return Effect.gen(function* () {
-    // `/status` first waits for a leader, while `/ready` names the missing peers at once.
+    // Ask `/ready` first, because it names the missing peers at once, whereas `/status` waits for a leader.
     const { code, reason } = yield* whyNotReady(ask, address)
     if (code === "no-leader" && reason !== undefined) return waiting(reason)
     return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, isFirstStart)

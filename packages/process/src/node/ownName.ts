@@ -1,4 +1,7 @@
-/** An orchestrator publishes a node's name only after the start, and a DNS cache may still hold the address of its last run. */
+/**
+ * Waits until the node's host name resolves to this machine. An orchestrator publishes the name only after the start,
+ * and a DNS cache may still hold the address of the previous run.
+ */
 import { isIP } from "node:net"
 import { lookUp } from "@reefkv/grpc/internal"
 import { listen } from "@reefkv/server"
@@ -6,7 +9,10 @@ import { Clock, Effect } from "effect"
 import { StartError } from "../settings/command.ts"
 import type { NodeParts } from "./nodeParts.ts"
 
-/** Twice the time for which the DNS of Kubernetes keeps an answer by default. After that the name is probably wrong. */
+/**
+ * The timeout of the wait, after which the name is probably wrong. It is twice the time for which the DNS of Kubernetes
+ * caches an answer by default.
+ */
 const nameWaitMsMax = 60_000
 const lookAgainMs = 250
 
@@ -22,13 +28,14 @@ export const whyNotOwnName = Effect.fnUntraced(function* ({ host, listen: own }:
   if (isIP(host) !== 0) return undefined
   const found = yield* Effect.promise(() => lookUp(host))
   if (found instanceof Error) return `its own name does not resolve (${found.message})`
-  // With `node.listen` the name may lead to another machine, which forwards the ports.
+  // Accept any address if `node.listen` names another host, because the name may then lead to a machine that forwards
+  // the ports.
   if (own.host !== host || (yield* Effect.forEach(found, isForeign)).includes(false)) return undefined
   return `its name ${host} resolves to ${found.join(", ")}, which is not an address of this machine`
 })
 
 export const awaitOwnName = Effect.fnUntraced(function* (addresses: Addresses) {
-  // No wait mends a wrong `node.listen`.
+  // Check `node.listen` at once, because waiting cannot fix a wrong value.
   if (addresses.listen.host !== addresses.host) yield* Effect.scoped(listen(addresses.listen))
   const startedNanos = yield* Clock.monotonicTimeNanos
   for (let logged: string | undefined; ; ) {

@@ -1,6 +1,7 @@
 /**
- * What `node.probe-addr` answers. The node is live from the first step of its start. It is ready when it has caught up (catchUp.ts), and
- * while its scheduler and its first store say so. A request only reads the last result, so strangers cause no work in the cluster.
+ * The liveness and readiness probes on `node.probe-addr`. The node is live from the first step of its start. It is
+ * ready once it has caught up (catchUp.ts), and as long as its scheduler and its first store report that they are
+ * ready. A request only reads the last result, so unauthenticated callers cause no work in the cluster.
  */
 import { serveProbes } from "@reefkv/server/internal"
 import { Clock, Effect } from "effect"
@@ -9,12 +10,16 @@ import { type AskPort, whyNotReady } from "./askPort.ts"
 
 const whileReadyMs = 1_000
 const whileUnreadyMs = 250
-/** The port names no reason, so the log does, at this interval. */
+/**
+ * The minimum interval at which the reason for not being ready is logged. The probe's response does not include the
+ * reason.
+ */
 const logEveryMs = 5_000
 
 /**
- * A node with a full disk still votes, and serves reads and deletes. The replicas fill all volumes at about the same time, so an
- * orchestrator would cut off every instance, and deploy nothing that could make room.
+ * True if the reason makes the node unready. A full disk does not, because the node still votes, and serves reads and
+ * deletes. Replication fills all volumes at about the same time, so an orchestrator would otherwise cut off every
+ * instance, and could deploy nothing that frees space.
  */
 const stopsServing = ({ code, reason }: Effect.Success<ReturnType<typeof whyNotReady>>): boolean =>
   reason !== undefined && code !== "disk-full"
@@ -23,7 +28,10 @@ export const openProbes = Effect.fnUntraced(function* (address: HostPort | undef
   let isReady = false
   if (address !== undefined) yield* serveProbes(address, () => isReady)
 
-  /** `ports`: the node's own, which have `GET /ready`. The node is not ready after the scope has closed. */
+  /**
+   * Keeps the readiness up to date until the scope closes, after which the node is not ready. `ports` are the addresses
+   * of the node's own servers that answer `GET /ready`.
+   */
   const follow = Effect.fnUntraced(function* (
     ask: AskPort,
     ports: ReadonlyArray<string>,

@@ -1,14 +1,20 @@
-/** The end of a node whose stores are all removed. It leaves its directory as it is, so a later start ends in the same way. */
+/**
+ * Ends a node whose stores have all been removed from the cluster. The node leaves its directory unchanged, so a later
+ * start ends in the same way.
+ */
 
 import { SchedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { StartError } from "../settings/command.ts"
 
-/** Service managers can tell by it that a restart is of no use. */
+/** The exit code of a removed node. It tells service managers that a restart is useless. */
 const removedExitCode = 4
 const lookMs = 200
-/** The node's scheduler may first have to learn of its own removal. */
+/**
+ * How long a node with a removed store waits for confirmation that the whole node is removed. Its scheduler may first
+ * have to learn of its own removal.
+ */
 const answerWaitMs = 10_000
 
 /** Fails when the leader of the schedulers has answered that the node is removed. */
@@ -21,7 +27,10 @@ export const untilNodeRemoved = Effect.fnUntraced(function* (
   return yield* Object.assign(new StartError({ message }), { exitCode: removedExitCode })
 })
 
-/** A store that is a tombstone is refused at its start. That ends the whole node for good only if its other stores are removed too. */
+/**
+ * Handles the error of a store that is refused at its start because it is a tombstone. If the node's other stores are
+ * removed too, the error becomes that of a removed node. Otherwise the original error is kept.
+ */
 export const explainTombstone = <E>(
   error: E,
   removed: Effect.Effect<never, StartError>

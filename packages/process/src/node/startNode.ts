@@ -1,6 +1,7 @@
 /**
- * A node in a scope. It handles no signal, prints nothing and never ends the process, so it also runs in a worker thread or beside
- * other nodes. It logs through Effect's logger, `StoreEvents` and `SchedulerEvents`.
+ * Runs a node for the lifetime of a scope. The node handles no signal, prints nothing and never ends the process, so it
+ * can also run in a worker thread or beside other nodes. It logs through Effect's logger, `StoreEvents` and
+ * `SchedulerEvents`.
  */
 
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
@@ -35,15 +36,21 @@ import { explainTombstone, untilNodeRemoved } from "./removedNode.ts"
 import { tenureOf } from "./tenure.ts"
 
 export interface NodeOptions {
-  /** Holds the folders `scheduler` and `store`. */
+  /** The node's data directory, which holds the folders `scheduler` and `store`. */
   readonly directory: string
-  /** `host`, or `host:port` for another port than 2379. */
+  /** The node's address: `host`, or `host:port` for a port other than 2379. */
   readonly host: string
-  /** Written as `host` is. Absent or empty: this node alone. */
+  /**
+   * The addresses of the cluster's nodes, in the same format as `host`. If it is absent or empty, this node forms a
+   * cluster alone.
+   */
   readonly peers?: ReadonlyArray<string> | undefined
-  /** Default: 20160, or one that the system chooses if `host` has another port than 2379. */
+  /** The store's port. The default is 20160, or a port that the system chooses if `host` has a port other than 2379. */
   readonly storePort?: number | undefined
-  /** Default: 20180, or chosen as `storePort` is. */
+  /**
+   * The store's status port. The default is 20180, or a port that the system chooses if `host` has a port other than
+   * 2379.
+   */
   readonly statusPort?: number | undefined
   /** The paths of PEM files. */
   readonly tls?: { readonly ca?: string | undefined; readonly cert: string; readonly key: string } | undefined
@@ -52,7 +59,7 @@ export interface NodeOptions {
   readonly dashboardFiles?: DashboardOptions["files"]
 }
 
-/** Each has a `message` for the operator, except a StoreConfigError, which has `problems`. */
+/** The errors of a node. Each has a `message` for the user, except a StoreConfigError, which has `problems`. */
 export type NodeError =
   | KvError
   | StartError
@@ -64,16 +71,25 @@ export interface RunningNode {
   readonly address: string
   /** `host:port` on which its scheduler listens. */
   readonly listenAddress: string
-  /** For a client of the cluster. */
+  /** The scheduler addresses that a client needs to connect to the cluster. */
   readonly endpoints: ReadonlyArray<string>
   readonly store: StoreServer["Service"]
-  /** Says why the cluster cannot yet rely on this node for a quorum. From the first undefined on, it stays undefined. */
+  /**
+   * Yields why the cluster cannot yet rely on this node for a quorum, or undefined once it can. After the first
+   * undefined, the result stays undefined.
+   */
   readonly whyBehind: Effect.Effect<string | undefined>
-  /** Fails when the node cannot go on, as after an error of its disk or its removal. The owner must then close the scope. */
+  /**
+   * Fails when the node cannot continue, as after a disk error or its removal from the cluster. The caller must then
+   * close the scope.
+   */
   readonly failed: Effect.Effect<never, NodeError>
 }
 
-/** Returns when the node's store serves. An empty node waits for its peers until then. Closing the scope stops it gracefully. */
+/**
+ * Starts a node, and returns when its store serves. An empty node first waits for its peers. Closing the scope stops
+ * the node gracefully.
+ */
 export const startNode = Effect.fnUntraced(function* (
   options: NodeOptions
 ): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
@@ -104,7 +120,10 @@ const entriesOf = Effect.fnUntraced(function* (directory: string) {
 
 const inNoProcess = (_: FurtherStore) => Effect.die("a node without processes has one store")
 
-/** As `startNode`, from a decoded configuration. Without `runStore` the node is part of an application, and has one store. */
+/**
+ * Like `startNode`, but takes a decoded configuration. Without `runStore`, the node is part of an application and has
+ * only one store.
+ */
 export const startNodeWith = Effect.fnUntraced(function* (
   values: NodeValues,
   dashboardFiles?: DashboardOptions["files"],
@@ -112,7 +131,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
 ): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
   const directory = expandHome(values.node.dataDir)
   const entries = yield* entriesOf(directory)
-  // Before the scheduler writes anything.
+  // Validate the settings before the scheduler writes anything.
   yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
   yield* backupArchive(values.backup, directory)
   yield* checkStores(values, entries)
@@ -122,14 +141,16 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const addresses = yield* nodeParts(values, [])
   const probes = yield* openProbes(addresses.probe)
   yield* awaitOwnName(addresses)
-  // An application may keep files of its own beside its database.
+  // Allow other files in a directory that already belongs to this database, because an application may keep its own
+  // files there.
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const tenure = tenureOf(parts.address, parts.member.server.initialCluster, runStore === inNoProcess)
   const plan = planOfMemory(values.storage.memory, values.node.stores)
   const member = yield* Effect.provideService(startNodeMember(values, parts, dashboardFiles), Memory, plan)
   const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
-  // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
+  // A store that has run before starts without waiting for a scheduler leader, because it can serve its regions without
+  // one. A new store waits, so that it does not register with a cluster that refuses the node.
   const starting = member.mayStartStore.pipe(
     Effect.andThen(prepareNodeFolder(parts.store.storage)),
     Effect.andThen(Layer.build(storeProcess(parts.store, parts.address, tenure, member.localTso))),
@@ -143,7 +164,8 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const further = furtherStoresOf(values, parts, tenure)
   for (const one of further) yield* prepareNodeFolder(one.values.storage)
   const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
-  // This runs before the stores stop. The regions' new leaders need the scheduler, so it must have moved before them.
+  // Hand over the scheduler's leadership before the stores stop. The regions' new leaders need a working scheduler, so
+  // the scheduler must move first.
   yield* Effect.addFinalizer(() => member.retire)
   yield* markAsNode(directory)
   yield* attendBackup(values, parts.address)
@@ -152,7 +174,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const links = () => Context.get(first, Router).health?.().links ?? []
   const peers = parts.member.server.initialCluster
   const whyBehind = yield* makeCatchUp(ask, { address: parts.address, peers, storeId: store.storeId, links })
-  // Last, so that the node is not ready from the first step of its stop on.
+  // Start this last, so that it stops first, and the node is unready from the first step of its shutdown.
   yield* probes.follow(ask, [parts.address, store.statusAddress ?? parts.address], whyBehind)
   return {
     clusterId: store.clusterId,
