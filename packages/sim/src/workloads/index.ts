@@ -18,7 +18,10 @@ export const workloads: ReadonlyArray<Workload> = [
   ...disturbedWorkloads
 ]
 
-/** Whether `name` is that of the workload or of its folder: `scenario` means every `scenario/…`. */
+/**
+ * Returns true if `name` is the workload's name or one of its path prefixes. For example, `scenario` matches every
+ * `scenario/…`.
+ */
 export const isNamed = (workload: { readonly name: string }, name: string): boolean =>
   workload.name === name || workload.name.startsWith(`${name}/`)
 

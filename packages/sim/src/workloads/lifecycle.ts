@@ -14,12 +14,15 @@ import { beginTrouble } from "./trouble.ts"
 
 const storeCount = 5
 const joinMaxMs = 20_000
-/** A drain moves all replicas of a store, a few at a time, and faults interrupt it. */
+/** The time limit of a drain. A drain moves all replicas of a store, a few at a time, and faults interrupt it. */
 const drainMaxMs = 90_000
 const refusalMaxMs = 20_000
 const askEveryMs = 300
 
-/** No disk failures: they end processes, and this workload tests the states of stores. */
+/**
+ * The faults of this workload. Disk failures are left out, because they end processes, and the workload is about the
+ * states of stores.
+ */
 const faults: ReadonlyArray<FaultName> = [
   "kill",
   "killAtWrite",
@@ -56,7 +59,8 @@ const draw = (seed: number): RunOptions => {
       ...drawn.scheduler,
       maxReplicas: 3,
       maxStoreDownMs: rng.pick([2_000, 4_000]),
-      // Three heartbeats. The scheduler can restart every second, and waits for this time after each start.
+      // Set these timeouts to only three heartbeats. The scheduler waits for this time after each start, and may
+      // restart every second.
       storeDisconnectedMs: 600,
       storeUnhealthyMs: 600,
       regionOperatorTimeoutMs: 4_000
@@ -80,7 +84,7 @@ export const lifecycle: Workload = {
     world.log(`${late.host.name} joins`)
     late.wanted = true
     late.start()
-    // In random order, sometimes before the late store has joined.
+    // Drain one store and kill another store in random order, sometimes before the late store has joined.
     const tasks = rng.shuffle([() => drain(run, leaving), () => bury(run, dying)])
     if (rng.chance(0.5)) run.until("the late store has joined", () => notJoined(late), joinMaxMs)
     for (const task of tasks) task()
@@ -98,7 +102,7 @@ export const drain = (run: Run, store: SimStore): void => {
   world.log(`${store.host.name} is drained`)
   store.leaving = true
   let going = true
-  // Repeated, because the scheduler may be down, or reject the removal while too few stores have joined.
+  // Repeat the request, because the scheduler may be down, or may reject the removal while too few stores have joined.
   world.repeat(
     () => (going ? askEveryMs : undefined),
     () => {
@@ -123,7 +127,7 @@ export const drain = (run: Run, store: SimStore): void => {
   run.until(
     `the start of ${store.host.name} is rejected`,
     () => {
-      // A fault may have ended the process before its request to the scheduler.
+      // Start the store again, because a fault may have ended its process before it contacted the scheduler.
       store.start()
       return store.comebacksRefused > before ? undefined : "the scheduler has not rejected it"
     },

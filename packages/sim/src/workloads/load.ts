@@ -6,7 +6,7 @@ export interface Acting {
   act(done: () => void): void
 }
 export interface Load {
-  /** Starts no more operations. Those that have begun continue. */
+  /** Stops starting new operations. Operations that have already begun continue. */
   stop(): void
   /** Clients that have not stopped yet. */
   readonly busy: number

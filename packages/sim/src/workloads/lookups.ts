@@ -1,6 +1,7 @@
 /**
- * The workload `serializable`, with reads that try KvRead first. A single list is read as the row of an index entry: the entry has the
- * last character of its key. The first read of a snapshot or transaction gets its timestamp from the store.
+ * A variant of the workload `serializable` whose reads try the KvRead request first. A single list is read through an
+ * index entry, which holds the last character of the list's key. The first read of a snapshot or transaction gets its
+ * timestamp from the store.
  */
 import { directReads, frozenReadsOf, type HasDirectReads, type LookedUp, type Lookup } from "@reefkv/client/internal"
 import type { KvError, Transaction } from "@reefkv/client/parts"
@@ -13,7 +14,7 @@ import { TxnProcess } from "./TxnProcess.ts"
 import { trouble } from "./trouble.ts"
 
 const indexMaxMs = 30_000
-/** More than a range has. */
+/** The default limit of a scan, which is more than the number of keys in any range. */
 const limitMax = 100
 
 const bytesOf = (key: unknown): Uint8Array => new TextEncoder().encode(String(key))

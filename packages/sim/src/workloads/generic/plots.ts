@@ -1,4 +1,4 @@
-/** The runs of TinyKV's tests that have a plot of their own. Five stores and five replicas, unless the options say otherwise. */
+/** The scripted runs of TinyKV's tests. Each has five stores and five replicas, unless its options say otherwise. */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { compareEnds, epochOf, equalBytes, formatRegion } from "@reefkv/wire"
@@ -14,7 +14,8 @@ const removePeer = (s: Steps, store: SimStore): void => {
     const region = s.leads("k")?.region
     return region !== undefined && peerOn(region, store) === undefined
   }
-  // The scheduler refuses until it knows, for example, that a new leader's followers are up to date.
+  // Retry the operator. The scheduler refuses it until it knows, for example, that a new leader's followers are up to
+  // date.
   s.until(`${store.host.name} has no peer`, () => {
     if (!isRemoved()) s.tryOperator({ kind: "remove-peer", regionId: id, storeId: store.storeId })
     return isRemoved()
@@ -124,7 +125,7 @@ export const plots: Scenarios = {
       s.holds(three, "k3", "v3")
       s.assert(s.entries(two) === 0, "a removed peer received a write")
 
-      // Again, removed again, and replaced by yet another peer on the same store.
+      // Add a peer on that store again, remove it again, and add yet another peer there.
       s.addPeer("k", two)
       s.holds(two, "k3", "v3")
       removePeer(s, two)
@@ -169,7 +170,8 @@ export const plots: Scenarios = {
         s.assert(equalBytes(all[i]!.endKey, region.startKey), `${formatRegion(region)} leaves a gap before it`)
       }
 
-      // With the new epoch the key is outside of the region; with the old one the current regions are returned.
+      // Write a key of the other region. With the new epoch the error is KeyNotInRegion. With the old epoch it is
+      // EpochNotMatch, which lists the current regions.
       const moved = s.answerOf(s.askWrite(store, left, "k139", "x"))
       s.assert(moved._tag === "KeyNotInRegion", `a key of the other region was answered with ${moved._tag}`)
       const stale = s.answerOf(s.askWrite(store, { ...left, regionEpoch: before.regionEpoch }, "k139", "x"))

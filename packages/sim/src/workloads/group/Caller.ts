@@ -1,6 +1,6 @@
 /**
- * A client that does not search the leader: it stays with one member until a call fails, and sometimes tries another one. So
- * followers and deposed leaders get requests too.
+ * A client of the scheduler group that does not look for the leader. It stays with one member until a call fails, and
+ * sometimes switches at random. Followers and deposed leaders therefore get requests too.
  */
 import { type GrpcChannel, GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
 import { isNotLeader } from "@reefkv/pd-client"
@@ -10,11 +10,14 @@ import { type Method, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 
-/** Longer than most pauses, so that the answer of a member that resumes arrives. */
+/**
+ * The timeout of a call. It is longer than most pauses, so that a paused member's answer still arrives after it
+ * resumes.
+ */
 const timeoutMs = 1_500
 const wander = 0.15
 
-/** The request has certainly had no effect. */
+/** Returns true if the error proves that the request had no effect. */
 export const isRefusal = (error: GrpcError): boolean => isNotLeader(error) || error.message === notConnected
 
 export class Caller {

@@ -1,11 +1,14 @@
 import type { Run } from "../../Run.ts"
 
-/** A client of the workload `group`. It does not wait for answers: a paused member must not hold its other requests up. */
+/**
+ * A client of the workload `group`. It sends requests without waiting for earlier answers, so that a paused member does
+ * not block its other requests.
+ */
 export interface Client {
   /** Average interval of its requests. */
   readonly everyMs: number
   act(): void
-  /** After the faults: waits for what must still happen, and checks it. */
+  /** Called after the faults have ended. Waits for outstanding effects and makes the client's final checks. */
   finish?(): void
 }
 

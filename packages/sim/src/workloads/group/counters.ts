@@ -9,7 +9,7 @@ import { Caller } from "./Caller.ts"
 import { type Client, untilAnswered } from "./Client.ts"
 
 const { methods } = services.PD
-/** No fault and no election lasts so long. */
+/** The timeout of the client that follows the leader. It is longer than any fault or election. */
 const patienceMs = 30_000
 
 export const timestamps = (run: Run, name: string): Client => {
@@ -27,7 +27,9 @@ export const timestamps = (run: Run, name: string): Client => {
   }
 }
 
-/** The client of packages/client, which searches the leader. None of its requests may fail. */
+/**
+ * Requests timestamps with the client of packages/client, which discovers the leader. None of its requests may fail.
+ */
 export const followingTimestamps = (run: Run): Client => {
   const { cluster, world } = run
   const { clients, rpc, scheduler } = cluster
@@ -65,7 +67,7 @@ export const ids = (run: Run): Client => {
   }
 }
 
-/** Raises the safe points to timestamps that were given, and reads them. */
+/** A client that advances the safe points to timestamps which the scheduler has issued, and reads the safe points. */
 export const safePoints = (run: Run): Client => {
   const { cluster, rng, world } = run
   const caller = new Caller(run, "safe points")
@@ -93,7 +95,7 @@ export const safePoints = (run: Run): Client => {
         })
       } else if (what === 1) {
         const gc = ofGc.ask()
-        // Also a lower one, which must leave it as it is.
+        // Sometimes send a lower safe point, which must have no effect.
         const safePoint = rng.chance(0.8) ? ofTransactions.highest : 1n
         caller.call(methods.UpdateGCSafePoint, { header, safePoint }, (answer) => {
           if (answer.header?.error === undefined) gc(answer.newSafePoint)

@@ -1,4 +1,7 @@
-/** Clients of etcd's keys, whose history must be linearizable, and a watch of all keys that moves from member to member. */
+/**
+ * Clients of the etcd key-value API, whose history must be linearizable, and a watch of all keys that moves from member
+ * to member.
+ */
 import type { RequestStream } from "@reefkv/grpc"
 import type { Operation } from "@reefkv/sim-world/internal"
 import { etcdserverpb, type Method, type mvccpb, services } from "@reefkv/wire"
@@ -9,7 +12,7 @@ import { bytesOf, type Client, decodeUtf8, untilAnswered } from "./Client.ts"
 
 const { methods } = services.KV
 const keyCount = 4
-/** A watch that gets nothing for so long is opened again: its stream may have lost its last message. */
+/** A watch that receives nothing for this long is reopened, because its stream may have lost its last message. */
 const idleMs = 800
 
 interface WithHeader {
@@ -23,7 +26,7 @@ const changeText = ({ key, value }: Pick<mvccpb.KeyValue, "key" | "value">): str
 export class EtcdKeys {
   private readonly run: Run
   private readonly revision: NeverFalls
-  /** By revision: the acknowledged puts. */
+  /** The acknowledged puts, keyed by revision. */
   private readonly written = new Map<number, string>()
   private values = 0
 
@@ -37,7 +40,9 @@ export class EtcdKeys {
     const { history } = cluster
     const caller = new Caller(this.run, name)
     const seen = new Map<string, string | undefined>()
-    /** `unknown` is the operation if it gets no answer. */
+    /**
+     * Sends a request and adds it to the history. `unknown` is the operation to record if the request gets no answer.
+     */
     const call = <Request, Response extends WithHeader>(
       key: string,
       method: Method<Request, Response>,
@@ -97,12 +102,12 @@ export class EtcdKeys {
     return { everyMs: 70, act, finish }
   }
 
-  /** Each revision changes a key, so the revisions of its events must be consecutive. */
+  /** A client that watches all keys. Each revision changes a key, so the events must have consecutive revisions. */
   watcher(): Client {
     const { world } = this.run
     const caller = new Caller(this.run, "watch")
     const watched = new Map<number, string>()
-    /** That of an empty etcd is 1. */
+    /** The next expected revision. An empty etcd is at revision 1. */
     let next = 2
     let stream: RequestStream<etcdserverpb.WatchRequest> | undefined
     let heardMs = 0
@@ -150,7 +155,7 @@ export class EtcdKeys {
   }
 }
 
-/** Puts the value if the key has the expected one, and reads it otherwise. */
+/** Builds an etcd transaction that puts `value` if the key has the expected value, and reads the key otherwise. */
 const swapOf = (key: Uint8Array, expected: string | undefined, value: Uint8Array): Partial<etcdserverpb.TxnRequest> => {
   const { Compare, Compare_CompareTarget: Target, PutRequest, RangeRequest } = etcdserverpb
   const compare =

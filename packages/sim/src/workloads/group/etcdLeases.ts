@@ -1,4 +1,7 @@
-/** A client that holds etcd's leases, each with a key: it renews them for a while, and then revokes or abandons them. */
+/**
+ * A client that holds etcd leases, each with one attached key. It renews each lease for a while, and then revokes or
+ * abandons it.
+ */
 import { services } from "@reefkv/wire"
 import { LeaseLife } from "../../checkers/LeaseLife.ts"
 import type { Run } from "../../Run.ts"
@@ -6,9 +9,9 @@ import { Caller } from "./Caller.ts"
 import { bytesOf, type Client } from "./Client.ts"
 
 const { KV, Lease } = services
-/** The shortest that etcd grants. */
+/** The TTL of the leases, which is the shortest TTL that etcd grants. */
 const ttlSeconds = 2
-/** The scheduler reads its clock in whole milliseconds. */
+/** Tolerance for rounding, because the scheduler reads its clock in whole milliseconds. */
 const slackMs = 2
 const heldMax = 3
 const renewalTimeoutMs = 1_500
@@ -66,7 +69,7 @@ export const etcdLeases = (run: Run): Client => {
     held.life.mayBeRevoked = true
     const found = held.life.ask("its revocation")
     caller.call(Lease.methods.LeaseRevoke, { id: held.id }, () => found(false))
-    // While the revocation is being written.
+    // Renew or read the lease while its revocation is being written.
     world.after(rng.double() * 10, cluster.clients, () => (rng.chance(0.5) ? renew(held) : look(held)))
   }
   const live = () => all.filter(({ life }) => life.goneBy === undefined)

@@ -9,7 +9,7 @@ interface Target {
   readonly rng: Rng
 }
 
-/** A fault of one member, mostly of the leader. */
+/** Builds a fault that hits one member, usually the leader. */
 const at = (lastsMs: Fault["lastsMs"], begin: (target: Target) => End | void): Fault => ({
   lastsMs,
   begin: (cluster, rng) => {
@@ -30,7 +30,7 @@ const transfer = ({ group, rng }: Target): void => {
   group.leader.run((running) => running.transferLeader(to))
 }
 
-/** From less than an election to several. */
+/** The duration of most faults, which ranges from less than one election to several elections. */
 const someMs = [20, 1_200] as const
 const atOnce = [0, 0] as const
 
@@ -59,14 +59,14 @@ export const groupFaults = {
     host.pause()
     return () => host.resume()
   }),
-  /** Stores and clients reach it, but the other members do not. */
+  /** Cuts a member off from the other members. Stores and clients still reach it. */
   memberIsolated: at(someMs, (target) => cutOff(target, othersOf(target))),
-  /** The other members reach it, but stores and clients do not. Source: tikv/pd#6403. */
+  /** Cuts a member off from stores and clients. The other members still reach it. Source: tikv/pd#6403. */
   memberUnreachable: at(someMs, (target) => {
     const { clients, stores } = target.cluster
     return cutOff(target, [clients, ...stores.map(({ host }) => host)])
   }),
-  /** It only sends or only receives, on some of its links. */
+  /** Cuts some of a member's links in one direction, so that it can only send or only receive on them. */
   memberOneWay: at(someMs, (target) => {
     const { cluster, member, rng } = target
     const isDeaf = rng.chance(0.5)
@@ -99,7 +99,7 @@ export const groupFaults = {
       isOver = true
     }
   }),
-  /** The old leader does not learn how its transfer has ended. */
+  /** Isolates the leader during a leader transfer, so that it does not learn the result. */
   memberCutInTransfer: at(someMs, (target) => {
     const { cluster, group, rng } = target
     const old = { ...target, member: group.leader }

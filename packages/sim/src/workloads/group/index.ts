@@ -1,4 +1,7 @@
-/** All that the scheduler promises, under frequent faults of its group, from the founding on. One store makes a run cheap. */
+/**
+ * Checks all guarantees of the scheduler under frequent faults of its group, starting with the group's bootstrap. The
+ * cluster has only one store, to keep a run cheap.
+ */
 
 import { Rng } from "@reefkv/sim-world/internal"
 import type { Run } from "../../Run.ts"
@@ -12,7 +15,7 @@ import { etcdLeases } from "./etcdLeases.ts"
 import { groupFaultNames } from "./faults.ts"
 import { keyspaces, resourceGroups, settings } from "./records.ts"
 
-/** Longer than the timeout of every client. */
+/** How long to wait for the last answers. This is longer than the timeout of every client. */
 const lastAnswersMs = 1_600
 const foundingMaxMs = 30_000
 
@@ -31,7 +34,7 @@ const draw = (seed: number): RunOptions => {
     faults: weighted(["partition", "reset", "lossBurst", "clockJump", "clockSlew", "schedulerRestart"] as const),
     faultEveryMs: 1_000,
     group: drawGroup(seed, drawn.clockDrift, rng.pick([1, 3, 3, 3, 3, 5]), 0),
-    // These two leave a deposed leader running.
+    // Always include `memberPause` or `memberIsolated`, because both leave a deposed leader running.
     groupTrouble: {
       faults: [...weighted(groupFaultNames), [rng.pick(["memberPause", "memberIsolated"] as const), 1]],
       everyMs: rng.pick([400, 800])
@@ -82,7 +85,10 @@ export const group: Workload = {
   }
 }
 
-/** Starts the cluster, in half of the runs under faults. Then one directory may be lost before the group has served. */
+/**
+ * Starts the cluster. Half of the runs have faults during the start, and in those runs a member may also lose its
+ * directory before the group has served a request.
+ */
 const found = (run: Run): void => {
   const { cluster, nemesis, options, rng, world } = run
   const { endpoints, members, operator } = cluster.group!

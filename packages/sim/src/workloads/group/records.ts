@@ -1,6 +1,7 @@
 /**
- * Clients of keyspaces, resource groups and settings: what was acknowledged stays. Keyspaces are created and settings changed
- * over HTTP, which the simulated network does not carry, so these requests begin at the scheduler's service.
+ * Clients of keyspaces, resource groups and settings, which check that acknowledged changes are never lost. Real
+ * clients create keyspaces and change settings over HTTP. The simulated network has no HTTP, so these requests call the
+ * scheduler's service directly.
  */
 import { idOfKeyspace } from "@reefkv/scheduler"
 import type { Operation } from "@reefkv/sim-world/internal"
@@ -13,7 +14,10 @@ import { type Client, untilAnswered } from "./Client.ts"
 /** After this time the outcome of a request counts as unknown. */
 const answerMs = 1_500
 
-/** Notes the call of an operation on a register, and returns the function that notes its end. Only the first end counts. */
+/**
+ * Records the start of an operation on a register, and returns a function that records its end. Only the first call of
+ * that function counts.
+ */
 const begin = ({ cluster: { history } }: Run, register: string) => {
   const called = history.now()
   let isOver = false

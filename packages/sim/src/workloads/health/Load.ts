@@ -1,4 +1,7 @@
-/** Transactions of the real client with its default settings. Each one also checks that its timestamp shows the time of the world. */
+/**
+ * Runs transactions with the real client and its default settings. Each transaction also checks that its timestamp is
+ * close to the true simulated time.
+ */
 import type { Transaction } from "@reefkv/client/parts"
 import { epochUnixMs } from "@reefkv/sim-world/internal"
 import { physicalMsOf } from "@reefkv/wire"
@@ -6,10 +9,13 @@ import { Effect, Result } from "effect"
 import type { Run } from "../../Run.ts"
 import { TxnProcess } from "../TxnProcess.ts"
 
-/** Each is the prefix of the keys of one region. */
+/** The key prefixes of the workload, one for each region. */
 export const regionPrefixes = ["a", "b", "c", "d", "e", "f"]
 
-/** A new leader of the schedulers may begin at the end of its predecessor's window, which is a second. */
+/**
+ * The allowed error of a timestamp. A new scheduler leader may start at the end of its predecessor's reserved timestamp
+ * window, which is one second long.
+ */
 const timeErrorMsMax = 1_500
 const retryMs = 100
 const lastTransactionsMsMax = 40_000
@@ -26,7 +32,7 @@ export class Load {
     this.process = new TxnProcess(run.cluster, "application", {})
   }
 
-  /** Each client has keys of its own, and pauses between its transactions. */
+  /** Starts the clients. Each has its own keys, and pauses for `pauseMs` between transactions. */
   start(clients: number, pauseMs: number): void {
     const { world } = this.run
     this.clients = clients

@@ -1,11 +1,14 @@
-/** The machines of a cluster, the faults of their links, and what the simulator knows about them without the product's measurements. */
+/**
+ * The machines of a cluster and the faults of their links. This is the simulator's ground truth, which does not depend
+ * on the product's measurements.
+ */
 import type { Problem } from "@reefkv/scheduler"
 import type { Cluster, Frame, Host, SimGroup, SimMember, SimStore } from "@reefkv/sim-world/internal"
 
 export interface Machine {
-  /** As in its addresses. */
+  /** The machine's host name, as it appears in its addresses. */
   readonly name: string
-  /** Its first process. The others have the same clocks, and are paused with it. */
+  /** The machine's first process. Its other processes share this process's clocks and are paused with it. */
   readonly host: Host
   readonly store: SimStore | undefined
   readonly member: SimMember | undefined
@@ -21,9 +24,9 @@ export class Machines {
   readonly all: ReadonlyArray<Machine>
   readonly cluster: Cluster
   readonly group: SimGroup
-  /** The frames between two machines that the present fault loses. */
+  /** Returns true for the frames between machines that the current fault drops. */
   loses: ((frame: Frame) => boolean) | undefined
-  /** By `Host.machine`. Without power a machine does not even refuse connections. */
+  /** The machines without power, identified by `Host.machine`. Such a machine does not even refuse connections. */
   private readonly powerless = new Set<number>()
 
   constructor(cluster: Cluster, group: SimGroup, zones: ReadonlyArray<string> | undefined) {
@@ -65,7 +68,7 @@ export class Machines {
     return cluster.knownRegions().filter(({ id }) => store !== undefined && cluster.leaderOf(id)?.store === store)
       .length
   }
-  /** The id of its scheduler in the group; undefined for a standby. */
+  /** Returns the member id of the machine's scheduler in the group, or undefined for a standby. */
   seatOf({ member }: Machine): number | undefined {
     const views = [this.group.leader, ...this.group.processes].flatMap(({ running }) =>
       running?.hasRecords() === true ? running.view : []
@@ -73,7 +76,10 @@ export class Machines {
     return views[0]?.members().find(({ address }) => address === member?.seat.address)?.id
   }
 
-  /** The pairs of processes that need each other: replicas of one region, members of the group, and a store with the group's leader. */
+  /**
+   * Returns the pairs of processes that must communicate: replicas of one region, members of the scheduler group, and
+   * each store with the group's leader.
+   */
   partners(): ReadonlyArray<readonly [Host, Host]> {
     const { cluster, group } = this
     const seated = this.all.flatMap((one) => (this.seatOf(one) === undefined ? [] : one.member!.host))

@@ -1,13 +1,19 @@
-/** The promises of the status (docs/guide/status.md), both ways. A broken promise fails the run. */
+/**
+ * Checks the guarantees of the status (docs/guide/status.md): it must report real faults, and must raise no false
+ * alarm. A violation fails the run.
+ */
 import type { Run } from "../../Run.ts"
 import type { MachineFault } from "./faults.ts"
 import type { Load } from "./Load.ts"
 import { type Machine, type Machines, namesOf } from "./Machines.ts"
 import type { Status } from "./Status.ts"
 
-/** After "All is well" for this long, any machine or zone may die. */
+/** Once the status has been "All is well" for this long, the cluster must survive the loss of any machine or zone. */
 export const trustedAfterMs = 10_000
-/** After a fault has hurt for this long, the status names it, and the cluster has steered around it. */
+/**
+ * Once a fault has been harmful for this long, the status must name it, and the cluster must have moved its leaders
+ * away.
+ */
 export const namedAfterMs = 15_000
 const commitMsMax = 10_000
 const rateShareMin = 0.7
@@ -54,7 +60,10 @@ export class Rules {
     this.load.mustCommit(when, commitMsMax)
   }
 
-  /** Undefined if the status blames the sick machine for the right kind of fault, and nothing else. */
+  /**
+   * Returns undefined if the status blames the faulty machine for the right kind of fault, and reports nothing else.
+   * Otherwise describes what is wrong.
+   */
   whyNotNamed({ kinds, sick }: MachineFault): string | undefined {
     const { machines } = this
     const { lines } = this.status
@@ -77,7 +86,10 @@ export class Rules {
       this.run.assert(machines.leading !== victim, `${when}, it still leads the schedulers`)
   }
 
-  /** The clients pause between their transactions, so a dead machine costs them nothing once its leaders are replaced. */
+  /**
+   * Checks that the commit rate has recovered. The clients pause between transactions, so a dead machine does not slow
+   * them down once its leaders are replaced.
+   */
   rateIsBack(rate: number, healthyRate: number, when: string): void {
     const [now, before] = [rate, healthyRate].map((perMs) => (1_000 * perMs).toFixed(1))
     this.run.assert(
@@ -87,7 +99,7 @@ export class Rules {
     this.run.count("ratesCompared")
   }
 
-  /** Returns the commits per millisecond. */
+  /** Checks that the status stays healthy for `ms`. Returns the commits per millisecond during that time. */
   raisesNoAlarm(ms: number): number {
     const { load, run, status } = this
     const { commits } = load
@@ -95,7 +107,7 @@ export class Rules {
     return (load.commits - commits) / ms
   }
 
-  /** Waits until the status has been well for `forMs`. That time must begin within `boundMs`. */
+  /** Waits until the status has been healthy for `forMs`. That healthy period must begin within `boundMs`. */
   becomesWell(when: string, boundMs: number, forMs: number): void {
     const { run, status } = this
     const sinceMs = run.world.nowMs

@@ -1,11 +1,11 @@
-/** Reads the status again and again, as `GET /status` gives it, from the scheduler that leads. */
+/** Polls the leading scheduler for the status that `GET /status` returns. */
 import { isRisk, type Problem } from "@reefkv/scheduler"
 import { problemsWithRisks } from "@reefkv/server/internal"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 
 const askEveryMs = 500
-/** An older answer counts as none. */
+/** An answer that is older than this is ignored. */
 const answerLifeMs = 3 * askEveryMs
 
 export class Status {
@@ -20,7 +20,7 @@ export class Status {
     run.world.repeat(() => askEveryMs, ask)
   }
 
-  /** The lines that keep the status from being well. Undefined if no scheduler answers. */
+  /** The problems that keep the status from being "All is well". Undefined if no scheduler answers. */
   get lines(): ReadonlyArray<Problem> | undefined {
     const { last } = this
     return last !== undefined && this.run.world.nowMs - last.atMs <= answerLifeMs ? last.lines : undefined
@@ -28,7 +28,7 @@ export class Status {
   get isWell(): boolean {
     return this.lines?.length === 0
   }
-  /** For how long each answer has been "All is well". */
+  /** How long the status has been "All is well" without interruption. */
   get wellForMs(): number {
     return this.isWell ? this.last!.atMs - this.wellSinceMs : 0
   }

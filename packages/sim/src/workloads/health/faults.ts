@@ -1,6 +1,7 @@
 /**
- * The faults of a half-broken machine. Each says what the status and the cluster owe for it. That follows from its drawn strength
- * alone: twice the documented limit hurts, and below that the status may say either.
+ * The faults of a partly broken machine. Each fault declares how the status and the cluster must react to it. The
+ * required reaction depends only on the fault's randomly drawn strength. A fault of at least twice the documented limit
+ * counts as harmful and must be reported. The status may or may not report a weaker fault.
  */
 import type { Problem } from "@reefkv/scheduler"
 import type { Frame, Host, Rng } from "@reefkv/sim-world/internal"
@@ -9,18 +10,24 @@ import { type Machine, type Machines, processesOf } from "./Machines.ts"
 
 export interface MachineFault {
   readonly text: string
-  /** Starts it. A flapping fault is started many times. */
+  /** Starts the fault. This is called many times for a flapping fault. */
   readonly begin: () => End
-  /** Whether it hurts while it is on. A cut between two stores without a common region does not. */
+  /**
+   * Returns true if the fault is harmful while it is active. For example, a cut between two stores without a common
+   * region is harmless.
+   */
   readonly hurts: () => boolean
-  /** The status must name one of these machines and no other, with one of these kinds. */
+  /**
+   * The faulty machines. The status must name one of them and no other machine, with one of the problem kinds in
+   * `kinds`.
+   */
   readonly sick: ReadonlyArray<Machine>
   readonly kinds: ReadonlyArray<Problem["kind"]>
   /** The leaders that must leave the machine. */
   readonly evicts: ReadonlyArray<"regions" | "schedulers">
-  /** No machine is better than another, so transactions only have to go on. */
+  /** True if the fault affects all machines equally. Transactions then only have to keep committing, at any rate. */
   readonly slowsAll?: boolean
-  /** If it comes and goes quickly, the status must show it as lost messages. */
+  /** True if the status must report the fault as lost messages when it flaps quickly. */
   readonly losesProbes?: boolean
 }
 
@@ -32,12 +39,12 @@ interface Target {
 type Link = (from: Host, to: Host) => boolean
 
 const hurtingDiskMs = 100
-/** Where all disks are alike, the limit is five times as high. */
+/** The harmful latency when all disks are equally slow. The status's limit is five times as high in that case. */
 const hurtingAllDisksMs = 300
 const hurtingRoundTripMs = 200
 const hurtingLoss = 0.3
 const hurtingSkewMs = 4_000
-/** TCP repeats a lost packet after this time, and then doubles it. */
+/** TCP's first retransmission timeout. It doubles with each further loss of the packet. */
 const retransmitMs = 200
 const retransmitsMax = 4
 
@@ -53,7 +60,7 @@ const isStore = ({ all }: Machines, host: Host): boolean => all.some(({ store })
 const isMember = ({ all }: Machines, host: Host): boolean => all.some(({ member }) => member?.host === host)
 const isNeeded = (machines: Machines, link: Link): boolean => machines.partners().some(([from, to]) => link(from, to))
 
-/** A fault of the victim as a whole. */
+/** The default properties of a fault that affects the victim as a whole. */
 const ofVictim = ({ machines, victim }: Target, isStrong = true) => ({
   hurts: () => isStrong && isNeeded(machines, touching(victim)),
   sick: [victim],
@@ -81,7 +88,10 @@ const delay = ({ cluster: { network } }: Machines, link: Link, delayMsOf: (frame
   }
 }
 
-/** Cuts the victim's links for which `among` is true. A process that can send nothing looks dead, so it may be called silent. */
+/**
+ * Cuts the victim's links for which `among` is true. A process that cannot send looks dead, so the status may also
+ * report it as silent.
+ */
 const cut = (target: Target, direction: "inbound" | "outbound" | "both", among: Link, text: string): MachineFault => {
   const { machines, victim } = target
   const link: Link = (from, to) =>
@@ -98,7 +108,7 @@ const cut = (target: Target, direction: "inbound" | "outbound" | "both", among: 
 }
 const anyDirection = ({ rng }: Target) => rng.pick(["inbound", "outbound", "both"] as const)
 
-/** Clients are cut off too, or still reach the victim. */
+/** Cuts the victim off from all other machines. In half of the cases clients are cut off too. */
 const cutFromAll = (target: Target, direction: "inbound" | "outbound"): MachineFault => {
   const isInside = (host: Host) => target.machines.all.some((machine) => isOn(machine, host))
   return target.rng.chance(0.5)
@@ -143,7 +153,7 @@ export const machineFaults = {
   },
   cutInbound: (target) => cutFromAll(target, "inbound"),
   cutOutbound: (target) => cutFromAll(target, "outbound"),
-  /** Neither end is more to blame than the other. */
+  /** Cuts the link between two machines. The status may blame either machine. */
   cutToOnePeer: (target) => {
     const { machines, rng, victim } = target
     const peer = rng.pick(machines.all.filter((one) => one !== victim))
@@ -160,7 +170,10 @@ export const machineFaults = {
     const fault = cut(target, anyDirection(target), among, "a cut between the schedulers")
     return { ...fault, kinds: ["unreachable", "silent-scheduler"], evicts: ["schedulers"] }
   },
-  /** As TCP shows it: a lost packet comes late, and holds up those behind it on its connection. */
+  /**
+   * Simulates packet loss as it appears through TCP: a lost packet arrives late, and delays later packets on its
+   * connection.
+   */
   packetLoss: (target) => {
     const { machines, rng, victim } = target
     const { world } = machines.cluster
@@ -182,7 +195,7 @@ export const machineFaults = {
       kinds: ["bad-network", "unreachable"]
     }
   },
-  /** Raft's messages are lost for good, as when their connections break again and again. */
+  /** Drops Raft messages permanently, as happens when their connections break repeatedly. */
   messageLoss: (target) => {
     const { machines, rng, victim } = target
     const loss = rng.pick([0.02, 0.1, hurtingLoss, 0.5])

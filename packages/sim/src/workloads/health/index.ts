@@ -19,26 +19,31 @@ import { namedAfterMs, Rules, trustedAfterMs } from "./Rules.ts"
 import { Status } from "./Status.ts"
 
 const startMsMax = 60_000
-/** Regions hibernate after ten seconds. */
+/** How long an idle cluster runs before the fault. Regions hibernate after ten seconds. */
 const idleMs = 12_000
 const calmMs = 3_000
 const clients = 2
 const pauseMs = 300
 const fullLoadClients = 4
 const fullLoadMs = 5_000
-/** For how long the status is compared with a fault, once it must name it. */
+/** How long the status is checked against a fault, from the moment when it must name the fault. */
 const comparedMs = 6_000
-/** A new leader of the schedulers has no measurements of the stores. Until it has, its status only must not be well. */
+/**
+ * How long a new scheduler leader needs to collect measurements of the stores. Until then its status need not name the
+ * fault, but must not be "All is well".
+ */
 const measuredAfterMs = 8_000
-/** The members use a reading of a dead member's clock for ten seconds. */
+/**
+ * How long to wait until the members have forgotten a dead member's clock. They use its last reading for ten seconds.
+ */
 const clockForgottenMs = 11_000
 const flappingMs = 40_000
 const longPhaseMs = 8_000
 const recoveryMsMax = 20_000
-/** The status keeps a fault that has come and gone for up to a minute. */
+/** The recovery time after a flapping fault. The status keeps reporting such a fault for up to a minute. */
 const flappingRecoveryMsMax = 60_000 + recoveryMsMax
 
-/** Consecutive seeds have different faults, so that a few of them cover all. */
+/** The plots, which the seed selects in rotation, so that a few consecutive seeds cover all faults. */
 const plots = [...machineFaultNames, "fullLoad"] as const
 
 export const health: Workload = {
@@ -87,13 +92,17 @@ class Plot {
     const steps = new Steps(run)
     const transacting = new Transacting(steps)
     for (const prefix of regionPrefixes.slice(1)) transacting.split(prefix)
-    // The regions are too small for the balancer, which would leave further stores empty.
+    // Scatter the regions explicitly. They are too small for the balancer to move, so additional stores would stay
+    // empty.
     const regionIds = run.cluster.knownRegions().map(({ id }) => id)
     steps.scheduler("the regions are scattered", (service) => service.scatterRegions({ regionIds, group: "" }))
     this.rules.goesOn("after the start")
   }
 
-  /** The status must not be well. If it is, the zone with the most machines dies. */
+  /**
+   * Runs a layout that cannot survive the loss of one zone, so the status must not be "All is well". If it is, each
+   * zone is killed in turn to prove the status wrong.
+   */
   private withWeakZone(): void {
     const { machines, rules, run, status } = this
     run.count("weakZones")
@@ -133,11 +142,17 @@ class Plot {
     run.count("recoveries")
   }
 
-  /** The status can know nothing of the time before the fault, so that time does not count. */
+  /**
+   * Returns true if the status has been "All is well" for `trustedAfterMs` since the fault began. The time before the
+   * fault does not count.
+   */
   private isTrusted(faultMs: number): boolean {
     return Math.min(this.status.wellForMs, this.run.world.nowMs - faultMs) >= trustedAfterMs
   }
-  /** A kill ends the wait for the status to name the fault. So half of the runs go on waiting, if the fault hurts. */
+  /**
+   * Decides whether to kill a machine as soon as the status is trusted. A kill ends the wait for the status to name the
+   * fault, so half of the runs with a harmful fault keep waiting instead.
+   */
   private drawKillsEarly(fault: MachineFault): boolean {
     return this.run.rng.chance(0.5) || !fault.hurts()
   }
@@ -151,7 +166,8 @@ class Plot {
     const { rng, world } = run
     const faultMs = world.nowMs
     const end = fault.begin()
-    // A scheduler reads the wall clock when it begins to lead.
+    // Force a failover more often for clock faults, because a scheduler reads the wall clock when it becomes the
+    // leader.
     const isOfClock = fault.kinds.includes("wrong-clock")
     const failoverMs = rng.chance(isOfClock ? 0.8 : 0.3) ? faultMs + rng.below(namedAfterMs) : Number.NEGATIVE_INFINITY
     if (failoverMs >= faultMs) world.at(failoverMs, undefined, () => this.failOver(victim))
@@ -180,7 +196,10 @@ class Plot {
     end()
   }
 
-  /** A new leader must have the right time also if the wrong clock is one of the last two. */
+  /**
+   * Checks that a new scheduler leader has the right time even if one member is dead, so that the wrong clock is one of
+   * only two remaining clocks.
+   */
   private failOverWithOneDead(fault: MachineFault, victim: Machine, text: string): void {
     const { machines, rules, run } = this
     const dead = run.rng.pick(machines.all.filter((one) => one !== victim && machines.seatOf(one) !== undefined))
@@ -195,7 +214,10 @@ class Plot {
     machines.start(dead)
   }
 
-  /** As `ctl member transfer-leader`, often to the sick machine. The group may refuse. */
+  /**
+   * Transfers the scheduler group's leadership like `ctl member transfer-leader`, often to the faulty machine. The
+   * group may refuse.
+   */
   private failOver(victim: Machine): void {
     const { machines, run } = this
     const heirs = machines.all.filter(
@@ -208,7 +230,10 @@ class Plot {
     machines.group.leader.run((member) => member.transferLeader(id))
   }
 
-  /** A cut, and any fault that stays on for `longPhaseMs` at a time, must be named before it has hurt for 15 s in all. */
+  /**
+   * Turns the fault on and off repeatedly. The status must name a network cut, or any fault that stays on for
+   * `longPhaseMs` at a time, before it has been harmful for 15 s in total.
+   */
   private flap(fault: MachineFault, victim: Machine, text: string): void {
     const { rules, run, status } = this
     const { rng, world } = run

@@ -9,13 +9,19 @@ import { calmOptions } from "../scenarios/calm.ts"
 const replaceAfterMs = 30_000
 
 export interface Layout {
-  /** `nodes`: as `reefkv node`. Otherwise three schedulers are processes of their own, `beside` the first stores or `apart`. */
+  /**
+   * With `nodes`, each machine runs `reefkv node`. Otherwise three schedulers run as separate processes, either on the
+   * machines of the first stores (`beside`) or on their own machines (`apart`).
+   */
   readonly kind: "nodes" | "beside" | "apart"
   readonly stores: number
   readonly seats: number
   /** The declared zone of each store, if there are zones. */
   readonly zones: ReadonlyArray<string> | undefined
-  /** One zone has a majority of the replicas or of the seats, and the cluster cannot change that. */
+  /**
+   * True if one zone has a majority of the replicas or of the scheduler group's members, and the cluster cannot change
+   * that.
+   */
   readonly dependsOnZone: boolean
 }
 
@@ -26,7 +32,8 @@ export const drawLayout = (seed: number): Layout => {
   const seats = kind === "nodes" && stores === 5 ? rng.pick([3, 5]) : 3
   const names = rng.chance(0.1) ? "ababa" : "abcab"
   const zones = rng.chance(0.4) ? rng.shuffle([...names.slice(0, stores)]) : undefined
-  // Only nodes move their seats.
+  // With `beside`, only the zones of the first stores count, because only nodes can move a scheduler member to another
+  // machine.
   const usable = kind === "beside" ? zones?.slice(0, seats) : zones
   return { kind, stores, seats, zones, dependsOnZone: usable !== undefined && new Set(usable).size < 3 }
 }
@@ -36,7 +43,10 @@ const groupOf = ({ kind, seats, stores }: Layout): GroupOptions =>
     ? { size: seats, spares: stores - seats, sharesMachines: true, member: { node: { seats, replaceAfterMs } } }
     : { size: seats, spares: 0, sharesMachines: kind === "beside", member: {} }
 
-/** The scheduler tells the machines apart by their addresses. Member N has the address `mN:2379`. */
+/**
+ * Returns a store's addresses and labels. The scheduler tells machines apart by their addresses, and member N has the
+ * address `mN:2379`.
+ */
 const recordOf = ({ kind, zones }: Layout, at: number) => ({
   address: `${kind === "apart" ? "s" : "m"}${at + 1}:20160`,
   nodeAddress: kind === "nodes" ? `m${at + 1}:2379` : "",
