@@ -1,6 +1,6 @@
 /**
- * The failures of an engine or a raft log: of disk, file or process. Reads throw them, writes fail with them in the typed
- * channel.
+ * The errors of an engine or a Raft log, which come from the disk, a file or another process. Reads throw them, and
+ * writes fail with them in Effect's error channel.
  */
 
 import { failedReadAdvice } from "@reefkv/disk/internal"
@@ -47,10 +47,13 @@ const rejoinLead =
   "restore the store from its peers: if every region has a quorum without it, start it with a new directory. If it has no peers, "
 const onlyCopyLead = "the store has no other replica, so "
 
-/** What to do with a damaged store. An engine does not know whether its files are the only copy, so this must be safe for both. */
+/**
+ * The advice for a corrupt store. An engine does not know whether the store has other replicas, so the advice covers
+ * both cases.
+ */
 export const rejoinAdvice = rejoinLead + salvageAdvice
 
-/** Precedes the advice for a damaged store if the error `isUnreadable`. */
+/** The text that precedes the advice for a corrupt store if the error has `isUnreadable` set. */
 export const restartAdvice = `${failedReadAdvice}. If the error returns, `
 
 /**
@@ -59,17 +62,23 @@ export const restartAdvice = `${failedReadAdvice}. If the error returns, `
  */
 export const isSalvageable = (kind: string | undefined): boolean => !kind || kind === "sqlite" || kind === "rocksdb"
 
-/** Removes the advice that cannot work for a store on this engine. Its Raft log may be on SQLite, whose errors give that advice. */
+/**
+ * Removes the advice to run `ctl salvage` from a message if that command cannot read this engine. The message may
+ * contain that advice even then, because the store's Raft log may be on SQLite.
+ */
 export const adviceForEngine = (message: string, kind: string | undefined): string =>
   isSalvageable(kind) ? message : withoutSalvageAdvice(message)
 
 export const withoutSalvageAdvice = (message: string): string =>
   message.replaceAll(salvageAdvice, "restore a backup. If the store has a directory, keep it")
 
-/** Replaces the advice to rejoin, if the message has it. */
+/**
+ * Replaces the advice to restore from peers, if the message contains it, with a note that the store has no other
+ * replica.
+ */
 export const asOnlyCopy = (message: string): string => message.replace(rejoinLead, onlyCopyLead)
 
-/** The message of corrupt data, for a caller that knows that there is no other replica. */
+/** Adapts the message of a corruption error for a store that is known to have no other replica. */
 export const withOnlyCopyAdvice = (message: string, kind: string | undefined): string =>
   adviceForEngine(
     message.includes(rejoinLead) ? asOnlyCopy(message) : `${message}; ${onlyCopyLead}${salvageAdvice}`,
@@ -94,20 +103,24 @@ export class EngineError extends Data.TaggedError("EngineError")<{
    * disk looks the same, so this alone proves no damage, and a later check that passes disproves it.
    */
   readonly isUnreadable?: boolean | undefined
-  /** `checkPages` has found this. It also reads pages without rows, so only that check can disprove the error. */
+  /**
+   * True if `checkPages` has found this error. That check also reads pages without rows, so only another `checkPages`
+   * can disprove the error.
+   */
   readonly isOfPageCheck?: boolean | undefined
   readonly cause?: unknown
 }> {}
 
-/** The corruption that `error` is, or that it wraps. */
+/** Returns the corruption error that is `error` itself or one of its causes, if there is one. */
 const corruptionIn = (error: unknown): EngineError | undefined => {
   if (error instanceof EngineError) return isCorruption(error) ? error : undefined
   return error instanceof Error ? corruptionIn(error.cause) : undefined
 }
 
 /**
- * The message of an error that ends a store or a process. An error about one row or range has no advice, because it usually halts
- * only one replica. The default advice holds for every engine, and for a scheduler.
+ * Adds recovery advice to the message of a corruption error that stops a store or a process. An error about one row or
+ * range has no advice of its own, because it usually halts only one replica. The default advice applies to every
+ * engine, and to a scheduler.
  */
 export const withFinalAdvice = (
   message: string,
@@ -119,7 +132,7 @@ export const withFinalAdvice = (
   return `${message}; ${corruption.isUnreadable ? restartAdvice : ""}${advice}`
 }
 
-/** For an error that ends a store on this engine. */
+/** Returns the error with the recovery advice that suits this engine. Use it for an error that stops the store. */
 export const errorForEngine = (error: EngineError, kind: string | undefined): EngineError => {
   const message = adviceForEngine(withFinalAdvice(error.message, error, rejoinAdvice), kind)
   if (message === error.message) return error

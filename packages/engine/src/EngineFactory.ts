@@ -1,6 +1,7 @@
 /**
- * The two forms of an engine that configuration can choose. A module exports one of them as `engineFactory`, or as its default. The
- * store marks and locks the data directory for such an engine, and gives it a folder in there.
+ * The two kinds of engine factory that the configuration can select. An engine's module exports one of them as
+ * `engineFactory`, or as its default export. The store marks and locks the data directory, and gives the engine its own
+ * folder inside it.
  */
 import type { Effect, Layer, Scope } from "effect"
 import type { Engine, EngineService } from "./Engine.ts"
@@ -20,7 +21,8 @@ export interface EngineFactory {
   /** Opens engine and raft log of one store in a directory, which is created if absent. The layer's scope closes both. */
   readonly layer: (options: StoreFiles) => Layer.Layer<Engine | RaftLog, EngineError>
   /**
-   * Fails where `layer` would refuse the directory. The scope holds its lock. An engine without files needs no `peek`.
+   * Inspects a directory without changing it, and fails if `layer` would refuse it. The directory stays locked until
+   * the scope closes. An engine without files needs no `peek`.
    */
   readonly peek?: (directory: string) => Effect.Effect<Peek, EngineError, Scope.Scope>
 }
@@ -30,9 +32,9 @@ export interface EngineFactory {
  */
 export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable"> {
   /**
-   * Opens the engine, which the scope closes. A durable engine gets a directory that exists and is its own; any other
-   * must ignore the directory. A starting store may first open and close the engine once, to check which store the data
-   * belongs to.
+   * Opens the engine, which is closed with the scope. A durable engine gets an existing directory for its exclusive
+   * use; an engine that is not durable must ignore the directory. A starting store may first open and close the engine
+   * once, to check which store the data belongs to.
    */
   readonly openEngine: (files: StoreFiles) => Effect.Effect<EngineService, EngineError, Scope.Scope>
 }
@@ -40,8 +42,8 @@ export interface DataEngineFactory extends Pick<EngineFactory, "kind" | "durable
 export interface StoreFiles {
   readonly directory: string
   /**
-   * Memory for all caches and memtables of this store together, `[storage] cache-size`. Each engine divides it by its own shares,
-   * and has a default. Several stores in one process divide what the process may use.
+   * The memory for all caches and memtables of this store together, `[storage] cache-size`. The engine decides how to
+   * divide it, and has its own default. Several stores in one process share the memory that the process may use.
    */
   readonly cacheBytes?: number
 }

@@ -1,8 +1,11 @@
-/** Lets the periodic work of a store wait longer while nothing is written. Only an embedded store does that. */
+/** Lets a store's periodic work run less often while nothing is written. Only an embedded store uses this. */
 import { Context, Effect } from "effect"
 
 export interface IdlenessService {
-  /** Waits for at least `ms`, between two steps of work that only writes can make urgent. */
+  /**
+   * Waits for at least `ms`, and possibly longer while nothing is written. Use it between steps of work that only a
+   * write can make urgent.
+   */
   readonly pause: (ms: number) => Effect.Effect<void>
   readonly onWrite: () => void
 }

@@ -6,15 +6,18 @@
 import { allFamilies, type ColumnFamily, columnFamilies } from "./ColumnFamily.ts"
 import type { ReadView } from "./Engine.ts"
 
-/** Its methods throw EngineError. */
+/** Reads records from a directory that is not open. The methods throw EngineError. */
 export interface Peek {
   readonly get: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
-  /** As `get`, for a record that never changes. That can be much cheaper after a crash. */
+  /**
+   * Like `get`, for a record that never changes. After a crash this can be much cheaper, because a record found in the
+   * file needs no lookup in the journal.
+   */
   readonly getConstant: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
   readonly isEmpty: () => boolean
   /**
-   * Throws `corrupt` if a record that was not found may have been lost to damage. Call it before a directory that lacks a
-   * record is refused or taken for a new one.
+   * Throws "corrupt" if a record that was not found may have been lost to corruption. Call it before refusing a
+   * directory, or treating it as new, because a record is missing.
    */
   readonly confirmAbsences?: () => void
 }

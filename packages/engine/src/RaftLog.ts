@@ -25,15 +25,15 @@ export interface TruncationMark {
 export interface GroupAppend {
   readonly groupId: number
   /**
-   * Consecutive entries; may be empty. They replace all stored entries from `entries[0].index` on, including those after the
-   * last new one. A gap after the last stored index is a defect.
+   * The consecutive entries to append; may be empty. All stored entries from `entries[0].index` on are replaced,
+   * including any beyond the last new entry. A gap after the last stored index is a defect.
    */
   readonly entries: ReadonlyArray<LogEntry>
   /** The group's new state record (hard state); absent to keep the old one. */
   readonly state?: Uint8Array | undefined
   /**
-   * Deletes all stored entries and sets the truncation mark, before `entries` are added. For a new group and after a
-   * snapshot.
+   * If set, deletes all stored entries and sets the truncation mark, before `entries` are added. Used for a new group,
+   * and after a snapshot.
    */
   readonly reset?: TruncationMark | undefined
 }
@@ -41,7 +41,7 @@ export interface GroupAppend {
 /** Bounds and state of a group's log, available without reading entries. A corrupt state throws "corrupt" with `groupId`. */
 export interface GroupLog {
   readonly truncated: TruncationMark
-  /** `truncated.index` if the group has no entries. */
+  /** The index of the last entry, or `truncated.index` if the group has no entries. */
   readonly lastIndex: number
   readonly lastTerm: number
   readonly state: Uint8Array | undefined
@@ -49,7 +49,7 @@ export interface GroupLog {
 
 export interface RaftLogService {
   readonly kind: string
-  /** Atomic over all groups, and durable on return. Each group may appear once. */
+  /** Appends atomically to all given groups, and is durable on return. Each group may appear only once. */
   append(groups: ReadonlyArray<GroupAppend>): Effect.Effect<void, EngineError>
   /** The group's bounds and state, from memory; undefined for an unknown group. Throws EngineError. */
   group(groupId: number): GroupLog | undefined
@@ -72,9 +72,9 @@ export interface RaftLogService {
   /** Deletes the groups with entries, state and mark; durable on return. Unknown ids are ignored. */
   destroy(groupIds: ReadonlyArray<number>): Effect.Effect<void, EngineError>
   /**
-   * For a log that can tell whether its files still have what it wrote: an error with `groupId` for each group that had
-   * lost a write when the log was opened. Such a group can be read, but its state and entries may be outdated. The
-   * error stays until the group is destroyed.
+   * Returns an error with `groupId` for each group that was found to have lost a write when the log was opened. Such a
+   * group can be read, but its state and entries may be outdated. The error stays until the group is destroyed. Only a
+   * log that can detect lost writes implements this.
    */
   readonly mismatches?: () => ReadonlyArray<EngineError>
   readonly stats: () => {

@@ -2,15 +2,16 @@
 
 const noBytes = new Uint8Array(0)
 
-/** `subarray` of a Buffer takes several times as long as this. */
+/** Returns a view of `bytes[start..end)`. A Buffer's `subarray` would take several times as long. */
 const partOf = (bytes: Uint8Array, start: number, end: number): Uint8Array =>
   end - start === bytes.length ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start)
 
 /**
- * The current row of a scan. Its key is `keys[keyStart..keyEnd)`, and its value is `values[valueStart..valueEnd)`. The engine owns both
- * arrays, and may use other arrays for the next row.
+ * The current row of a scan. Its key is `keys[keyStart..keyEnd)`, and its value is `values[valueStart..valueEnd)`. The
+ * engine owns both arrays, and may use other arrays for the next row.
  *
- * The engine never overwrites the bytes of a key. It may overwrite those of a value after the caller's next `yield*` or write.
+ * The engine never overwrites the bytes of a key. It may overwrite the bytes of a value after the caller's next
+ * `yield*` or write.
  */
 export class RowCursor {
   keys: Uint8Array = noBytes
@@ -19,9 +20,15 @@ export class RowCursor {
   values: Uint8Array = noBytes
   valueStart = 0
   valueEnd = 0
-  /** Set by a `FileView` for `LayeredView`: the next row costs no further read, so a seek would gain nothing. */
+  /**
+   * True if the `FileView` has already read the next row. `LayeredView` then steps to that row, because a seek would
+   * gain nothing.
+   */
   hasReadAhead = false
-  /** Set by a `FileView` instead of a value that is expensive or corrupt. `LayeredView` calls it only if no memtable hides the row. */
+  /**
+   * Reads the value on demand. A `FileView` sets this instead of the value if the value is expensive to read or
+   * corrupt. `LayeredView` calls it only if no memtable hides the row.
+   */
   readValue: (() => Uint8Array) | undefined = undefined
 
   setKey(key: Uint8Array): void {
@@ -50,12 +57,12 @@ export class RowCursor {
     this.valueEnd = other.valueEnd
   }
 
-  /** A view, not a copy. */
+  /** Returns the key as a view, without copying it. */
   key(): Uint8Array {
     return partOf(this.keys, this.keyStart, this.keyEnd)
   }
 
-  /** A view, not a copy. */
+  /** Returns the value as a view, without copying it. */
   value(): Uint8Array {
     return partOf(this.values, this.valueStart, this.valueEnd)
   }

@@ -1,11 +1,11 @@
 /**
- * Estimated sizes of key ranges, for engines whose storage cannot count them. Each column family is divided into buckets:
- * adjacent key ranges of about `bucketBytes`, with their measured number of bytes and keys.
+ * Estimates the sizes of key ranges, for engines whose storage cannot report them. Each column family is divided into
+ * buckets, which are adjacent key ranges of about `bucketBytes`, each with its measured number of bytes and keys.
  *
- * A request for a size measures the buckets of the range by reading them. A measured bucket is used until enough has changed
- * in it. Puts and locks are counted from samples (one operation in eight, with weight eight), because every write is on this path,
- * while sizes are rarely requested. A request measures at most `costMax`; the rest is estimated from the size of the files
- * and measured by later requests.
+ * A request for a size measures the buckets of the range by reading their rows. A measurement is reused until enough
+ * has changed in the bucket. Puts and changes of locks are sampled (one operation in eight, with weight eight), because
+ * every write pays for the counting, while sizes are rarely requested. A request measures at most `costMax` entries.
+ * The rest is estimated from the size of the files, and measured by later requests.
  */
 import { type ColumnFamily, rawFamilies } from "./ColumnFamily.ts"
 import type { KeyRange, RangeEstimate } from "./Engine.ts"
@@ -35,7 +35,10 @@ export interface SizeSource {
   firstKey(cf: DataFamily, key: Uint8Array): Uint8Array | undefined
 }
 
-/** Bound on the buckets of a family. Above it pairs of neighbours are joined and the bucket size doubles. */
+/**
+ * The maximum number of buckets per family. Above it, neighbouring buckets are merged in pairs and the bucket size
+ * doubles.
+ */
 const bucketsMax = 65_536
 const firstBucketBytes = 64 * 1024
 /** The maximum number of rows that one step measures. A bucket cannot be smaller. */
@@ -45,8 +48,8 @@ const probeRows = 16
 /** The maximum number of entries that one request measures, which takes a few milliseconds. */
 const costMax = 8192
 /**
- * The size of a range with this many keys stays an estimate anyway, and a split asks for several sizes at once. So less
- * of such a range is measured.
+ * A range with more than `largeKeys` keys gets the smaller budget `largeCostMax`. Its size stays an estimate anyway,
+ * and a split requests several sizes at once.
  */
 const largeKeys = 8 * costMax
 const largeCostMax = costMax / 8
@@ -54,7 +57,10 @@ const largeCostMax = costMax / 8
 const sampleEvery = 8
 /** Puts of at least this size are always counted, because a few of them fill a bucket. */
 const alwaysNotedBytes = 4096
-/** Up to this many sampled changes do not make a bucket stale: in a small bucket they are too few to be exact. */
+/**
+ * Up to this many changes never make a bucket stale. Changes are sampled, so a count this small is too imprecise to act
+ * on.
+ */
 const changesIgnored = 32
 /** Assumed row size for estimating the number of keys from the size of the files. */
 const guessedRowBytes = 128
@@ -67,7 +73,8 @@ interface Bucket {
   /** Estimated bytes put or deleted since the measurement. Infinity if it was never measured. */
   drift: number
   /**
-   * Estimated puts and deletes since the measurement. Needed besides `drift`: a small value may have replaced a large one.
+   * The estimated number of puts and deletes since the measurement. `drift` alone would miss a small value that has
+   * replaced a large one.
    */
   changes: number
 }
@@ -127,7 +134,7 @@ class FamilyBuckets {
     const bucket = this.buckets[this.at(key)]!
     const mean = bucket.keys > 0 ? bucket.bytes / bucket.keys : 0
     this.deletedBytes += mean * weight
-    // The mean size is unreliable for a few rows, and measuring them is quick.
+    // Mark a bucket with few rows as stale at once, because its mean row size is unreliable and measuring it is quick.
     bucket.drift += bucket.keys <= changesIgnored && !isEmpty(bucket) ? Infinity : mean * weight
     bucket.changes += weight
     bucket.bytes = Math.max(0, bucket.bytes - mean * weight)
@@ -142,7 +149,8 @@ class FamilyBuckets {
       const bucket = this.buckets[i]!
       const startsInside = compare(bucket.start, start) >= 0
       const endsInside = end === undefined || i < to
-      // If the range covers only a part of the bucket, all its keys may be in that part.
+      // Count the whole bucket as deleted even if the range covers only a part of it, because all its keys may be in
+      // that part.
       this.deletedBytes += bucket.bytes
       if (startsInside && endsInside) Object.assign(bucket, { bytes: 0, keys: 0, drift: 0, changes: 0 })
       else bucket.drift = Infinity
@@ -246,9 +254,15 @@ class FamilyBuckets {
 export class SizeEstimate {
   private readonly families: Record<DataFamily, FamilyBuckets>
   private readonly counted: ReadonlyArray<DataFamily>
-  /** Raw families that may be empty, although they got a share of the stored bytes. */
+  /**
+   * The raw families that have not been checked for rows yet. They start with a share of the stored bytes, although
+   * they may be empty.
+   */
   private unprobed: ReadonlyArray<DataFamily>
-  /** State of a xorshift generator. Sampling every eighth operation could follow a pattern in the writes. */
+  /**
+   * The state of the xorshift generator that picks the samples. Sampling exactly every eighth operation could coincide
+   * with a pattern in the writes.
+   */
   private random = 0x9e3779b9
 
   /** `bytes` is the approximate size of the stored data; 0 only if there is none. */
@@ -266,7 +280,7 @@ export class SizeEstimate {
     this.unprobed = hasRawFamilies && bytes > 0 ? rawFamilies : []
   }
 
-  /** Roughly the bytes that all operations until now have deleted. Locks do not count: they hardly ever reach a file. */
+  /** The approximate number of bytes deleted so far. Locks are not counted, because they hardly ever reach a file. */
   get deletedBytes(): number {
     return this.counted.reduce((sum, cf) => (cf === "lock" ? sum : sum + this.families[cf].deletedBytes), 0)
   }
@@ -282,7 +296,8 @@ export class SizeEstimate {
       else if (op.type === "put" && op.value.length >= alwaysNotedBytes) {
         family.put(op.key, op.key.length + op.value.length, 1)
       } else if (op.type === "delete" && op.cf !== "lock") {
-        // Samples would miss most buckets of a few large rows, and these would keep their size forever.
+        // Count every delete. Sampling would miss most buckets that hold only a few large rows, and those buckets would
+        // keep their old size forever.
         family.delete(op.key, 1)
       } else if (this.sampled()) {
         if (op.type === "put") family.put(op.key, op.key.length + op.value.length, sampleEvery)
@@ -323,7 +338,9 @@ export class SizeEstimate {
     return cuts
   }
 
-  /** The first existing key from `key` on: a bucket may start between keys, but a split key must exist. */
+  /**
+   * Returns the first existing key at or after `key`. A bucket may start between two keys, but a split key must exist.
+   */
   private firstKey(key: Uint8Array): Uint8Array | undefined {
     let first: Uint8Array | undefined
     for (const cf of this.counted) {

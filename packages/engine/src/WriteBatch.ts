@@ -33,7 +33,7 @@ export class WriteBatch {
     this.bytes += key.length
     return this
   }
-  /** Deletes earlier puts of the same batch too; a later put of the batch stays. */
+  /** Deletes `[start, end)`. This includes keys that this batch has put earlier, but not keys that it puts later. */
   deleteRange(cf: ColumnFamily, start: Uint8Array, end: Uint8Array): this {
     if (end.length === 0) throw new Error("WriteBatch.deleteRange: empty end key; use deleteFrom to delete to the end")
     this.open().push({ type: "deleteRange", cf, start, end })
@@ -45,7 +45,7 @@ export class WriteBatch {
     this.bytes += start.length
     return this
   }
-  /** Returns the operations and closes the batch. Only for engines. */
+  /** Returns the operations and closes the batch. Only engines may call this. */
   takeOps(): ReadonlyArray<WriteOp> {
     const ops = this.open()
     this.ops = undefined

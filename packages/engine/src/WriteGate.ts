@@ -25,7 +25,8 @@ export class WriteGate {
   /** Runs `write` now, or once the gate is open and all earlier writes have run. An interrupted write leaves the queue. */
   admit(write: () => Result): Result {
     if (this.held.length === 0 && this.isOpen()) return write()
-    // The write joins the queue in this call. Its fiber may yield before it runs the returned effect, and would miss a `letIn`.
+    // Queue the write now, not in the returned effect. The fiber may yield before it runs that effect, and would then
+    // miss a call of `letIn`.
     const waiting = { write, result: Deferred.makeUnsafe<void, EngineError>() }
     this.held.push(waiting)
     return Effect.onInterrupt(Deferred.await(waiting.result), () =>

@@ -54,8 +54,8 @@ export const damagedGroup = (groupId: number, what: string, path?: string): Engi
     ...(path === undefined ? {} : { path })
   })
 /**
- * Any data of the file may be unreadable. The store stops, unless a region depends on it, for example because the store
- * has its only voter.
+ * The error for corruption that may make any data of the file unreadable. The store then stops, unless a region depends
+ * on the store, for example because the store holds the region's only voter.
  */
 export const damagedFile = (what: string, path?: string): EngineError =>
   new EngineError({

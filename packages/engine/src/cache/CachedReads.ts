@@ -1,9 +1,9 @@
 /**
- * Reads of an engine's latest state, with rows in memory: all locks, the newest versions of keys, and single rows that
- * were read before. Every write passes through `onWrite`, whatever its cause: a commit, a snapshot, garbage
- * collection. So the rows are always those of the latest state, on leaders and followers alike.
+ * A read cache over an engine's latest state. It holds all locks, the newest versions of keys, and single rows that
+ * were read before. Every write passes through `onWrite`, whether it comes from a commit, a Raft snapshot or garbage
+ * collection. The cache is therefore always up to date, on leaders and followers alike.
  *
- * Snapshots of an engine do not use it.
+ * Engine snapshots do not use the cache.
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import {
@@ -30,24 +30,33 @@ import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 /** Memory for the newest versions of keys. */
 const versionsBytesMax = 48 * 1024 * 1024
 
-/** A read of more keys is part of a long scan. Its rows would only replace those that are read often. */
+/**
+ * A `getMany` of more keys than this bypasses the cache. It is probably part of a long scan, whose rows would evict
+ * frequently read rows.
+ */
 const cachedKeysMax = 64
 
 /**
- * The filter is built when this many seeks have found no version. A store with few inserts needs neither its memory nor
- * its scan.
+ * The filter of absent keys is built after this many seeks have found no version. A store with few inserts thus avoids
+ * both the filter's memory and the scan that fills it.
  */
 export const missesBeforeFilter = 1_024
-/** A step of the filter's scan adds about a quarter to the time of the seeks before it. */
+/**
+ * The number of rows per step of the scan that fills the filter. A step takes about a quarter as long as the seeks that
+ * triggered it.
+ */
 const filterRowsPerStep = 128
 
 const noValue = new Uint8Array(0)
 
 export interface CacheSizes {
   readonly versionBytes?: number
-  /** For single rows. Default: none are kept. */
+  /** Memory for single rows. By default no single rows are cached. */
   readonly rowBytes?: number
-  /** For a filter of the keys that have versions, which saves `firstVersions` its seeks of absent keys. Default: none. */
+  /**
+   * Memory for a Bloom filter of the keys that have versions, which lets `firstVersions` skip the seek for an absent
+   * key. By default there is no filter.
+   */
   readonly filterBytes?: number
 }
 
@@ -59,9 +68,9 @@ export class CachedReads implements ReadView {
   private readonly rows: RowCache | undefined
   private readonly filterBytes: number | undefined
   private filter: VersionFilter | undefined
-  /** Seeks that found no version, until there is a filter. */
+  /** The number of seeks that found no version. It is counted only until the filter exists. */
   private misses = 0
-  /** Deletions of versions since the filter was last empty. A range counts as infinitely many. */
+  /** The number of versions deleted since the filter was last empty. A range deletion counts as infinitely many. */
   private deletions = 0
   /** Number of running scans whose rows are in memory. */
   scanning = 0
@@ -75,10 +84,13 @@ export class CachedReads implements ReadView {
     this.filterBytes = sizes.filterBytes
   }
 
-  /** To be called when a batch is visible in the latest state, before anything else runs. */
+  /**
+   * Updates the cache with a batch. Call it as soon as the batch is visible in the latest state, before anything else
+   * runs.
+   */
   onWrite(ops: ReadonlyArray<WriteOp>): void {
     if (this.filter !== undefined) this.addToFilter(this.filter, ops)
-    // Update the rows for all operations first, because deriving reads rows.
+    // Update the row cache for all operations first, because the `derive` callbacks below read rows.
     if (this.rows !== undefined) for (let i = 0; i < ops.length; i++) this.rows.onWrite(ops[i]!)
     for (let i = 0; i < ops.length; i++) {
       const op = ops[i]!
@@ -130,7 +142,8 @@ export class CachedReads implements ReadView {
   }
 
   private getRow(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
-    // A store reads the records of its regions once, and has them in memory afterwards.
+    // Do not cache the `raft` family: a store reads the records of its regions once, and then keeps them in memory
+    // itself.
     if (cf === "raft") return this.view.get(cf, key)
     const known = this.rows?.get(cf, key)
     if (known !== undefined) {
@@ -207,7 +220,10 @@ export class CachedReads implements ReadView {
     else this.view.cursor(cf, options, visit)
   }
 
-  /** A scan in the engine would have to skip the tombstones of all recently deleted locks. */
+  /**
+   * Scans the cached locks. A scan in the engine would be slower, because it has to skip the tombstones of all recently
+   * deleted locks.
+   */
   private scanLocks(locks: ReadonlyMap<string, Uint8Array>, options: ScanOptions, visit: Visit): void {
     if (!(options.limit >= 0)) throw new Error(`scan: limit ${options.limit}`)
     this.check()
@@ -274,7 +290,7 @@ export class CachedReads implements ReadView {
     }
   }
 
-  /** A read usually needs only the newest version. */
+  /** Reads the newest version of a key from the engine. Most reads need no older version. */
   private readonly readFirst = (versioned: Uint8Array): TreeEntry | undefined => {
     const key = newBytes(versioned.length - versionBytes)
     for (let at = 0; at < key.length; at++) key[at] = versioned[at]!
@@ -291,7 +307,7 @@ export class CachedReads implements ReadView {
     return first
   }
 
-  /** Reads rows after the known ones, up to the first at or after `until`. */
+  /** Reads further versions after the cached rows, up to the first row at or after `until`, and caches them. */
   private readMore(known: KnownVersions, start: Uint8Array, until: Uint8Array): void {
     // A read usually needs only the newest version.
     const limit = known.rows.length === 0 ? 1 : versionsMax - known.rows.length
@@ -308,7 +324,7 @@ export class CachedReads implements ReadView {
   }
 }
 
-/** The key of a version whose timestamp consists only of this byte. */
+/** Returns the key of `versioned` with every byte of its timestamp set to `byte`. */
 const keyWith = (versioned: Uint8Array, byte: number): Uint8Array =>
   new Uint8Array(versioned).fill(byte, versioned.length - versionBytes)
 

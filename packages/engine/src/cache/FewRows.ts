@@ -1,9 +1,10 @@
 /**
- * All rows of a column family, as long as it has few. Every read of a transactional key looks for a lock, and there are
- * few locks at any time, usually none. So the answer "no lock" needs no search in the engine.
+ * Caches all rows of a column family, as long as the family is small. It is used for locks: every transactional read
+ * looks for a lock, and there are few locks at any time, usually none. The answer "no lock" then needs no search in the
+ * engine.
  *
- * If the family has too many rows, or too large ones, nothing is kept. The family is read again once enough rows have
- * been deleted that it may fit.
+ * If the rows are too many or too large, nothing is cached. The family is loaded again once so many rows have been
+ * deleted that it may fit.
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import type { ReadView } from "../Engine.ts"
@@ -27,7 +28,10 @@ export class FewRows {
     this.cf = cf
   }
 
-  /** The values by the text of their keys; undefined if they are too many. */
+  /**
+   * Returns all values by the text of their keys, and loads them from `view` if necessary. Returns undefined if the
+   * family is too large to cache.
+   */
   in(view: ReadView): ReadonlyMap<string, Uint8Array> | undefined {
     if (this.rows === undefined && this.deletesLeft === 0) this.load(view)
     return this.rows
@@ -65,7 +69,7 @@ export class FewRows {
         return bytes <= bytesMax
       })
     } catch (cause) {
-      // One corrupt row must not fail the reads of all others.
+      // Stop caching, because one corrupt row must not fail the reads of all other rows.
       if (!(cause instanceof EngineError && cause.reason === "corrupt")) throw cause
       this.giveUp()
       return

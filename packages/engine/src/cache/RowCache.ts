@@ -1,12 +1,14 @@
 /**
- * Rows of the latest state that were read before, so that the next read needs no call to the engine's library, which takes several
+ * Caches rows of the latest state, so that a repeated read needs no call to the engine's library, which takes several
  * microseconds. Every write passes through `onWrite`, so the rows are never outdated.
  *
- * Rows are bytes in a ring, not objects: the cache takes exactly its memory, and makes no work for the garbage collector. A new row
- * overwrites the oldest ones.
+ * The rows are stored as bytes in a ring buffer, in which a new row overwrites the oldest rows. The cache therefore
+ * takes exactly its configured memory, and creates no work for the garbage collector. A row has this layout:
  *
- *   row     u8 column family · u16 length of the key · u16 length of the value · key · value
- *   slots   hash of the key and place of the row. A key can be in one of four slots, so keys with equal hashes only replace each other.
+ *     u8 column family · u16 length of the key · u16 length of the value · key · value
+ *
+ * A hash table of slots maps a key's hash to its row's position. A key can be in one of four slots, so keys with
+ * colliding hashes only evict each other.
  */
 import { type ColumnFamily, perFamily } from "../ColumnFamily.ts"
 import type { WriteOp } from "../WriteBatch.ts"
@@ -26,7 +28,7 @@ const bytesPerSlot = 128
 /** The cache starts with at most this memory, and restarts with more when that is full. Many engines read little. */
 const firstBytes = 64 * 1024
 const growth = 4
-/** Runtimes limit the length of an array. */
+/** The upper limit on the cache's size, because runtimes limit the length of an array. */
 const largestBytes = 2 ** 31
 const familyCodes: Readonly<Record<ColumnFamily, number>> = {
   default: 0,
@@ -44,14 +46,19 @@ export class RowCache {
   private ring = absent
   private hashes = new Int32Array(0)
   /**
-   * A place is an offset into all bytes that were ever added, so it shows whether its row has been overwritten. 0 marks
-   * an empty slot.
+   * The position of each slot's row, or 0 for an empty slot. A position counts all bytes that were ever added and does
+   * not wrap around, so it shows whether the row has been overwritten.
    */
   private places = new Float64Array(0)
-  /** The place of the next row, and that of the ring's first byte in the current round. */
+  /**
+   * `end` is the position of the next row. `roundStart` is the position of the ring's first byte in the current lap.
+   */
   private end = 1
   private roundStart = 1
-  /** Rows before this place are outdated by a range deletion. Infinity until the next row of the family is added. */
+  /**
+   * For each family, the position before which rows are invalid because of a range deletion. It is Infinity until the
+   * family's next row is added.
+   */
   private readonly validFrom = perFamily(() => Number.POSITIVE_INFINITY)
 
   constructor(bytesMax: number) {
@@ -59,7 +66,7 @@ export class RowCache {
     this.allocate(Math.min(this.bytesMax, firstBytes))
   }
 
-  /** A copy of the value; `absent` if the key does not exist, undefined if that is not known. */
+  /** Returns a copy of the cached value, `absent` if the key is known not to exist, or undefined on a cache miss. */
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     const slot = this.find(cf, key)
     if (slot < 0) return undefined
@@ -73,7 +80,8 @@ export class RowCache {
   add(cf: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     const bytes = headBytes + key.length + value.length
     if (bytes > rowBytesMax || bytes > this.ring.length) return
-    // A read of many keys can contain a key twice, and a write would invalidate only one copy.
+    // Never cache a key twice, because a write would invalidate only one copy. A read of many keys can contain
+    // duplicates.
     if (this.find(cf, key) >= 0) return
     if (this.end + bytes > this.roundStart + this.ring.length) this.startRound()
     const { end, places, ring } = this
@@ -127,7 +135,7 @@ export class RowCache {
     return true
   }
 
-  /** Uses the high bits of the hash, which depend on all bytes of the key. */
+  /** Returns the first of the slots for a hash. It uses the hash's high bits, which depend on all bytes of the key. */
   private firstSlot(hash: number): number {
     return ((((hash >>> 0) / 2 ** 32) * (this.places.length / ways)) | 0) * ways
   }

@@ -1,10 +1,12 @@
 /**
- * A Bloom filter of the keys that have versions in the write family. Each insert first checks that its keys have none. Without the
- * filter that takes a seek in SQLite's file, or in each level of RocksDB, whose own filters cover whole keys with their timestamps.
+ * A Bloom filter of the keys that have versions in the write family. Each insert first checks that its keys have no
+ * version. Without this filter, that check takes a seek in SQLite's file, or in each level of RocksDB. RocksDB's own
+ * filters do not help, because they cover whole keys including their timestamps.
  *
- * The filter is only in memory. Invariant: it has the key of every row of its source below `scannedTo`. A write adds its keys
- * before they can be read. Older rows are added by a scan, which advances only when seeks have found nothing. So a store that
- * never looks for absent keys never scans. The filter says nothing about snapshots, which may have rows that were deleted before the scan.
+ * The filter exists only in memory. Invariant: it contains the key of every row of its source below `scannedTo`. A
+ * write adds its keys before they can be read. Older rows are added by a scan, which advances only after seeks that
+ * found nothing, so a store that never looks up absent keys never scans. The filter is not valid for snapshots, which
+ * may have rows that were deleted before the scan.
  */
 import { versionBytes } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
@@ -13,17 +15,23 @@ import { hashOf } from "./hashOf.ts"
 
 /** The latest state of the write family. */
 export interface FilterSource {
-  /** The rows of one step of the scan. They should take no longer than `missesPerStep` seeks. */
+  /** The number of rows in one step of the scan. A step should take no longer than `missesPerStep` seeks. */
   readonly rowsPerStep: number
   /** Visits the keys of the first `limit` rows from `start` on. Throws EngineError. */
   readonly scanKeys: (start: Uint8Array, limit: number, visit: (versioned: Uint8Array) => void) => void
-  /** Asked when the filter is full with `keys` keys. True if about half of them may have been deleted. */
+  /**
+   * Called when the filter is full and holds `keys` keys. Returns true if about half of these keys may have been
+   * deleted.
+   */
   readonly hasShrunk: (keys: number) => boolean
 }
 
 /** The scan advances one step after this many seeks that found nothing. */
 const missesPerStep = 32
-/** Each key sets up to four bits of one word, so that it costs one cache miss. With this many keys per word, a fifth of the answers are "maybe". */
+/**
+ * The filter is full at this many keys per word, where a fifth of its answers are false positives. Each key sets up to
+ * four bits in a single word, so that a lookup costs one CPU cache miss.
+ */
 const keysPerWordMax = 8
 
 const noKey = new Uint8Array(0)
@@ -50,9 +58,9 @@ export class VersionFilter {
   private readonly source: FilterSource
   private readonly words: Int32Array
   private readonly keysMax: number
-  /** Keys that have set a bit. Deleted keys stay until the filter is cleared. */
+  /** The number of added keys that have set a new bit. Deleted keys are counted until the filter is cleared. */
   private keys = 0
-  /** Undefined when the scan has reached the end of the family. */
+  /** The key at which the scan continues, or undefined when it has reached the end of the family. */
   private scannedTo: Uint8Array | undefined = noKey
   private hasScanFailed = false
   private misses = 0
@@ -99,8 +107,8 @@ export class VersionFilter {
     try {
       this.scannedTo = this.scanFrom(this.scannedTo)
     } catch (cause) {
-      // A corrupt block must not fail the reads of other keys. Keys from here on are looked up with a seek, so a read
-      // of that block reports it.
+      // Stop the scan, because a corrupt block must not fail the reads of other keys. The unscanned keys are looked up
+      // with a seek, so a read of that block still reports the corruption.
       if (!(cause instanceof EngineError && cause.reason === "corrupt")) throw cause
       this.hasScanFailed = true
     }

@@ -1,10 +1,10 @@
 /**
- * The newest versions of keys that were read or written before. Versions of a key are rows whose keys differ only in
- * the last eight bytes, the newest first (`ScanOptions.versions`).
+ * Caches the newest versions of keys that were read or written before. The versions of a key are the rows whose keys
+ * differ only in the last eight bytes, and they sort newest first (`ScanOptions.versions`).
  *
- * For each known key the cache has the first rows in the engine without a gap, so the next row after them is the first
- * unknown one. Writes change the rows here too. A write after the last row is not added if there may be unknown rows
- * between them.
+ * For each cached key, the cached rows are a prefix of the key's rows in the engine, without gaps. Writes update the
+ * cached rows too. A written row that sorts after the last cached row is not added if uncached rows may lie between the
+ * two.
  */
 
 import { type Derive, type Derived, versionBytes } from "../Engine.ts"
@@ -13,17 +13,17 @@ import type { WriteOp } from "../WriteBatch.ts"
 import { hashOf } from "./hashOf.ts"
 import { owned } from "./latin1Key.ts"
 
-/** Versions that are kept of one key. */
+/** The maximum number of cached versions per key. */
 export const versionsMax = 2
-/** Memory of a row, and of a known key, besides their bytes; roughly. */
+/** The approximate memory overhead of a cached row and of a cached key, in addition to their bytes. */
 const rowBytes = 120
 const keyBytes = 150
 
 /**
- * Each write of a new key first finds that the key has no version. A load of many new keys would fill the cache with
- * rows that are not read, and replace those that are. So at most this many such keys are cached consecutively. Each hit
- * allows one more, and so does each `refusalsPerNewKey`th refusal, so that a key that is requested repeatedly is
- * eventually cached.
+ * Limits how many keys without versions are cached in a row. Each insert first finds that its key has no version, so a
+ * load of many new keys would fill the cache with rows that are never read, and evict useful rows. Each cache hit
+ * allows one more such key. So does every `refusalsPerNewKey`th refusal, which ensures that a repeatedly requested key
+ * is eventually cached.
  */
 export const newKeysMax = 4_096
 const refusalsPerNewKey = 64
@@ -39,7 +39,7 @@ export class KnownVersions {
   readonly key: Uint8Array
   readonly hash: number
   readonly rows: Array<TreeEntry> = []
-  /** The engine has no other versions of the key. */
+  /** True if `rows` contains all versions that the engine has of the key. */
   isAll = false
   /** The value derived from the first row (`ReadView.firstVersion`), and the function that derived it. */
   derived: Derived | undefined
@@ -85,7 +85,8 @@ export class VersionRows {
   private recent = new Map<number, KnownVersions>()
   private older = new Map<number, KnownVersions>()
   /**
-   * The next keys of `older` to evict. A new iterator for each key would have to skip the slots of all deleted keys.
+   * An iterator over `older` that yields the next key to evict. It is reused, because a new iterator would have to skip
+   * the slots of all deleted keys each time.
    */
   private oldest = this.older.values()
   private bytes = 0
@@ -97,8 +98,8 @@ export class VersionRows {
   }
 
   /**
-   * The known versions of the key of `versioned`. For an unknown key it calls `readFirst`, which returns the first row in
-   * the engine. The caller may add further rows that it has read, with `add`.
+   * Returns the cached versions of the key that `versioned` belongs to. On a cache miss it calls `readFirst`, which
+   * must return the key's first row in the engine. The caller may cache further rows with `add`.
    */
   of(versioned: Uint8Array, readFirst: (versioned: Uint8Array) => TreeEntry | undefined): KnownVersions {
     const length = lengthOf(versioned)
@@ -111,9 +112,9 @@ export class VersionRows {
   }
 
   /**
-   * A read of many keys has found this first row. Keeping a row costs about as much as reading it, and most rows of
-   * such reads are not read again soon. So a row is kept when it is offered the second time. A key without versions is
-   * probably about to be written.
+   * Offers the cache a key's first row, which a read of many keys has found. The row is cached only when it is offered
+   * a second time, because caching costs about as much as reading, and most such rows are not read again soon. A key
+   * without versions may be cached at once, because it is probably about to be written.
    */
   offer(key: Uint8Array, first: TreeEntry | undefined): void {
     const hash = hashOf(key, key.length)
@@ -143,14 +144,14 @@ export class VersionRows {
     return known && this.onHit(known)
   }
 
-  /** `derived` was computed from the first row, or is undefined if that row has changed. */
+  /** Stores the value derived from the key's first row. Pass undefined to clear it when that row has changed. */
   keepDerived(known: KnownVersions, derived: Derived | undefined): void {
     if (this.isKept(known)) this.bytes += (derived?.bytes ?? 0) - (known.derived?.bytes ?? 0)
     known.derived = derived
     if (derived !== undefined) this.makeRoom()
   }
 
-  /** The next row of the engine after the known ones. */
+  /** Caches `row`, which must be the engine's next row after the cached rows of this key. */
   add(known: KnownVersions, row: TreeEntry): void {
     known.rows.push(row)
     if (this.isKept(known)) this.bytes += sizeOf(row)
@@ -158,8 +159,8 @@ export class VersionRows {
   }
 
   /**
-   * Must be called for each change of the family, after it is visible. Returns the known versions of a key that was
-   * read before, if its first version has changed.
+   * Updates the cache, and must be called for each change of the family after it is visible. If the change has
+   * invalidated a key's derived value, returns that key's cached versions.
    */
   onWrite(op: WriteOp): KnownVersions | undefined {
     if (this.recent.size === 0 && this.older.size === 0) return undefined
@@ -180,7 +181,10 @@ export class VersionRows {
     return known
   }
 
-  /** Making room can evict the key that a caller is working on. Its memory has been subtracted then. */
+  /**
+   * True if `known` is still in the cache. Eviction can remove the key that a caller is working on, and its memory must
+   * then no longer be counted.
+   */
   private isKept(known: KnownVersions): boolean {
     return this.recent.get(known.hash) === known || this.older.get(known.hash) === known
   }
@@ -238,7 +242,10 @@ export class VersionRows {
     this.bytes += memoryOf(known)
   }
 
-  /** Called after everything that needs memory: known keys grow too. */
+  /**
+   * Evicts keys until the cache is below its limit. Called after every change that adds memory, including the growth of
+   * a cached key.
+   */
   private makeRoom(): void {
     while (this.bytes >= this.bytesMax) {
       if (this.older.size === 0) {

@@ -1,9 +1,12 @@
-/** Rotates, adds four bytes, and multiplies, as the hash maps of Firefox and of the Rust compiler do (FxHash). */
+/**
+ * The multiplier of FxHash, the hash function of the hash maps in Firefox and in the Rust compiler. Each round rotates
+ * the hash, mixes in four bytes, and multiplies.
+ */
 const multiplier = 0x9e3779b9
 
 /**
- * A hash of the first `length` bytes, with 32 bits. Finding a row by hash takes half as long as by text. Clients can
- * choose keys with equal hashes, so at most one key per hash may be kept.
+ * Returns a 32-bit hash of the first `length` bytes. Looking up a row by this hash takes half as long as by a string.
+ * Clients can choose keys that collide, so a cache must bound the number of keys that it keeps per hash.
  */
 export const hashOf = (bytes: Uint8Array, length: number): number => {
   let hash = length

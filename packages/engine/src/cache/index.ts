@@ -1,3 +1,3 @@
-/** Rows that engines with slower reads keep in memory. */
+/** In-memory row caches for engines whose reads are slow. */
 export { CachedReads } from "./CachedReads.ts"
 export { owned } from "./latin1Key.ts"

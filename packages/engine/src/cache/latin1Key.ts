@@ -3,12 +3,16 @@ const { latin1Slice } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
 }
 
-/** The first `length` bytes, one character for each: a Map finds a row by its text in half the time of a Tree. */
+/**
+ * Converts the first `length` bytes to a string with one character per byte, for use as a Map key. A Map finds a row in
+ * half the time that a Tree needs.
+ */
 export const latin1Key = (key: Uint8Array, length = key.length): string => latin1Slice.call(key, 0, length)
 
 /**
- * Returns bytes that are safe to keep for a long time. A view into a larger buffer would keep the whole buffer, such as
- * a network frame, in memory. A Buffer of SQLite's or RocksDB's binding takes about 200 bytes more than a Uint8Array.
+ * Returns `bytes`, or a plain copy of them, for keeping in a cache. A view would keep its whole underlying buffer in
+ * memory, such as a network frame. A Buffer from SQLite's or RocksDB's binding takes about 200 bytes more than a
+ * Uint8Array.
  */
 export const owned = (bytes: Uint8Array): Uint8Array =>
   bytes.byteOffset === 0 && bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes)

@@ -1,17 +1,18 @@
 /**
- * The checksum that an engine stores with each row, so that it never returns corrupt data. It has two parts, in one number
- * below 2^48: a CRC-32 of the whole row, and 16 bits of a CRC-32 of the row's head. The head is what a search looks for: the
- * key of a value, or the position of a log entry.
+ * The checksum that an engine stores with each row, so that it never returns corrupt data. It combines two parts in one
+ * number below 2^48: a CRC-32 of the whole row, and 16 bits of a CRC-32 of the row's head. The head is the part by
+ * which a row is looked up: the key of a value, or the position of a log entry.
  *
- * The head shows how much is lost:
+ * The head's checksum shows how much is lost:
  *
- * - Head right, row wrong: only this value is lost, and the other rows can be used.
- * - Head wrong: the original key is unknown, and a search by key may miss other rows too. The whole file must not be used.
+ * - If only the checksum of the whole row fails, only this value is lost, and the other rows can be used.
+ * - If the head's checksum fails, the original key is unknown, and a search by key may miss other rows too. The whole
+ *   file must not be used.
  */
 import { crc32, crc32In } from "@reefkv/checksum"
 import type { LogEntry, TruncationMark } from "../RaftLog.ts"
 
-/** Eight bytes per number, since each may be up to 2^53. */
+/** Scratch buffers for checksumming heads. Each number takes eight bytes, because it may be up to 2^53. */
 const headOfEntry = new DataView(new ArrayBuffer(40))
 const headOfEntryBytes = new Uint8Array(headOfEntry.buffer)
 const headOfGroup = new DataView(new ArrayBuffer(32))

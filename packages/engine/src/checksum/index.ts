@@ -1,2 +1,2 @@
-/** The checksums without the rest of the package, which needs Effect: worker threads would load it for nothing. */
+/** Exports only the checksums, so that worker threads need not load the rest of the package and Effect. */
 export { entrySum, groupSum, isSumOfEntryHead, isSumOfGroupHead, isSumOfKey, rowSum } from "./checksum.ts"
