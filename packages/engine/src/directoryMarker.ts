@@ -1,11 +1,11 @@
 /**
- * The markers of a data directory: a file `engine` with the engine's kind, and a file `format` with the version of the
- * data's format. They are checked before an engine creates or opens files. So a changed `[storage] engine` fails
+ * The marker files of a data directory: `engine` contains the engine's kind, and `format` the version of the data
+ * format. They are checked before an engine creates or opens files. A changed `[storage] engine` therefore fails
  * instead of starting an empty store beside the old data, and a program does not misread what another release has
  * written.
  *
- * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose file `engine` has
- * anything but its own kind, so the mark also stops releases that do not know it.
+ * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose
+ * `engine` file contains anything but the expected kind, so the mark also stops releases that predate conversions.
  */
 import { readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
@@ -23,8 +23,8 @@ const formatName = "format"
  */
 const dataFormat: { readonly oldest: number; readonly newest: number } = { oldest: 1, newest: 1 }
 /**
- * The version of a RocksDB directory while it has a journal. A release that would ignore the journal, and lose its writes, refuses
- * this version. The next value of `newest` must be above it.
+ * The format version of a RocksDB directory while it has a journal. Older releases, which would ignore the journal and
+ * lose its writes, refuse this version. The next value of `dataFormat.newest` must be greater than this number.
  */
 const journalFormat = 2
 
@@ -36,7 +36,9 @@ const foreignFiles: ReadonlyArray<readonly [name: string, owner: string]> = [
   ["MANIFEST", "badger"]
 ]
 
-/** Files that only other engines of ReefKV create. They protect a store that has lost its marker. */
+/**
+ * Returns the names of files that only ReefKV's other engines create. They identify a store that has lost its marker.
+ */
 const filesOfOthers = (kind: string): ReadonlyArray<string> => {
   if (kind === "memory") return []
   if (kind === "sqlite") return ["raft/raft.db"]
@@ -44,7 +46,10 @@ const filesOfOthers = (kind: string): ReadonlyArray<string> => {
 }
 
 export interface ConversionMark {
-  /** The source of a conversion becomes "retired". Its target is "unfinished" until then, and again after an undo. */
+  /**
+   * A conversion marks its source as "retired" when the copy is complete. Its target is "unfinished" until then, and
+   * again after the conversion is undone.
+   */
   readonly state: "retired" | "unfinished"
   /** The engine of the files in this directory. */
   readonly kind: string
@@ -54,7 +59,7 @@ export interface ConversionMark {
   readonly id: string
 }
 
-/** The file `engine` as it is on the disk: a kind, a mark, or undefined if it is absent. */
+/** Reads the `engine` file. Returns an engine's kind, a conversion mark, or undefined if the file is absent. */
 export const readMarkerFile = (directory: string): string | ConversionMark | undefined => {
   const path = join(directory, markerName)
   if (!isPresent(path)) return undefined
@@ -69,7 +74,8 @@ export const replaceMarkerFile = (directory: string, marker: string | Conversion
     typeof marker === "string"
       ? marker
       : `${marker.state} conversion ${JSON.stringify(marker, ["kind", "source", "target", "id"])}`
-  // `writeWholeFile` removes its file if the last sync fails, and a directory without a marker can be opened.
+  // Write under another name first. `writeWholeFile` removes its file if the last sync fails, which would leave the
+  // directory without a marker and thus unprotected.
   const next = join(directory, `${markerName}.next`)
   writeWholeFile(next, `${text}\n`)
   renameSync(next, join(directory, markerName))
@@ -83,7 +89,8 @@ export const explainMark = ({ source, state, target }: ConversionMark): string =
 
 /** The reason why a conversion prevents opening the directory, if there is one. */
 export const conversionProblem = (directory: string): string | undefined => {
-  // An application may have its own folder of this name next to a node's folders.
+  // Ignore anything but a regular file, because an application may have its own folder named `engine` next to a node's
+  // folders.
   const path = join(directory, markerName)
   const marker = isPresent(path) && statSync(path).isFile() ? readMarkerFile(directory) : undefined
   return typeof marker === "object" ? explainMark(marker) : undefined
@@ -93,8 +100,8 @@ const assumedKinds = new Map<string, string | undefined>()
 
 /**
  * Lets a conversion open a directory whose `ConversionMark` keeps all other processes out. Until the returned function
- * is called, this thread reads the marker as `kind`. With undefined the directory counts as new, so an engine creates
- * its files.
+ * is called, this thread reads the marker as `kind`. If `kind` is undefined, the directory counts as new, so an engine
+ * creates its files.
  */
 export const assumeMarker = (directory: string, kind: string | undefined): (() => void) => {
   assumedKinds.set(directory, kind)
@@ -156,7 +163,7 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
   })
 }
 
-/** The first directories had no file `format`: their version is 1. */
+/** Reads the format version. Directories of the earliest releases have no `format` file, and count as version 1. */
 const readFormat = (directory: string): number => {
   const path = join(directory, formatName)
   return isPresent(path) ? Number(readFileSync(path, "utf8")) : 1
@@ -169,7 +176,7 @@ export const setJournalMark = (directory: string, hasJournal: boolean): void => 
   writeWholeFile(join(directory, formatName), `${hasJournal ? journalFormat : dataFormat.newest}\n`)
 }
 
-/** Throws "newer-version" or "older-version". */
+/** Throws EngineError "newer-version" or "older-version" if this program cannot read the directory's format. */
 const checkFormat = (directory: string, kind: string): void => {
   const { oldest } = dataFormat
   const newest = kind === "rocksdb" ? journalFormat : dataFormat.newest
@@ -186,8 +193,9 @@ const checkFormat = (directory: string, kind: string): void => {
 }
 
 /**
- * Writes the markers that are absent, after the engine has created its files in the directory. A power loss can leave
- * only one of the two. The engine has stored nothing by then, and its next start writes the other.
+ * Writes any missing marker file, after the engine has created its own files in the directory. A power loss can leave
+ * only one of the two markers. That is safe: the engine has stored nothing yet, and its next start writes the missing
+ * marker.
  */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
   // A conversion may have retired the directory between the caller's check and its lock. In that case this call throws.

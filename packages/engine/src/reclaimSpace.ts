@@ -4,19 +4,20 @@ import type { EngineError } from "./EngineError.ts"
 import { Idleness } from "./Idleness.ts"
 
 /**
- * One bounded step. `worked`: another one should follow soon. `idle`: nothing is due. Steps that are `idle` are about a second
- * apart, so an engine can count them to let work gather. In an idle embedded store they are five seconds apart.
+ * One bounded step of reclaiming space. The result `worked` means that another step should follow soon, and `idle` that
+ * nothing is due. Idle steps are about a second apart, or five seconds in an idle embedded store. An engine can count
+ * them as a clock, to let work accumulate.
  */
 export type Reclaim = Effect.Effect<"worked" | "idle", EngineError>
 
-/** The first step is early, for programs that run only for a moment. */
+/** The pause before the first step. It is short, so that short-lived programs reclaim space too. */
 const firstPauseMs = 200
 const idlePauseMs = 1_000
 /**
  * The pause after a step, as a multiple of the step's duration. Clients keep at least 7/8 of the disk and of a core.
  */
 const pausePerWork = 7
-/** On a slow or busy machine the work must still come to an end. */
+/** The longest pause after a working step, so that the work still finishes on a slow or busy machine. */
 const workPauseMsMax = 2_000
 /** Lets clients run between urgent steps, and keeps a step that has to wait from spinning. */
 const urgentPauseMs = 10
@@ -26,8 +27,9 @@ const pauseAfter = (result: "worked" | "idle", workMs: number): number =>
   result === "idle" ? idlePauseMs : Math.min(workPauseMsMax, Math.ceil(workMs * pausePerWork) + 1)
 
 /**
- * Runs the steps until the scope closes. A failed step changes no data; it is logged, and repeated later. If `isUrgent`
- * returns true after a step, the next one follows almost at once: for work that has steps only so that a close can stop it.
+ * Runs the steps until the scope closes. A failed step changes no data; it is logged and retried later. If `isUrgent`
+ * returns true after a step, the next step follows almost at once. This is meant for work that is split into steps only
+ * so that a close can stop it.
  */
 export const reclaimSpace = (step: Reclaim, isUrgent?: () => boolean): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function* () {

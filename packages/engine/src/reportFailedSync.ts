@@ -2,13 +2,17 @@ import { Effect, Exit, type Scope } from "effect"
 import type { EngineError } from "./EngineError.ts"
 
 export interface Syncing {
-  /** A sync that has failed since the open, in the background or in the close too. */
+  /**
+   * Returns the error of a sync that has failed since the files were opened, including syncs in the background and
+   * during the close.
+   */
   readonly syncFailure: () => EngineError | undefined
 }
 
 /**
- * Makes the close of the scope fail if a sync of one of the parts has failed. That happens after their files are closed and their locks
- * released. A finalizer has no typed errors, so the EngineError is a defect. A scope that ends with an error keeps that error.
+ * Runs `open`, and makes closing the scope fail if a sync has failed in one of the opened parts, such as the engine or
+ * the Raft log. The failure is raised after the parts have closed their files and released their locks. It is a defect,
+ * because a finalizer has no typed errors. A scope that already ends with an error keeps that error.
  */
 export const reportFailedSync = <A, E>(
   open: Effect.Effect<A, E, Scope.Scope>,

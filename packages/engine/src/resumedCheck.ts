@@ -1,9 +1,10 @@
 /**
- * The check of digests after a start. It resumes where the previous run stopped and wraps around once, so that a program that is
- * restarted often still reaches all keys.
+ * The digest check that runs after a start. It resumes where the previous run stopped and wraps around once, so that a
+ * program that is restarted often still reaches all keys.
  *
- * The saved position is only a hint: every run that lasts long enough checks every key. An engine may know a finding only in memory,
- * so the record also has the places of the findings behind the position, and the next run checks those first.
+ * The saved position is only a hint: every run that lasts long enough checks every key. The saved record also lists
+ * where problems have been found so far, because an engine may remember a finding only in memory. The next run checks
+ * those places first.
  */
 import { Clock, Effect } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
@@ -12,13 +13,22 @@ import { EngineError } from "./EngineError.ts"
 import type { VerifyOptions } from "./verifyRows.ts"
 import { WriteBatch } from "./WriteBatch.ts"
 
-/** The record is a JSON array of places: the position, then the findings. A place is a family and a key in hex. */
+/**
+ * The key of the saved record. The record is a JSON array of places: first the position, then the findings. A place is
+ * a family and a key in hex.
+ */
 export const checkPositionKey: Uint8Array = /* @__PURE__ */ new TextEncoder().encode("store/check-position")
 type Place = readonly [cf: ColumnFamily, hex: string]
 
-/** The maximum number of saved findings. The position does not advance past a further finding. */
+/**
+ * The maximum number of saved findings. If there are more, the saved position stops before the first finding that does
+ * not fit.
+ */
 export const savedFindingsMax = 32
-/** The time between saves doubles, so that a run that is killed early keeps about half of its work. */
+/**
+ * The bounds of the interval between saves. The interval doubles each time, so that a run that is killed early keeps
+ * about half of its progress.
+ */
 const saveAfterMs = { min: 500, max: 60_000 }
 
 const noKey = /* @__PURE__ */ new Uint8Array(0)
@@ -34,7 +44,10 @@ export const resumedCheck = Effect.fnUntraced(function* (engine: EngineService, 
   const clock = yield* Clock.Clock
   let position = start
   let findings = earlier
-  /** The position must not pass keys that were not compared, or a finding that the record has no room for. */
+  /**
+   * True once the saved position must stop advancing: some keys were not compared, or a finding does not fit into the
+   * record.
+   */
   let isHeld = false
   let saved = JSON.stringify([position, ...findings])
   let nextSaveMs = 0
@@ -42,13 +55,15 @@ export const resumedCheck = Effect.fnUntraced(function* (engine: EngineService, 
 
   const save = Effect.suspend(() => {
     const record = JSON.stringify([position, ...findings])
-    // A write to damaged records could make the flush of other writes fail.
+    // Do not save while the `raft` family has a mismatch, because a write to corrupt rows could make the flush of other
+    // writes fail.
     if (record === saved || engine.digests?.mismatches().some(({ cf }) => cf === "raft")) return Effect.void
     return Effect.map(write(engine, new TextEncoder().encode(record)), (isWritten) => {
       if (isWritten) saved = record
     })
   })
-  // A small store is checked without a pause, so it gets no record.
+  // Save the position before a pause, if a save is due. A small store is checked without a pause, and so never writes
+  // the record.
   const beforePause = Effect.suspend(() => {
     const nowMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     if (waitMs > saveAfterMs.min && nowMs < nextSaveMs) return Effect.void
@@ -88,7 +103,7 @@ export const resumedCheck = Effect.fnUntraced(function* (engine: EngineService, 
   return <E>(verify: VerifyPart<E>): Effect.Effect<void, E> => Effect.onInterrupt(run(verify), () => save)
 })
 
-/** All keys of `families`, beginning at a place. */
+/** Returns the ranges that cover all keys of `families`, starting at the given place and wrapping around. */
 const partsFrom = ([cf, hex]: Place, families: ReadonlyArray<ColumnFamily>): Array<[ColumnFamily, KeyRange]> => {
   const at = families.indexOf(cf)
   const parts: Array<[ColumnFamily, KeyRange]> = [[cf, { start: keyOf(hex), end: noKey }]]
@@ -115,7 +130,10 @@ const readPlaces = (engine: EngineService, families: ReadonlyArray<ColumnFamily>
     }
   })
 
-/** Without this write some keys are only checked twice, so it needs no sync. The store's own next write reports a failed disk. */
+/**
+ * Writes or deletes the record, and returns whether that succeeded. No sync is needed, because losing the write only
+ * makes some keys be checked twice. An error is ignored, because the store's own next write reports a failed disk.
+ */
 const write = (engine: EngineService, record: Uint8Array | undefined): Effect.Effect<boolean> => {
   const batch = new WriteBatch()
   if (record === undefined) batch.delete("raft", checkPositionKey)

@@ -8,7 +8,7 @@ export const scanWithCursor = (view: ReadView, cf: ColumnFamily, options: ScanOp
   else view.cursor(cf, options, visit)
 }
 
-/** A visitor for `scan` that moves a cursor. */
+/** Adapts a cursor visitor to a visitor for `scan`. */
 export const visitAsCursor = (visit: VisitCursor): ((key: Uint8Array, value: Uint8Array) => boolean) => {
   const row = new RowCursor()
   return (key, value) => {

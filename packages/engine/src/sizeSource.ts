@@ -4,7 +4,7 @@ import type { SizeSource } from "./SizeEstimate.ts"
 
 /** A step stops after this many bytes of values, which a scan must read to know their length. */
 const stepBytesMax = 1024 * 1024
-/** Reading this many bytes of values costs as much as an entry. */
+/** The number of value bytes that cost as much to read as one entry. */
 const bytesPerEntry = 4096
 const noEnd = new Uint8Array(0)
 

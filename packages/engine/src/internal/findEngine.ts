@@ -1,4 +1,4 @@
-/** Finds the module that a user has named as an engine, and runs none of its code. */
+/** Finds the module that a user has named as an engine, without running any of its code. */
 import { existsSync, readFileSync, statSync } from "node:fs"
 import { dirname, isAbsolute, join, resolve } from "node:path"
 import { expandHome } from "@reefkv/disk/internal"
@@ -28,7 +28,8 @@ export const findEngine = (name: string, configFile?: string): string => {
 }
 
 /**
- * Does not use the runtime's resolver: outside a project, Bun's resolver would download a package with a mistyped name.
+ * Searches the `node_modules` folders from `from` upwards for a package. The runtime's resolver is not used, because
+ * outside a project Bun's resolver would download a package with a mistyped name.
  */
 const packageFolder = (name: string, from: string): string | undefined => {
   const folder = join(from, "node_modules", name)
@@ -36,7 +37,10 @@ const packageFolder = (name: string, from: string): string | undefined => {
   return dirname(from) === from ? undefined : packageFolder(name, dirname(from))
 }
 
-/** Node resolves from a given folder only for `require`, which does not see a package that has only the condition `import`. */
+/**
+ * Returns the path of a package's entry module. The `exports` field is resolved here, because Node can resolve from a
+ * given folder only with `require`, which fails for a package that has only the `import` condition.
+ */
 const entryOf = (folder: string, subpath: string): string => {
   const manifest = join(folder, "package.json")
   const fields = existsSync(manifest) ? JSON.parse(readFileSync(manifest, "utf8")) : {}

@@ -1,4 +1,7 @@
-/** What a plain engine must contain after some writes, and the comparison with what it does contain. */
+/**
+ * A reference model for testing a plain engine: it computes the expected content after writes, and compares the engine
+ * with it.
+ */
 import { ok } from "node:assert"
 import { createHash } from "node:crypto"
 import { isBytes } from "../isBytes.ts"
@@ -18,7 +21,7 @@ export const show = (bytes: Uint8Array | undefined): string => {
   return `<${hex(bytes.subarray(0, shownBytesMax))}… ${bytes.length} bytes, hash ${hash}>`
 }
 
-/** The first byte of each key is in this range, as in a store. */
+/** A scan that covers all keys. As in a real store, the first byte of every key lies in this range. */
 export const allKeys: EngineScan = { start: Uint8Array.of(1), end: Uint8Array.of(8), reverse: false, limit: 100_000 }
 
 export const entriesOf = (reader: EngineReader, range: EngineScan = allKeys): Array<Entry> => {
@@ -33,7 +36,7 @@ export const linesOf = (reader: EngineReader, range?: EngineScan): Array<string>
 const isIn = (key: Uint8Array, { end, start }: Pick<EngineScan, "start" | "end">): boolean =>
   Buffer.compare(key, start) >= 0 && Buffer.compare(key, end) < 0
 
-/** Immutable, so it is its own snapshot. */
+/** The expected content of an engine. A model is immutable, so it also serves as the model of a snapshot. */
 export class Model implements EngineReader {
   private readonly entries: ReadonlyMap<string, Entry>
 
@@ -66,7 +69,7 @@ export class Model implements EngineReader {
     ok(found === expected, `get of ${show(key)}: expected ${expected}, and found ${found}`)
   }
 
-  /** Scans in both directions. */
+  /** Compares a forward and a reverse scan of `reader` with the model. */
   checkScan(reader: EngineReader, part: Partial<EngineScan> = {}): void {
     for (const reverse of [false, true]) {
       const range = { ...allKeys, ...part, reverse }

@@ -1,27 +1,38 @@
 /**
- * The contract of `reefkv/engine`: one ordered map of bytes, in plain functions. `openPlainEngine` makes an `EngineService` of it.
- * This file imports nothing, so an engine also works with another copy of ReefKV than the one that it imports.
+ * The contract of `reefkv/engine`: one ordered map of bytes, accessed through plain functions. `openPlainEngine` wraps
+ * it in an `EngineService`. This file imports nothing, so an engine also works with a different copy of ReefKV from the
+ * copy that it imports.
  */
 
-/** The sizes that an engine must store, in bytes. They grow if you raise the size limits in the settings of a store. */
+/**
+ * The largest key and value that an engine must be able to store, in bytes. A store needs more if you raise the size
+ * limits in its settings.
+ */
 export const engineLimits: { readonly keyBytesMax: number; readonly valueBytesMax: number } = {
-  // The column family, a key of 4,096 bytes in memcomparable groups, and a timestamp.
+  // One byte for the column family, a key of 4,096 bytes in memcomparable encoding, and a timestamp.
   keyBytesMax: 1 + (4096 / 8 + 1) * 9 + 8,
-  // A Raft entry. A lock can be larger than a user's value, because it lists other keys.
+  // The size of the largest Raft entry. A stored value can be larger than a user's value, because a lock lists other
+  // keys.
   valueBytesMax: 8 * 1024 * 1024
 }
 
-/** The keys from `start` up to, but without, `end`. Neither is empty, and `start` is below `end`. They can be longer than any key. */
+/**
+ * A scan of the keys from `start` (inclusive) to `end` (exclusive). Neither bound is empty, and `start` is below `end`.
+ * A bound can be longer than the longest key.
+ */
 export interface EngineScan {
   readonly start: Uint8Array
   readonly end: Uint8Array
-  /** The same keys, from the last to the first. */
+  /** If true, the keys of the range are returned in descending order. */
   readonly reverse: boolean
-  /** The store takes at most this many entries. A lazy iterator can ignore it. */
+  /** The store reads at most this many entries. A lazy iterator can ignore the limit. */
   readonly limit: number
 }
 
-/** A key is never empty, and a value can be. A range is like that of a scan. */
+/**
+ * One change in a write. A key is never empty, but a value can be empty. The bounds of a range follow the same rules as
+ * in `EngineScan`.
+ */
 export type EngineChange =
   | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: "delete"; readonly key: Uint8Array }
@@ -31,28 +42,37 @@ export type EngineChange =
 export interface EngineReader {
   /** Returns undefined if the key is absent. */
   get(key: Uint8Array): Uint8Array | undefined
-  /** The entries in the order of `Buffer.compare`. The store ends the iteration, often early, before it makes another call. */
+  /**
+   * Returns the entries of a range, ordered by `Buffer.compare`. The store ends the iteration, often early, before it
+   * makes another call.
+   */
   scan(range: EngineScan): Iterable<readonly [key: Uint8Array, value: Uint8Array]>
 }
 
 /** The state at one moment, without later writes. */
 export interface EngineSnapshot extends EngineReader {
-  /** Called once, before the engine closes. */
+  /** Releases the snapshot. Called once, before the engine is closed. */
   close?(): void
 }
 
 /** An open engine. Any function can throw. After `write` or `sync` has failed, the store only closes snapshots and the engine. */
 export interface PlainEngine extends EngineReader {
-  /** Must be cheap. Several snapshots stay open while the store writes. */
+  /**
+   * Returns a snapshot of the current state. This must be cheap, and several snapshots stay open while the store
+   * writes.
+   */
   snapshot(): EngineSnapshot
   /**
-   * Applies the changes in order, and synchronously. The engine may keep their arrays, but must not change them. A crash may lose
-   * writes that are not synced: each as a whole, and only with all later ones.
+   * Applies the changes synchronously and in order. The engine may keep their arrays, but must not change them. A crash
+   * may lose the most recent unsynced writes, but never part of a write, and never a write without all later writes.
    */
   write(changes: ReadonlyArray<EngineChange>): void
-  /** Makes all earlier writes survive a power loss. Reads and writes continue meanwhile, but no other `sync` or `close`. */
+  /**
+   * Makes all earlier writes survive a power loss. The store continues to read and write meanwhile, but does not call
+   * `sync` or `close` until this call has finished.
+   */
   sync(): void | Promise<void>
-  /** The last call. The store syncs its writes before it. */
+  /** Closes the engine. This is the last call, and the store has already synced its writes. */
   close(): void | Promise<void>
 }
 
@@ -60,26 +80,33 @@ export interface PlainEngine extends EngineReader {
 export interface EngineDefinition {
   /** The name with which a data directory is marked: up to 64 letters, digits, `-` and `_`. */
   readonly kind: string
-  /** False if the data ends with the process. Such an engine must ignore `directory`. */
+  /** False if the data is lost when the process ends. Such an engine must ignore `directory`. */
   readonly durable: boolean
   /**
-   * `directory` exists, is locked, and has only the files of this engine. `cacheBytes` is the memory for its caches, if that is
-   * configured. A process can open several directories at once, and a directory again after `close`.
+   * Opens the engine. `directory` exists, is locked, and contains only the files of this engine. `cacheBytes` is the
+   * memory for the engine's caches, if that is configured. A process may open several directories at once, and may
+   * reopen a directory after `close`.
    */
   open(options: { readonly directory: string; readonly cacheBytes?: number }): PlainEngine | Promise<PlainEngine>
 }
 
-/** Export it from a module as `engineFactory` or as the default, or give it to `open` as `engine`. */
+/**
+ * The result of `defineEngine`. Export it from a module as `engineFactory` or as the default export, or pass it to
+ * `open` as the `engine` option.
+ */
 export interface DefinedEngine {
   readonly kind: string
   readonly durable: boolean
-  /** The `open` of the definition. It rejects if the result lacks a function. */
+  /** Calls the definition's `open`, and rejects if the opened engine lacks a required function. */
   readonly openPlain: (...options: Parameters<EngineDefinition["open"]>) => Promise<PlainEngine>
 }
 
 const functions = ["get", "scan", "snapshot", "write", "sync", "close"] as const
 
-/** Makes a storage engine of an ordered map of bytes. ReefKV adds column families, size estimates, the Raft log and the lock. */
+/**
+ * Turns an ordered map of bytes into a storage engine. ReefKV adds column families, size estimates, the Raft log and
+ * the directory lock.
+ */
 export const defineEngine = (definition: EngineDefinition): DefinedEngine => {
   for (const [name, type] of [
     ["kind", "string"],
@@ -105,11 +132,15 @@ export const defineEngine = (definition: EngineDefinition): DefinedEngine => {
 export const isDefinedEngine = (value: unknown): value is DefinedEngine =>
   typeof value === "object" && value !== null && "openPlain" in value && typeof value.openPlain === "function"
 
-/** Refuses an asynchronous `write`, which the compiler accepts for `void`. The store would acknowledge what is not written. */
+/**
+ * Calls the engine's `write`, and throws if it returns a promise. The compiler accepts an async function for `void`,
+ * but the store would then acknowledge data that is not written yet.
+ */
 export const writeNow = (engine: PlainEngine, changes: ReadonlyArray<EngineChange>): void => {
   const result: unknown = engine.write(changes)
   if (typeof result !== "object" || result === null || !("then" in result)) return
-  // The error below already fails this write. An unhandled rejection would also end the application.
+  // Ignore the promise's rejection. The error below already fails this write, and an unhandled rejection would end the
+  // application.
   Promise.resolve(result).catch(() => {})
   throw new TypeError("write returned a promise, but it must apply its changes before it returns")
 }

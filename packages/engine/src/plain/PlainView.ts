@@ -1,6 +1,6 @@
 /**
- * The reads of a plain engine or of its snapshot. A scan reads a page before it visits the entries. So a visitor can read too,
- * although the engine never has two iterators open.
+ * Implements `ReadView` on a plain engine or on its snapshot. A scan reads a page of entries before it visits them. A
+ * visitor can therefore read from the engine too, without the engine ever having two iterators open.
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import type { ReadView, ScanOptions, Visit } from "../Engine.ts"
@@ -15,7 +15,7 @@ const pageEntriesMax = 256
 const pageBytesMax = 1024 * 1024
 const noValue = new Uint8Array(0)
 
-/** Makes a call of the engine if it is still open, and throws only EngineError. */
+/** Runs a call to the engine if the engine is still open, and converts any exception to an EngineError. */
 export type Guard = <A>(what: string, call: () => A) => A
 
 interface Page {
@@ -71,7 +71,7 @@ export class PlainView implements ReadView {
     const entries: Array<Page["entries"][number]> = []
     let bytes = 0
     for (const [key, value] of this.reader.scan(range)) {
-      // Such a key could be of another family, or make the scan endless.
+      // Reject a key outside the range, because it could belong to another family or make the scan endless.
       if (compareBytes(key, range.start) < 0 || compareBytes(key, range.end) >= 0)
         throw new Error("it returned a key outside the range")
       entries.push([key, value])

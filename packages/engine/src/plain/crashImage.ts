@@ -1,12 +1,15 @@
-/** The files of an open engine as a killed process leaves them. */
+/** Captures the files of an open engine, to simulate what a killed process leaves behind. */
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { codeOf } from "@reefkv/disk"
 
-/** By relative path. A folder has no bytes. */
+/** The inode and content of each file, by relative path. For a folder, `bytes` is undefined. */
 export type CrashImage = ReadonlyMap<string, { readonly inode: number; readonly bytes: Uint8Array | undefined }>
 
-/** Threads of the engine may change files meanwhile. So they are read until two images agree, at most this often. */
+/**
+ * The maximum number of attempts to capture an image. The engine's threads may be changing files, so the files are read
+ * repeatedly until two images agree.
+ */
 const attemptsMax = 200
 
 const changedNames = (a: CrashImage, b: CrashImage): Array<string> =>
@@ -43,8 +46,8 @@ export const writeImage = (image: CrashImage, directory: string): void => {
 }
 
 /**
- * The states that a crash between two images can leave. They are known only if the sole difference is an append to a
- * file.
+ * Returns the states that a crash between two images can leave, with a torn write. The result is empty unless the only
+ * difference between the images is an append to one file.
  */
 export const tornImages = (before: CrashImage, after: CrashImage): Array<CrashImage> => {
   const [name, ...others] = changedNames(before, after)

@@ -5,7 +5,7 @@ import { compareBytes } from "../tree/node.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import type { EngineChange } from "./PlainEngine.ts"
 
-/** These bytes are stored, so they must never change. */
+/** The key prefix of each family. These bytes are stored on disk, so they must never change. */
 const prefixes: Record<ColumnFamily, number> = {
   default: 1,
   lock: 2,

@@ -33,7 +33,7 @@ const bytesIn = (path: string): number => {
   try {
     const stats = statSync(path)
     if (stats.isDirectory()) return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0)
-    // A mapped file can be sparse.
+    // Count only allocated blocks, because a memory-mapped file can be sparse.
     return Math.min(stats.size, stats.blocks * 512 || stats.size)
   } catch (error) {
     if (codeOf(error) === "ENOENT") return 0
@@ -51,7 +51,10 @@ class PlainService implements EngineService {
   private readonly sizes: SizeEstimate
   private readonly snapshots = new Map<ReadView, EngineSnapshot>()
   private readonly oneSync = Semaphore.makeUnsafe(1)
-  /** Begins at 1: what a killed process has written can be visible and still not be synced. */
+  /**
+   * The number of writes. It starts at 1 so that the first sync is not skipped: a killed process may have left writes
+   * that are visible but not synced.
+   */
   private writes = 1
   private syncedWrites = 0
   private isClosed = false
@@ -145,8 +148,8 @@ class PlainService implements EngineService {
   )
 
   /**
-   * Callers that wait together share the next sync. An interrupted caller also waits, because the engine's promise
-   * cannot be cancelled.
+   * Makes the first `wanted` writes durable. Callers that are waiting at the same time share the next sync. A running
+   * sync cannot be interrupted, because the engine's promise cannot be cancelled.
    */
   private syncUpTo(wanted: number): Effect.Effect<void, EngineError> {
     const sync = Effect.tryPromise({
@@ -188,7 +191,10 @@ class PlainService implements EngineService {
       }
     })
 
-  /** After this, no call of the engine is under way or will be made. */
+  /**
+   * Closes the open snapshots and syncs. Afterwards no call to the engine is running, and this service makes no further
+   * call.
+   */
   readonly finish: Effect.Effect<void> = Effect.suspend(() => {
     this.isClosed = true
     // Sync only after a write: opening a directory just to inspect it must not change its files.

@@ -19,7 +19,7 @@ const { keyBytesMax, valueBytesMax } = engineLimits
 /** Users always get this seed, so that their tests give the same result on every run. */
 export const usersSeed = 20261229
 
-/** Returns a function that gives whole numbers below its argument. */
+/** Returns a seeded generator of random integers from 0 up to, but excluding, its argument. */
 const randomFrom =
   (state: number) =>
   (below: number): number => {
@@ -27,7 +27,10 @@ const randomFrom =
     return Math.floor((state / 2 ** 32) * below)
   }
 const key = (...bytes: Array<number>): Uint8Array => Uint8Array.of(1, ...bytes)
-/** The period is a prime, so that exchanged blocks of a large value are noticed. */
+/**
+ * Returns `length` bytes of a repeating pattern. The period is a prime, so that swapped blocks of a large value are
+ * noticed.
+ */
 const filled = (length: number, first = 0): Uint8Array =>
   new Uint8Array(
     Buffer.alloc(
@@ -38,7 +41,10 @@ const filled = (length: number, first = 0): Uint8Array =>
 const put = (key: Uint8Array, value = filled(3, key.at(-1))): EngineChange => ({ type: "put", key, value })
 const remove = (key: Uint8Array): EngineChange => ({ type: "delete", key })
 const removeRange = (start: Uint8Array, end: Uint8Array): EngineChange => ({ type: "deleteRange", start, end })
-/** Each `n` leads to a distinct state, and so does each partial application of its changes. */
+/**
+ * Returns the changes of test write number `n`. Each write leads to a distinct state, and so does each partial
+ * application of a write.
+ */
 const numbered = (n: number): Array<EngineChange> => [
   put(key(n), filled(500, n)),
   put(Uint8Array.of(3, n), filled(0)),
@@ -69,7 +75,7 @@ class Subject {
     this.snapshots.push([this.engine.snapshot(), this.model])
   }
 
-  /** The oldest open snapshot has the index 0. */
+  /** Closes one of the open snapshots. Index 0 is the oldest. */
   closeSnapshot(index = 0): void {
     this.snapshots.splice(index, 1)[0]?.[0].close?.()
   }
@@ -122,7 +128,7 @@ class Fixture {
     }
   }
 
-  /** The image must open in one of the states, and keep further writes. */
+  /** Opens a crash image, and checks that the engine is in one of `states` and keeps further writes. */
   async checkRecovery(image: CrashImage, states: ReadonlyArray<Model>): Promise<void> {
     const directory = mkdtempSync(join(this.root, "crashed-"))
     writeImage(image, directory)
@@ -135,7 +141,7 @@ class Fixture {
     await this.checkReopened(subject)
   }
 
-  /** Returns the errors of closing. */
+  /** Closes all engines and deletes their directories. Returns the errors that closing has caused. */
   async close(): Promise<Array<unknown>> {
     const results = await Promise.allSettled(this.subjects.map((subject) => subject.close()))
     rmSync(this.root, { recursive: true, force: true })
@@ -143,7 +149,10 @@ class Fixture {
   }
 }
 
-/** After each case the whole content is compared with the model, and again after reopening a durable engine. */
+/**
+ * Test cases by name. After each case the engine's whole content is compared with the model. A durable engine is then
+ * reopened and compared again.
+ */
 type Cases = Readonly<Record<string, (subject: Subject, fixture: Fixture) => void | Promise<void>>>
 
 const cases: Cases = {
@@ -280,7 +289,7 @@ const crashCases: Cases = {
       subject.write(...numbered(n))
       states.push(subject.model)
     }
-    // An engine appends to its log in `write`, or else in `sync`.
+    // Test both before and after the sync, because an engine may append to its log in either `write` or `sync`.
     for (const isSynced of [false, true]) {
       if (isSynced) await subject.engine.sync()
       const before = image
@@ -292,8 +301,8 @@ const crashCases: Cases = {
 }
 
 /**
- * Registers the tests of the engine contract. `test` is that of `node:test` or `bun:test`. A crash is a copy of the open engine's
- * files, so the tests cannot see whether `sync` reaches the device.
+ * Registers the tests of the engine contract. `runner.test` is the `test` function of `node:test` or `bun:test`. A
+ * crash is simulated by copying the open engine's files, so the tests cannot see whether `sync` reaches the device.
  */
 export const testEngine = (
   factory: DefinedEngine,
@@ -323,7 +332,7 @@ export const testEngineWithSeed = (
         errors.push(error)
       }
       errors.push(...(await fixture.close()))
-      // The first error is the cause of the others.
+      // Throw only the first error, because it is the cause of any later errors.
       if (errors.length > 0) throw errors[0]
     })
   }

@@ -3,7 +3,7 @@ import { compareBytes } from "../tree/index.ts"
 
 export interface DeletedRange {
   readonly start: Uint8Array
-  /** Undefined is +∞. */
+  /** The exclusive end, or undefined for +∞. */
   readonly end: Uint8Array | undefined
 }
 
@@ -22,7 +22,7 @@ export class DeletedRanges {
     return this.ranges.length
   }
 
-  /** These ranges and `[start, end)`, which must not be empty. */
+  /** Returns a new set that also contains `[start, end)`, which must not be empty. */
   with(start: Uint8Array, end: Uint8Array | undefined): DeletedRanges {
     let joined: DeletedRange = { start, end }
     const before: Array<DeletedRange> = []
@@ -54,7 +54,7 @@ export class DeletedRanges {
     return range !== undefined && compareBytes(range.start, key) <= 0 ? range : undefined
   }
 
-  /** True if a key of `[start, end)` may be deleted. */
+  /** True if a deleted range may overlap `[start, end)`. */
   meets(start: Uint8Array, end: Uint8Array | undefined): boolean {
     const range = this.ranges[this.firstFrom(start)]
     return range !== undefined && (end === undefined || compareBytes(range.start, end) < 0)

@@ -3,14 +3,17 @@ import { DeletedRanges } from "./DeletedRanges.ts"
 import { type CursorRange, type SortedWrites, WriteCursor } from "./SortedWrites.ts"
 import { deleted, type Write } from "./Writes.ts"
 
-/** One column family of a memtable: its latest state, or that of one moment. */
+/** One column family of a memtable. It shows either the latest state or a snapshot. */
 export class FamilyTable {
   readonly sorted: SortedWrites
-  /** Ranges that were deleted from older memtables and from the file. The keys of this memtable were written after them. */
+  /**
+   * The deleted ranges, which hide keys of older memtables and of the file. They do not hide this memtable's own keys,
+   * which were written later.
+   */
   ranges: DeletedRanges
   /** All keys of older memtables and of the file, as text. Undefined if they are not known. */
   olderKeys: ReadonlySet<string> | undefined
-  /** Undefined for the latest state. */
+  /** In a snapshot, the first write that is not visible. Undefined for the latest state. */
   private readonly end: Write | undefined
 
   constructor(sorted: SortedWrites, ranges = DeletedRanges.none, end?: Write, olderKeys?: ReadonlySet<string>) {
@@ -37,7 +40,7 @@ export class FamilyTable {
     return new WriteCursor(this.sorted, this.end ?? this.sorted.writes.end, range)
   }
 
-  /** The current state, which later writes do not change. */
+  /** Returns a snapshot of the current state, which later writes do not change. */
   state(): FamilyTable {
     return new FamilyTable(this.sorted, this.ranges, this.sorted.writes.end, this.olderKeys)
   }

@@ -17,11 +17,17 @@ export interface FileRow {
   readonly value: FileValue
 }
 
-/** One state of an engine's files. It has the optional methods if they are faster than a call for each key. */
+/**
+ * Reads one state of an engine's files. An engine implements the optional methods only if they are faster than one call
+ * per key.
+ */
 export interface FileView {
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined
   getMany?(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined>
-  /** The first row at or after each start. It may be left out if it is not a version of that start. */
+  /**
+   * Returns the first row at or after each key in `starts`. The result may be undefined instead if that row is not a
+   * version of the key.
+   */
   firstRows?(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
   /**
    * Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. The bytes
@@ -30,7 +36,7 @@ export interface FileView {
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void
 }
 
-/** Files that visit their rows as arrays, which is simpler and slower than a cursor. */
+/** A variant of `FileView` that passes each row as two arrays, which is simpler but slower than a cursor. */
 export interface ScannedFileView extends Omit<FileView, "cursor"> {
   scan(cf: ColumnFamily, options: ScanOptions, visit: (key: Uint8Array, value: Uint8Array) => boolean): void
 }
@@ -50,17 +56,21 @@ const isVersionOf = (key: Uint8Array, versioned: Uint8Array): boolean => {
   return true
 }
 
-/** The part of a scan that begins at `bound`: its new start, or its new end in reverse. Undefined if that part is empty. */
+/**
+ * Returns the options for the rest of a scan from `bound` on. `bound` becomes the new start, or the new end in a
+ * reverse scan. Returns undefined if the rest is empty.
+ */
 export const restOfScan = (options: ScanOptions, bound: Uint8Array): ScanOptions | undefined => {
-  // As a start, the empty bound stands for +∞. As an end, it has no key below it.
+  // An empty bound always leaves nothing: as a new start it stands for +∞, and as a new end it has no key below it.
   if (bound.length === 0) return undefined
   const rest = options.reverse === true ? { ...options, end: bound } : { ...options, start: bound }
   return rest.end.length > 0 && compareBytes(rest.start, rest.end) >= 0 ? undefined : rest
 }
 
 /**
- * Merges the rows that `scanFile` visits with the entries of the memtables, until `onRow` or `onEntry` returns false. `onEntry` is called
- * while the overlay is at an entry that is not deleted.
+ * Merges the rows that `scanFile` visits with the memtables' entries in `overlay`. Calls `onRow` for each visible row
+ * of the files, and `onEntry` for each memtable entry that is not a deletion, while `overlay` is positioned at that
+ * entry. Stops when either callback returns false.
  */
 export const mergeScan = (
   overlay: Overlay,
@@ -102,7 +112,7 @@ export const mergeScan = (
 
 export class LayeredView implements ReadView {
   private readonly memtables: () => ReadonlyArray<TableState>
-  /** An engine that replaces its file replaces this view too. */
+  /** The view of the files. An engine reassigns it when it replaces its file. */
   file: FileView | ScannedFileView
   /** The number of running scans. */
   scanning = 0
@@ -158,7 +168,10 @@ export class LayeredView implements ReadView {
     this.merge(cf, options, "view", visit)
   }
 
-  /** A later memtable reuses the memory of a value, so a visitor that may keep the value needs a copy. */
+  /**
+   * Scans the memtables and the files together. Pass "copy" if the visitor may keep a value, because a later memtable
+   * reuses the memory of this memtable's values.
+   */
   private merge(cf: ColumnFamily, options: ScanOptions, memtableValues: "copy" | "view", visit: VisitCursor): void {
     const { end, keyOnly = false, limit, reverse = false, start } = options
     if (!(limit >= 0)) throw new Error(`scan: limit ${limit}`)

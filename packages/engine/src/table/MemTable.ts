@@ -1,11 +1,12 @@
 /**
- * Writes that are not in the files of an engine yet, in memory: per column family the new values and deletions, in key order, and
- * the deleted ranges. Everything else is read from older memtables and from the files.
+ * Holds in memory the writes that are not in the engine's files yet. For each column family it has the new values and
+ * deletions in key order, and the deleted ranges. Everything else is read from older memtables and from the files.
  *
- * A memtable is written to until it is full. Then it is frozen, written to the files, and dropped.
+ * A memtable receives writes until it is full. It is then frozen, flushed to the files, and dropped.
  *
- * Nearly every lock is deleted soon after its write. If the older locks are known (`FamilyTable.olderKeys`), such a lock leaves
- * no deletion behind, so it never reaches the files. Locks have memory of their own, which is freed while the memtable fills.
+ * Nearly every lock is deleted soon after it is written. If the lock is known to be absent from older data
+ * (`FamilyTable.olderKeys`), its deletion leaves no tombstone, so nothing of it reaches the files. Locks are kept in
+ * separate memory, which is compacted while the memtable fills.
  */
 import { type ColumnFamily, perFamily } from "../ColumnFamily.ts"
 import { owned } from "../cache/index.ts"
@@ -23,11 +24,15 @@ const rangeBytes = 128 * 1024
 /** The extra size that a deleted key counts as, beyond its memory, because scans have to skip these keys. */
 const deletionBytes = 512
 /**
- * The remaining locks are copied to new memory once the ended locks reach both this number and this share of all locks.
+ * The memory of the locks is compacted, by copying the live locks, once the deleted locks reach both this number and
+ * this fraction of all locks.
  */
 const endedLocksMin = 1_024
 const endedShareMin = 3 / 4
-/** This share of freed memory still counts. The journal keeps all writes, and its replay needs their memory again. */
+/**
+ * The fraction of the freed lock memory that still counts towards the memtable's size. The journal keeps all writes,
+ * and replaying it needs their memory again.
+ */
 const freedShare = 1 / 4
 
 const everything = { start: new Uint8Array(0), end: undefined, reverse: false }
@@ -40,16 +45,19 @@ export class MemTable {
   readonly families: TableState
   batches = 0
   operations = 0
-  /** Memory of all written operations, also of those that others have replaced. A memtable is full by this measure. */
+  /**
+   * The memory of all written operations, including operations that were overwritten later. This number decides when
+   * the memtable is full.
+   */
   bytes = 0
-  /** While a snapshot is open, no other memtable may use the memory of this one. */
+  /** The number of open snapshots. While it is above 0, this memtable's memory must not be reused. */
   openSnapshots = 0
-  /** The memory of the locks, and the number of ended locks, since the locks were last copied. */
+  /** The memory used by locks and the number of deleted locks, both since the last `freeLocks`. */
   private lockBytes = 0
   private endedLocks = 0
   private freedKeys = 0
 
-  /** `writes`: the cleared memory of an earlier memtable. */
+  /** `writes` can be the cleared memory of an earlier memtable, for reuse. */
   constructor(writes = new Writes()) {
     this.writes = writes
     this.families = perFamily((cf) => new FamilyTable(new SortedWrites(cf === "lock" ? new Writes() : writes)))
@@ -70,7 +78,7 @@ export class MemTable {
     if (this.endedLocks >= Math.max(endedLocksMin, endedShareMin * this.families.lock.sorted.count)) this.freeLocks()
   }
 
-  /** The current state, which later writes do not change. */
+  /** Returns a snapshot of the current state, which later writes do not change. */
   state(): TableState {
     return perFamily((cf) => this.families[cf].state())
   }
@@ -115,7 +123,10 @@ export class MemTable {
     this.bytes += rangeBytes
   }
 
-  /** Snapshots keep the old memory for as long as they need it. */
+  /**
+   * Copies the live locks to new memory, which frees the memory of deleted locks. Open snapshots keep the old memory
+   * for as long as they need it.
+   */
   private freeLocks(): void {
     const { bytes, lockBytes } = this
     const old = this.families.lock
