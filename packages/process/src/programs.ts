@@ -57,7 +57,7 @@ const serveStore = Effect.fnUntraced(function* (
   yield* server.stopped
 }, Effect.scoped)
 
-/** One store. The process exits with an error if its disk or its Raft log fails. */
+/** The command `store`, which runs one store. The process exits with an error if its disk or its Raft log fails. */
 export const storeCommand = (env: Env) =>
   configCommand(
     "store",
@@ -78,7 +78,10 @@ export const storeCommand = (env: Env) =>
     memoryAlias
   ).pipe(commonFlags("storage.data-dir", "server.addr", "server.status-addr", "pd.endpoints"))
 
-/** For `reefkv node --stores`, which starts it, and which tells who can connect. */
+/**
+ * The internal command with which `reefkv node --stores` runs an additional store in a child process. It does not print
+ * who can connect, because the node does that.
+ */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
   Effect.flatMap(receiveFurtherStore, ({ nodeAddress, tenure, values }) =>
     explainingVanished(values.storage.dataDir, (watch) =>
@@ -96,7 +99,7 @@ const announceScheduler = (server: SchedulerServer["Service"], dashboardFiles: D
   return Console.log(lines.map(terminalLine).join("\n"))
 }
 
-/** `dashboardFiles`: the page, which an app provides. */
+/** The command `scheduler`. `dashboardFiles` are the static files of the dashboard, which the app provides. */
 export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) => {
   const announce = (values: SchedulerValues, server: SchedulerServer["Service"], watch: Watch) =>
     watch.pipe(
@@ -141,7 +144,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
   ).pipe(commonFlags("storage.data-dir", "server.addr", "schedule.max-replicas"))
 }
 
-/** If one of its stores or its scheduler fails, the process ends. */
+/** The command `node`. The process exits if one of the node's stores or its scheduler fails. */
 export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) =>
   configCommand(
     "node",

@@ -1,4 +1,4 @@
-/** Makes the change of a queue that a person has asked for in `ctl` or the dashboard, and says what has happened. */
+/** Carries out an action on a queue that a user has requested in `ctl` or the dashboard, and describes the outcome. */
 import { type Clients, KvError } from "@reefkv/client"
 import { makeKv } from "@reefkv/client/parts"
 import { generatedId, shown } from "@reefkv/format/internal"
@@ -34,7 +34,8 @@ const counted = (count: number, noun: string): string =>
 /** Says why `cancel` has deleted nothing. */
 const whyNotCancelled = Effect.fnUntraced(function* ({ txn }: Clients, queue: string, id: string) {
   const found = yield* messageAt(txn.snapshot(), queue, id).pipe(
-    // The search has a bound. The last refusal below is true of a message beyond it too.
+    // The search for the message is bounded, and fails beyond its limit. Treat that as not found: the message for that
+    // case is also true of a message beyond the limit.
     Effect.catchIf(
       ({ reason }) => reason === "invalid-argument",
       () => Effect.undefined
@@ -57,12 +58,13 @@ const whyNotCancelled = Effect.fnUntraced(function* ({ txn }: Clients, queue: st
 export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }: QueueTarget, change: QueueChange) {
   const { queue } = change
   const { txn } = clients
-  // A mistyped name must not become a new queue, and a collection must not get the rows of one.
+  // Check that the name belongs to a queue. A mistyped name must not create a new queue, and a collection must not get
+  // the rows of a queue.
   yield* checkQueue(txn.snapshot(), queue)
-  // Most runs of a program change no queue, so the library is loaded only here.
+  // Load the database library only here, because most runs of the program change no queue.
   const { openQueueControl } = yield* call(() => import("./openQueueControl.ts"))
   const control = yield* Effect.acquireRelease(
-    // The caller closes the clients.
+    // Give the store a close function that does nothing, because the caller closes the clients.
     call(() => openQueueControl({ store: makeKv(clients, async () => {}), isEmbedded }, queue)),
     (opened) => Effect.promise(() => opened.close())
   )
@@ -128,7 +130,8 @@ export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }:
         reason: "not-found",
         message: `there is no dead letter ${shown(id)} in ${queue}; it may be resent or discarded`
       })
-      // Several dead letters can have one id of the program. The generated id names the one that the person has looked at.
+      // Several dead letters can have the same id from the program. If a position is given, use the generated id
+      // instead, which identifies exactly the dead letter that the user has selected.
       const serial = position === undefined ? undefined : ((yield* find)?.serial ?? (yield* missing))
       if (yield* call(() => control[action](serial === undefined ? id : generatedId(serial)))) {
         return changed(1, `${action === "resend" ? "Resent" : "Discarded"} ${shown(id)} of ${shown(queue)}.`)

@@ -1,4 +1,7 @@
-/** Gives `ctl` and the dashboard the calls of a queue. None of them reads the value of a message, so they need no definition. */
+/**
+ * Gives `ctl` and the dashboard the administrative calls of a queue. They work without the program's definition of the
+ * queue, because none of them reads the value of a message.
+ */
 
 import type { ByteStore } from "@reefkv/client/facade"
 import {
@@ -10,7 +13,10 @@ import {
 } from "@reefkv/database/internal"
 import { queue, unchecked } from "@reefkv/database/internal/api"
 
-/** `close` also closes the store. A running call ends after its current transaction. */
+/**
+ * Opens the queue `name`. The returned `close` also closes the store, so a running call ends after its current
+ * transaction.
+ */
 export const openQueueControl = async (
   { isEmbedded, store }: { readonly store: ByteStore; readonly isEmbedded: boolean },
   name: string
@@ -19,7 +25,8 @@ export const openQueueControl = async (
   await refuseWhileRestoring(store, name)
   const db = makeDatabase(store, { leaseMs: isEmbedded ? embeddedLeaseMs : clusterLeaseMs, onEvent: makeWarn() })
   const close = async (): Promise<void> => {
-    // The database alone would wait for all batches of a `resendAll` that the user has interrupted.
+    // Close the store at the same time. `db.close` alone would wait for all batches of a `resendAll` that the user has
+    // interrupted.
     await Promise.all([db.close(), store.close()])
   }
   return { ...db.in(definition), close }

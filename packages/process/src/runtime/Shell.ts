@@ -1,6 +1,7 @@
 /**
- * What a command needs so that a script can trust its exit code: `backup new && rm -r old`, `export > file && …`. `runProcess`
- * provides it. The default is for a command that runs inside another program, such as a test.
+ * The service by which a command makes its exit code reliable for scripts such as `backup new && rm -r old` or `export
+ * > file && …`. `runProcess` provides it. The default implementation is for a command that runs inside another program,
+ * such as a test.
  */
 import { Console, Context, Effect, Schema } from "effect"
 
@@ -10,13 +11,19 @@ export class OutputError extends Schema.TaggedError<OutputError>()("OutputError"
 }) {}
 
 export interface Shell {
-  /** Writes a line to stdout and waits until it is written. `Console.log` ignores errors, such as a full disk. */
+  /**
+   * Writes a line to stdout, waits until it is written, and fails if it cannot be written. `Console.log` would ignore
+   * errors such as a full disk.
+   */
   readonly printLine: (text: string) => Effect.Effect<void, OutputError>
-  /** Stdout is a terminal, so data must be escaped. Into a pipe or a file it goes unchanged. */
+  /** True if stdout is a terminal, where data must be escaped. Data for a pipe or a file is written unchanged. */
   readonly isTerminal?: boolean
-  /** After this, a stop by a signal is a failure. For a server it is the normal end. */
+  /**
+   * Declares that the command must run to its end, so that being stopped by a signal is a failure. By default, as for a
+   * server, a signal is the normal way to end.
+   */
   readonly mustFinish: Effect.Effect<void>
-  /** Takes back `mustFinish`, for a command that runs until it is stopped and has ended in good order. */
+  /** Undoes `mustFinish`. A command that runs until it is stopped calls this once it has shut down cleanly. */
   readonly hasFinished?: Effect.Effect<void>
 }
 
@@ -24,10 +31,13 @@ export const Shell = Context.Reference<Shell>("@reefkv/process/Shell", {
   defaultValue: () => ({ printLine: (text) => Console.log(text), mustFinish: Effect.void })
 })
 
-/** As after SIGPIPE. */
+/** The exit code of a process that SIGPIPE has ended. */
 const closedPipeExitCode = 141
 
-/** A closed pipe, as in `export | head`, ends the command like other programs: without a message. */
+/**
+ * Converts an error of writing to stdout. A closed pipe, as in `export | head`, ends the command without a message, as
+ * it does other programs.
+ */
 const outputError = (error: NodeJS.ErrnoException): OutputError =>
   error.code === "EPIPE"
     ? new OutputError({ message: "", exitCode: closedPipeExitCode })

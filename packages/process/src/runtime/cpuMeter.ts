@@ -1,6 +1,7 @@
 /**
- * Measures the CPU time of a store's thread, and the CPU time that the store could still get. The latter is the idle time of the
- * cores that the process may run on, but at most what the quotas of its control groups leave, as in a container.
+ * Measures the CPU time that a store's thread uses, and the spare CPU time that the store could still get. The spare
+ * time is the idle time of the cores that the process may run on. It is capped by what remains of the quotas of the
+ * process's control groups, as in a container.
  *
  * Source: Linux's proc_stat(5) and proc_pid_status(5), and its documents on cgroup v2 and on CFS bandwidth control.
  */
@@ -9,14 +10,14 @@ import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
 import { controlGroups, readSystemFile } from "@reefkv/wire/internal/controlGroups"
 import { Layer } from "effect"
 
-/** All times are milliseconds since some start. */
+/** The system's counters that the meter reads. All times are cumulative milliseconds from an arbitrary origin. */
 export interface CpuSource {
   readonly nowMs: () => number
   /** The CPU time of the calling thread. */
   readonly threadMs: () => number
   /** The idle time of all cores together, for systems without /proc. */
   readonly idleMs: () => number
-  /** Returns undefined if the file cannot be read. */
+  /** Reads a system file. Returns undefined if the file cannot be read. */
   readonly read: (path: string) => string | undefined
 }
 
@@ -33,10 +34,16 @@ const thisMachine: CpuSource = {
 
 /** /proc/stat counts in hundredths of a second. */
 const msPerTick = 10
-/** The system's counters are too coarse for a shorter time, so the last report is repeated. */
+/**
+ * The shortest interval of measurement. Within it the last report is repeated, because the system's counters are too
+ * coarse.
+ */
 const intervalMsMin = 250
 
-/** Reads a list such as `0-3,8`. Without a list, the process may run on all cores. */
+/**
+ * Parses the list of allowed cores, such as `0-3,8`, from /proc/self/status. Without such a list, the process may run
+ * on all cores.
+ */
 const allowedCoresOf = (status: string | undefined): ((core: number) => boolean) => {
   const list = /^Cpus_allowed_list:\s*(\S+)/m.exec(status ?? "")?.[1]
   const ranges = list?.split(",").map((range) => range.split("-").map(Number))
@@ -60,7 +67,7 @@ interface Quota {
   readonly usedMs: number
 }
 
-/** Returns undefined while the control group has no quota. */
+/** Reads a control group's CPU quota and usage. Returns undefined while the group has no quota. */
 type ReadQuota = () => Quota | undefined
 
 const quotaOf = (quota: number, period: number, readUsedMs: () => number): Quota | undefined => {
@@ -69,7 +76,10 @@ const quotaOf = (quota: number, period: number, readUsedMs: () => number): Quota
   return Number.isFinite(usedMs) ? { cores: quota / period, usedMs } : undefined
 }
 
-/** The quota of each parent group applies too. */
+/**
+ * Returns a reader for the CPU quota of the process's control group and of each parent group, because all of these
+ * quotas apply.
+ */
 const findQuotas = ({ read }: CpuSource): ReadonlyArray<ReadQuota> => {
   const quotas: Array<ReadQuota> = []
   for (const { controllers, path: group } of controlGroups(read)) {
@@ -99,7 +109,8 @@ export const makeCpuMeter = (source: CpuSource = thisMachine): ReadCpu => {
     quotas: quotas.map((readQuota) => readQuota())
   })
   let before = sample()
-  // Until the first measurement, the store neither needs relief nor offers room.
+  // Until the first measurement, report no usage and no spare time. The scheduler then moves load neither from this
+  // store nor to it.
   let report = { threadPercent: 0, sparePercent: 0 }
   return () => {
     if (source.nowMs() - before.atMs < intervalMsMin) return report
@@ -118,5 +129,5 @@ export const makeCpuMeter = (source: CpuSource = thisMachine): ReadCpu => {
   }
 }
 
-/** Each call makes a layer of its own, because stores in one process must not share a meter. */
+/** Returns a new layer on each call, because stores in one process must not share a meter. */
 export const layerCpuMeter = () => Layer.sync(CpuMeter, () => makeCpuMeter())

@@ -4,17 +4,22 @@ import { wrapWords } from "@reefkv/wire/internal"
 import { Context, Effect, Layer } from "effect"
 import { CliOutput, type HelpDoc, TerminalCapabilities } from "effect/cli"
 
-/** An annotation of a command with many flags: the names of those that most people need. */
+/**
+ * An annotation for a command with many flags. It names the flags that most people need, which the help lists first.
+ */
 export const CommonFlags = Context.Reference<ReadonlyArray<string>>("reefkv/process/CommonFlags", {
   defaultValue: () => []
 })
 
 const columnsWithoutTerminal = 100
-/** With less room beside a flag, its description begins on the next line. */
+/** If fewer columns than this remain beside a flag, its description begins on the next line. */
 const descriptionColumnsMin = 45
 const descriptionIndent = 6
 
-/** stderr is still the terminal when the help is piped to a pager. */
+/**
+ * Returns the width of the terminal. stderr is checked too, because it is still the terminal when the help is piped to
+ * a pager.
+ */
 export const helpColumns = (): number =>
   process.stdout.columns || process.stderr.columns || Number(process.env["COLUMNS"]) || columnsWithoutTerminal
 

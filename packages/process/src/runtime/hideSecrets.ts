@@ -1,15 +1,20 @@
-/** Keeps keys and tokens that were given to a command out of its errors, whichever flag or variable has them. */
+/**
+ * Redacts keys and tokens from a command's error messages, whichever flag or environment variable they were given in.
+ */
 import { looksSecret, passwordInUrl } from "@reefkv/wire/internal"
 
-/** Shorter runs of base64 tell too little, and could be words of the message. */
+/**
+ * Matches the parts of a secret to hide: runs of at least 12 base64 characters. Shorter runs reveal too little, and
+ * could be ordinary words of the message.
+ */
 const secretPart = /[\w+/=-]{12,}/g
 
-/** Returns a function that replaces these secrets in a text. */
+/** Finds the secrets in the arguments and the environment, and returns a function that hides them in a text. */
 export const hidingSecretsOf = (
   args: ReadonlyArray<string>,
   env: Readonly<Record<string, string | undefined>>
 ): ((text: string) => string) => {
-  // Without quotes a shell makes an argument of each line of a key.
+  // Join the arguments before looking for PEM blocks, because a shell splits an unquoted key into several arguments.
   const pems = args.join("\n").match(/-----BEGIN[\s\S]*?(?:-----END|$)/g) ?? []
   const variables = Object.entries(env).flatMap(([name, value = ""]) => (name.startsWith("REEFKV_") ? [value] : []))
   const values = [...args.map((arg) => arg.replace(/^--[a-z][\w.-]*=/, "")), ...variables].filter(looksSecret)

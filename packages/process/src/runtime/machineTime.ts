@@ -1,4 +1,4 @@
-/** Lets the scheduler tell a machine that was suspended from a clock that was set. */
+/** Lets the scheduler distinguish a suspension of the machine from a change of its clock. */
 import { uptime } from "node:os"
 import { elapsedOnMachine, MachineTime } from "@reefkv/scheduler"
 import { Clock, Effect, Layer } from "effect"

@@ -1,26 +1,34 @@
 /**
- * Keeps a process with stores near the memory that it needs. Bun starts a full garbage collection only when the heap has doubled,
- * and counts the buffers of caches as heap. So each byte of a cache would take two, although a GC does not visit buffers.
+ * Triggers garbage collections to keep a process with stores near the memory that it needs. Bun starts a full GC only
+ * when the heap has doubled, and counts the buffers of caches as heap. Without this, each byte of a cache would take
+ * two bytes of memory, although a GC does not even have to scan buffers.
  */
 import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 
 const mib = 1024 * 1024
-/** The runtime, the code and the regions of a store. */
+/** The memory that a process needs apart from its caches: for the runtime, the code and the regions of a store. */
 const baseBytes = 144 * mib
 const lookEveryMs = 50
-/** The share of the process's CPU time that each kind of GC may take. So an idle process has hardly any. */
+/** The share of the process's CPU time that each kind of GC may take. An idle process therefore runs hardly any GC. */
 const cpuShareMax = { full: 0.05, young: 0.1 } as const
 const gcKinds = ["full", "young"] as const
 type GcKind = (typeof gcKinds)[number]
 /**
- * A GC is worth its share only if buffers have grown by this much since the last one of its kind. Without that rule, a process that
- * needs more than its target would spend the whole share on GCs that free next to nothing, and each of them stops its callers.
+ * A kind of GC may use its full share of CPU time only if buffers have grown by this much since its last run. Without
+ * that rule, a process that needs more memory than its target would spend the whole share on GCs that free almost
+ * nothing, and each GC pauses all requests.
  */
 const growthBytesMin = { full: 32 * mib, young: 8 * mib } as const
-/** Not all garbage shows as growth. So a GC also runs without growth, with this part of its share. */
+/**
+ * The fraction of its CPU share that a kind of GC may use even if buffers have not grown. Not all garbage shows as
+ * growth.
+ */
 const shareWithoutGrowth = 1 / 8
-/** With more objects, as on the memory engine, a GC stops clients for too long. The runtime's own ones do not stop them. */
+/**
+ * No GC is triggered if the heap has more bytes of objects than this, as with the memory engine, because it would pause
+ * clients for too long. The runtime's own GCs do not pause them.
+ */
 const objectBytesMax = 96 * mib
 
 export interface Heap {
@@ -31,11 +39,14 @@ export interface Heap {
   readonly bufferBytes: () => number
   /** The CPU time that the process has used since its start. */
   readonly cpuMs: () => number
-  /** `young` visits only what was made since the last GC, mostly the buffers of requests. `replies` is a full GC that frees the memory before it returns. */
+  /**
+   * Runs a GC. `young` visits only what was allocated since the last GC, mostly the buffers of requests. `replies` is a
+   * full GC that frees the memory before it returns.
+   */
   readonly collect: (kind: GcKind | "replies") => void
 }
 
-/** Undefined on other runtimes, which do not let a program collect garbage. */
+/** Access to Bun's heap. Undefined on other runtimes, which do not let a program trigger a GC. */
 const bunHeap: Heap | undefined =
   typeof Bun === "undefined"
     ? undefined
@@ -58,7 +69,10 @@ const bunHeap: Heap | undefined =
         }
       }
 
-/** Until the scope closes. `cacheBytes`: of all stores in the process. */
+/**
+ * Triggers GCs until the scope closes, whenever the process is above its memory target. `cacheBytes` is the total cache
+ * size of all stores in the process.
+ */
 export const keepMemoryTarget = (
   cacheBytes: number,
   heap = bunHeap,
@@ -66,7 +80,7 @@ export const keepMemoryTarget = (
 ): Effect.Effect<void, never, Scope.Scope> => {
   if (heap === undefined) return Effect.void
   const never = { startCpuMs: 0, cpuMs: 0, bufferBytes: 0 }
-  /** The last GC of each kind, with the buffers that it left. */
+  /** The last GC of each kind, with the size of the buffers that remained after it. */
   const last = { full: never, young: never }
   const isDue = (kind: GcKind, nowCpuMs: number): boolean => {
     const { bufferBytes, cpuMs, startCpuMs } = last[kind]
@@ -84,7 +98,8 @@ export const keepMemoryTarget = (
     last[kind] = { startCpuMs, cpuMs: heap.cpuMs() - startCpuMs, bufferBytes }
     last.young = { ...last.young, bufferBytes }
   })
-  // Large replies make garbage faster than the timer looks. Building them takes much longer than this GC, so it needs no share.
+  // Also collect right after large replies, which produce garbage faster than the timer checks. This GC needs no limit
+  // on its CPU share, because building the replies takes much longer.
   const afterReplies = (): void => {
     if (heap.residentBytes() > baseBytes + cacheBytes && heap.objectBytes() <= objectBytesMax) heap.collect("replies")
   }

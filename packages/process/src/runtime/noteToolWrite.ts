@@ -1,8 +1,14 @@
-/** A tool runs no writer of a continuous backup, so the status of a directory must show what the tool has changed in it. */
+/**
+ * Marks a directory's continuous backup as stalled when a tool writes to the directory. A tool does not run the backup,
+ * so the archive lacks its changes, and the status must show that.
+ */
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, type Scope } from "effect"
 
-/** It checks again when the scope closes, because a program may close the directory meanwhile. */
+/**
+ * Marks the backup now, and again when the scope closes, because a program that has the directory open may close it
+ * meanwhile.
+ */
 export const noteToolWrite = (tool: string, directory: string): Effect.Effect<void, never, Scope.Scope> => {
   const problem = `\`${tool}\` has changed the directory after the last program had closed it`
   const warn = (text: string) => Console.error(terminalLine(`warning: ${text}`))

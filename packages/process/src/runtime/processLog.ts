@@ -16,7 +16,10 @@ export interface LogOptions {
   /** The lowest level that is printed. */
   readonly level: EventLevel
   readonly format: "text" | "json"
-  /** An info line that is printed before the first other line. So a refused start still prints only its error. */
+  /**
+   * An info line that is held back until the first other line is logged. A start that is refused thus prints only its
+   * error.
+   */
   readonly firstLine?: string
 }
 
@@ -37,7 +40,7 @@ interface Line {
 const textLine = ({ date, level, message }: Line): string =>
   `${date.toISOString()} ${level.toUpperCase().padEnd(labelWidth)} ${terminalLine(message.replaceAll("\n", " | "))}`
 
-/** The names of the first three fields are those of TiKV's and PD's JSON logs. */
+/** Formats a line as JSON. The fields `time`, `level` and `message` are named as in TiKV's and PD's JSON logs. */
 const jsonLine = ({ date, event, level, message }: Line): string =>
   terminalJson(
     JSON.stringify({
@@ -63,12 +66,12 @@ export const layerProcessLog = ({ firstLine, format, level }: LogOptions): Layer
 
 const eventLevels: Readonly<Record<string, EventLevel>> = { Debug: "debug", Info: "info", Warn: "warning" }
 
-/** The same lines for a program that has a log of its own. */
+/** Passes the log's lines to a callback instead of stderr, for a program that has its own log. */
 export const layerLogTo = (lowest: EventLevel, write: (level: EventLevel, message: string) => void) =>
   layerLines(lowest, ({ level, message }) => write(eventLevels[level] ?? "error", terminalLine(message)))
 
 const layerLines = (level: EventLevel, write: (line: Line) => void): Layer.Layer<never> => {
-  /** Lines logged through Effect. A message of several parts becomes one line. */
+  /** The logger for lines that are logged through Effect. A message of several parts becomes one line. */
   const logger = Logger.make<unknown, void>(({ date, logLevel, message }) => {
     const parts = Array.isArray(message) ? message : [message]
     const text = parts.map((part) => (typeof part === "string" ? part : inspect(part))).join(" ")

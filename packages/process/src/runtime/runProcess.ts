@@ -1,11 +1,18 @@
 /**
  * The entry point of a process: runs a command until it ends or SIGINT or SIGTERM interrupts it, closes its scope, and
- * derives the exit code. A second signal ends the process at once. Errors are printed as a message; only bugs have a stack
- * trace.
+ * derives the exit code. A second signal ends the process at once. Errors are printed as a message; only bugs have a
+ * stack trace.
  *
- * Exit codes: 0 success or stopped by a signal, 1 the command failed, 2 invalid flags or configuration, 3 no answer from the
- * cluster, 4 the node was removed, 70 a bug, 128 + the number of the signal after a second signal, or after the first one if the command must finish
- * (`Shell.ts`). An error with an `exitCode` chooses it.
+ * An error with an `exitCode` field chooses its own exit code. The exit codes are:
+ *
+ * - 0: success, or stopped by a signal
+ * - 1: the command failed
+ * - 2: invalid flags or configuration
+ * - 3: no answer from the cluster
+ * - 4: the node was removed
+ * - 70: a bug
+ * - 128 + the signal's number: stopped by a second signal, or by the first signal if the command must finish
+ *   (`Shell.ts`)
  */
 import { constants } from "node:os"
 import { format } from "node:util"
@@ -22,18 +29,24 @@ import { layerProcessLog } from "./processLog.ts"
 import { printToStdout, Shell } from "./Shell.ts"
 import { version } from "./version.ts"
 
-/** Without the library's `--log-level`: a process has a configuration key for that. */
+/**
+ * The built-in flags of the command line library. Its `--log-level` is left out, because a process has a configuration
+ * key for that.
+ */
 const globalFlags = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
 /**
- * A signal within this time after the first one does not count as a second one. On Ctrl-C the terminal signals all processes
- * of the group, and a parent such as `bun run` may forward the signal to its child again.
+ * A signal within this time after the first signal does not count as a second signal. On Ctrl-C the terminal signals
+ * all processes of the group, and a parent such as `bun run` may forward the signal to its child again.
  */
 const repeatedSignalMs = 500
 
 const exitCodeOf = (signal: NodeJS.Signals): number => 128 + constants.signals[signal]
 
-/** Returns a function that gives the first signal, if one was received. */
+/**
+ * Installs handlers that exit the process at a second signal. Returns a function that gives the first signal, if one
+ * was received.
+ */
 const endAtSecondSignal = (): (() => NodeJS.Signals | undefined) => {
   let first: { readonly signal: NodeJS.Signals; readonly ms: number } | undefined
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
@@ -81,7 +94,8 @@ export const runProcess = <
   }
   const program = Command.run(command, { version }).pipe(
     Effect.provideService(Shell, shell),
-    // The command line library prints the arguments that it does not understand.
+    // Redact secrets from `console.error`, because the command line library prints the arguments that it does not
+    // understand.
     Effect.provideService(Console.Console, Object.assign(Object.create(console), { error: printError })),
     Effect.provide(layerHelp),
     Effect.provide(NodeServices.layer),
@@ -94,7 +108,10 @@ export const runProcess = <
   })
 }
 
-/** A finalizer can fail only with a defect. These errors of an engine, a database or a further store are no bugs. */
+/**
+ * True for an error of an engine, a database or an additional store while it closes. Such an error arrives as a defect,
+ * because a finalizer cannot fail in any other way, but it is not a bug.
+ */
 const isFailedClose = (defect: unknown): boolean =>
   ["EngineError", "KvError", "StartError"].some((tag) => Predicate.isTagged(defect, tag))
 
@@ -112,7 +129,7 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
     // The command line library has already printed the error and the help text.
     if (error._tag === "ShowHelp") return exitCodes.usage
     const text = withFinalAdvice(sentence(error), error)
-    // Without a message, the command has printed what is wrong.
+    // An empty message means that the command has already printed what is wrong.
     if (text !== "") printError(`error: ${indented(terminalText(text))}`)
     if (Predicate.hasProperty(error, "exitCode") && typeof error.exitCode === "number") return error.exitCode
     if (usageTags.includes(String(error._tag))) return exitCodes.usage
@@ -122,7 +139,10 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
   return exitCodes.bug
 }
 
-/** A line break in a name or in a server's answer must not begin what looks like another message. */
+/**
+ * Indents all lines after the first, so that a line break in a name or in a server's answer cannot start what looks
+ * like another message.
+ */
 const indented = (text: string): string => text.replace(/\n {0,7}/g, "\n       ")
 
 const sentence = (error: object): string => {

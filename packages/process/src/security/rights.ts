@@ -1,4 +1,4 @@
-/** The rules for clients of a process, from the files that its section [security] names. */
+/** Loads the access rights of a process's clients from the files that its section [security] names. */
 import { X509Certificate } from "node:crypto"
 import { makeFileValue, readPem, type Tls } from "@reefkv/grpc"
 import { readTokenKeys } from "@reefkv/grpc/tokens"
@@ -8,7 +8,7 @@ import { Clock, Effect } from "effect"
 import { readRightsFile } from "./rightsFile.ts"
 import { unusableFile } from "./securityNotices.ts"
 
-/** How often the files are compared with those of the last use, at most. */
+/** The minimum interval between two checks whether the files have changed. */
 const LOOK_AGAIN_MS = 1_000
 
 export interface RightsOptions {
@@ -21,7 +21,10 @@ export interface RightsOptions {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** An operator who empties the file, or leaves only comments in it, wants to end all tokens. */
+/**
+ * Reads the public keys that verify tokens. A file that is empty or has only comments yields no keys, because an
+ * administrator empties it to revoke all tokens.
+ */
 const tokenKeysIn = (path: string): AccessRules["tokenKeys"] => {
   const pem = readPem(path)
   if (pem.replace(/^#.*$/gm, "").trim() === "") return []
@@ -44,14 +47,17 @@ const certificatesIn = (path: string, tls: Tls, warn: (text: string) => void): R
   return readRightsFile(path, warn).set(own, Client.ofCertificate(own, { server: true }))
 }
 
-/** Without a file of rights: only certificates with the common name of this process are servers. */
+/**
+ * Returns the access rules for a process without a rights file: only certificates with this process's common name count
+ * as servers of the cluster.
+ */
 export const ownNameOnly = (tls: Tls): Effect.Effect<Clients, string> =>
   Effect.try({
     try: () => {
       const own = commonNameOf(tls)
       const certificates = new Map([[own, Client.ofCertificate(own, { server: true })]])
       const rules: AccessRules = { allowedNames: undefined, certificates, tokenKeys: undefined }
-      // Only tokens need the time.
+      // The clock is a constant, because only tokens need the time.
       return new Clients(
         () => rules,
         () => 0
@@ -60,7 +66,10 @@ export const ownNameOnly = (tls: Tls): Effect.Effect<Clients, string> =>
     catch: messageOf
   })
 
-/** Fails with a message for the operator if a file cannot be used now. */
+/**
+ * Loads the access rules, and reloads them when their files change. Fails with a message for the administrator if a
+ * file cannot be used at the start.
+ */
 export const makeClients = Effect.fnUntraced(function* ({
   allowedNames,
   rightsPath,
@@ -80,7 +89,7 @@ export const makeClients = Effect.fnUntraced(function* ({
     advice:
       "Write a public key into it; it is reloaded automatically. To do without tokens, remove security.token-key-path."
   }
-  // Each by itself, so that a broken file does not keep a revocation in the other one from working.
+  // Each file is loaded separately, so that a broken file does not block a revocation in the other file.
   const valueOf = <A>(what: string, path: string | undefined, load: (path: string) => A) =>
     makeFileValue({
       paths: path === undefined ? [] : [path],
@@ -107,7 +116,7 @@ export const makeClients = Effect.fnUntraced(function* ({
     return known
   }
   const notices = (): ReadonlyArray<Notice> => {
-    // Before the problems, because it reads the files that have changed.
+    // Call `current` before collecting the files' problems, because it reloads the files that have changed.
     const ofTokens = current().tokenKeys?.length === 0 ? [noTokens] : []
     return [...[rights, keys].flatMap((file) => file.problems?.() ?? []).map(unusableFile), ...ofTokens]
   }

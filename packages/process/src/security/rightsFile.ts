@@ -1,4 +1,7 @@
-/** The file of `security.rights-path`: a TOML table for each client, under the common name of its certificate. */
+/**
+ * Parses the file of `security.rights-path`. It has a TOML table for each client, named after the common name of the
+ * client's certificate.
+ */
 import { readFileSync } from "node:fs"
 import { parseTomlFile } from "@reefkv/config"
 import { CertificateGrant, Client, decodeStrictly } from "@reefkv/server"
@@ -9,7 +12,10 @@ import { tomlText } from "../settings/tomlText.ts"
 const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date)
 
-/** TOML reads `[shop.example.com]` as three tables, one in the other. */
+/**
+ * Reconstructs a client's name that has dots but no quotes, which TOML reads as nested tables: `[shop.example.com]`
+ * becomes three tables.
+ */
 const dottedName = (name: string, table: Readonly<Record<string, unknown>>): string => {
   const inner = Object.entries(table).find(([, value]) => isTable(value))
   return inner !== undefined && isTable(inner[1]) ? dottedName(`${name}.${inner[0]}`, inner[1]) : name
@@ -31,7 +37,10 @@ const textIn = (path: string): string => {
   }
 }
 
-/** Throws an Error that names the file. `warn` gets what is valid, but probably not meant. */
+/**
+ * Reads the clients and their access rights. Throws an Error that names the file if it is invalid. `warn` is called for
+ * entries that are valid, but probably not intended.
+ */
 export const readRightsFile = (path: string, warn: (text: string) => void): Map<string, Client> => {
   const clients = new Map<string, Client>()
   for (const [name, written] of Object.entries(parseTomlFile({ path, text: textIn(path) }))) {

@@ -1,4 +1,4 @@
-/** TLS and access of all ports and connections of a process, from its section [security]. */
+/** Sets up TLS and access control for all ports and connections of a process, from its section [security]. */
 import { ConfigProblems, keyName, type securityKeys, type Values } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
 import { makeTls, Security, type TlsFiles } from "@reefkv/grpc"
@@ -13,7 +13,10 @@ export type SecurityValues = Values<{ readonly security: typeof securityKeys }>[
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 const given = (path: string): string | undefined => (path === "" ? undefined : expandHome(path))
 
-/** `address`: under which others reach this process, if it serves. Then problems of its files go to the status and the log. */
+/**
+ * Makes the layer for TLS and access control. A server passes `address`, at which others reach it. Problems with its
+ * security files are then reported in the status and the log.
+ */
 export const securityLayer = (values: SecurityValues, address?: string): Layer.Layer<never, ConfigProblems> =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -55,8 +58,8 @@ export const securityLayer = (values: SecurityValues, address?: string): Layer.L
   )
 
 /**
- * What a person should know about the addresses (`host:port`) of a process: who can reach them, and who can read and
- * change the data there. An empty address is not served.
+ * Describes for the user who can connect to a process's addresses (`host:port`), and who can read and change the data
+ * there. Empty addresses are ignored, because they are not served.
  */
 export const describeReach = (
   { caPath, certPath, tokenKeyPath }: SecurityValues,

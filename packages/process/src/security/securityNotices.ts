@@ -1,4 +1,7 @@
-/** What the operator has to know about the files of the section [security]. It is shown in the status, and logged when it is new. */
+/**
+ * Watches the files of the section [security] for problems, such as a certificate that expires soon. Each problem is
+ * shown in the status, and logged when it first appears.
+ */
 import { X509Certificate } from "node:crypto"
 import { isIP } from "node:net"
 import type { Tls } from "@reefkv/grpc"
@@ -6,19 +9,22 @@ import { endWarnings } from "@reefkv/grpc/internal"
 import { type Notice, Notices } from "@reefkv/scheduler/internal"
 import { Clock, Effect, type Scope } from "effect"
 
-/** A process without requests looks at its files this often. */
+/** How often the files are checked, even if the process gets no requests. */
 const lookEveryMs = 1_000
 
 export interface WatchedSecurity {
   readonly tls: Tls
-  /** `host:port`, under which others connect to this process. */
+  /** The `host:port` at which others connect to this process. */
   readonly address: string
   readonly endWarningMs: number
-  /** The notices about the files for rights and tokens. Changes of those files are logged where they are read. */
+  /**
+   * Returns the notices about the files for access rights and tokens. They are not logged here, because the code that
+   * reloads those files logs their changes.
+   */
   readonly ofRights: () => ReadonlyArray<Notice>
 }
 
-/** For what `FileValue.problems` returns. */
+/** Makes the notice for a file that cannot be used, from a text that `FileValue.problems` has returned. */
 export const unusableFile = (text: string): Notice => ({
   kind: "unusable-file",
   text,
@@ -27,7 +33,8 @@ export const unusableFile = (text: string): Notice => ({
 
 const addressNotices = (cert: string, address: string): ReadonlyArray<Notice> => {
   const host = address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
-  // A process that listens on all addresses and advertises none is reached under names that it does not know.
+  // Skip the check for a process that listens on all addresses and advertises none, because it does not know under
+  // which names it is reached.
   if (["", "0.0.0.0", "::"].includes(host)) return []
   const own = new X509Certificate(cert)
   if ((isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) !== undefined) return []

@@ -1,4 +1,4 @@
-/** The choice of an engine in a server and on a command line. */
+/** Selects and loads the storage engine of a server or a command. */
 import { resolve } from "node:path"
 import { type EngineChoice, loadEngine as loadChoice } from "@reefkv/client/internal/embedded"
 import { expandHome } from "@reefkv/disk/internal"
@@ -11,17 +11,20 @@ import { StartError } from "../settings/command.ts"
 
 export type { EngineKind } from "@reefkv/engine/internal"
 
-/** Takes the name of a built-in engine, the path or package name of a module, or a factory. */
+/** Loads an engine. `choice` is the name of a built-in engine, the path or package name of a module, or a factory. */
 export const loadEngine = (choice: EngineChoice): Effect.Effect<EngineFactory, StartError> =>
   Effect.mapError(loadChoice(choice), ({ message }) => new StartError({ message }))
 
-/** For the first line of a log, so that a swapped engine is visible. */
+/**
+ * Describes the engine and its directory for the first line of a log, so that an unintended change of the engine is
+ * visible.
+ */
 export const engineText = (name: string, directory: string): Effect.Effect<string, StartError> =>
   Effect.map(loadEngine(name), ({ durable }) =>
     durable ? `the engine ${name}, in ${resolve(expandHome(directory))}` : `the engine ${name}, which keeps no files`
   )
 
-/** `--engine`. Its value is a built-in name or an absolute path, so it can be passed to other processes. */
+/** The flag `--engine`. Its value is a built-in name or an absolute path, so it can be passed to other processes. */
 export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>
   Flag.String("engine").pipe(
     Flag.withMetavar([...engineKinds, "MODULE"].join("|")),
@@ -32,7 +35,10 @@ export const engineFlag = (aboutDefault = ""): Flag.Flag<string> =>
     )
   )
 
-/** For a program without Effect that starts stores. Resolves to a value like that of `engineFlag`, once the engine has been loaded. */
+/**
+ * Checks that an engine can be loaded, for a program that starts stores without using Effect. Resolves to the engine's
+ * built-in name or absolute path, like `engineFlag`.
+ */
 export const checkEngine = async (name: string, { mustBeDurable = false } = {}): Promise<string> => {
   const { durable } = await Effect.runPromise(loadEngine(name))
   if (mustBeDurable && !durable) throw new Error(`expected a durable engine, got ${name}`)

@@ -24,7 +24,7 @@ import { loadEngine } from "./engines.ts"
 
 export type SchedulerValues = Values<typeof schedulerKeys>
 
-/** A scheduler has little data, and reads it at its start. */
+/** The cache of a scheduler's engine. It is small because a scheduler has little data, and reads it at its start. */
 const schedulerCacheBytes = 8 * 1024 ** 2
 
 /** The services that a scheduler needs from its process, whether it runs alone or in a group. */
@@ -33,7 +33,7 @@ const servicesOf = ({ security, server }: SchedulerValues) =>
     Layer.provideMerge(layerNotices())
   )
 
-/** Returns undefined for an empty text. */
+/** Parses the setting `recovery.cluster-id`. Returns undefined for an empty text. */
 export const parseClusterId = (text: string): Effect.Effect<bigint | undefined, ConfigProblems> => {
   if (text === "") return Effect.undefined
   return /^[1-9]\d*$/.test(text) && BigInt(text) < 2n ** 64n
@@ -43,7 +43,10 @@ export const parseClusterId = (text: string): Effect.Effect<bigint | undefined, 
       )
 }
 
-/** `dashboardFiles`: the page, which an app provides. */
+/**
+ * Makes the layer of a standalone scheduler. `dashboardFiles` are the static files of the dashboard, which the app
+ * provides.
+ */
 export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: DashboardOptions["files"]) =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -69,7 +72,10 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
     })
   )
 
-/** As `schedulerProcess`, for a member of a group: `server.initial-cluster` is set. A node passes addresses that it has checked. */
+/**
+ * Like `schedulerProcess`, but for a member of a scheduler group, where `server.initial-cluster` is set. If `node` is
+ * given, the addresses are used as they are, because the node has already validated them.
+ */
 export const memberProcess = (
   values: SchedulerValues,
   dashboardFiles?: DashboardOptions["files"],

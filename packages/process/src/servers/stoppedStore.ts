@@ -5,8 +5,8 @@ import { StartError } from "../settings/command.ts"
 import { loadEngine } from "./engines.ts"
 
 /**
- * The engine and the raft log in `directory`. The engine is the one that wrote them. Fails if a store has the directory
- * open. A newer program converts the files, as it would when it starts the store.
+ * Opens the engine and the Raft log in `directory`, with the engine that wrote them. Fails if a store has the directory
+ * open. If this program is of a newer release, it converts the files, as it would when it starts the store.
  */
 export const layerStoppedStore = (directory: string) =>
   Layer.unwrap(

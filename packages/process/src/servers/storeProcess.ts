@@ -42,7 +42,7 @@ const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })
 })
 
-/** The further arguments are of the node that the store is part of. */
+/** Makes the layer of a store. The arguments after `values` are given only if the store is part of a node. */
 export const storeProcess = (
   values: StoreValues,
   nodeAddress?: string,

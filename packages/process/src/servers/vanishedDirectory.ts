@@ -12,7 +12,10 @@ export type Watch = Effect.Effect<void, never, Scope.Scope>
 
 const lookEveryMs = 2_000
 
-/** An unmounted disk leaves an empty mount point. Another error, such as EIO, does not show that the files are gone. */
+/**
+ * True if the directory is missing or empty. An unmounted disk leaves an empty mount point. Other errors, such as EIO,
+ * do not prove that the files are gone.
+ */
 const isGone = (directory: string): Effect.Effect<boolean> =>
   Effect.promise(() =>
     readdir(directory).then(
@@ -21,22 +24,31 @@ const isGone = (directory: string): Effect.Effect<boolean> =>
     )
   )
 
-/** Other errors, such as the removal of a node, already name their cause. */
+/**
+ * True if the failure may come from a file operation: it is an engine's error or a defect. Other errors, such as the
+ * removal of a node, already name their cause.
+ */
 const mayBeOfFiles = (cause: Cause.Cause<unknown>): boolean =>
   cause.reasons.some(
     (reason) =>
       Cause.isDieReason(reason) || (Cause.isFailReason(reason) && Predicate.isTagged(reason.error, "EngineError"))
   )
 
-/** Looks at the error's own text, because a stack trace has paths of source files. */
+/**
+ * True if the error's message or path contains `part`. The stack trace is not searched, because it has the paths of
+ * source files.
+ */
 const mentions = (cause: Cause.Cause<unknown>, part: string): boolean => {
   const error = Cause.squash(cause)
   return ["message", "path"].some((key) => Predicate.hasProperty(error, key) && String(error[key]).includes(part))
 }
 
 /**
- * Runs a server, which calls `watch` as soon as it serves. `folders` are those of a node's parts. A server that keeps
- * running on its open files only logs the error: stopping it would discard the last copy of its data.
+ * Runs a server, and replaces its failure by a clear message if its data directory has vanished. The server must run
+ * `watch` as soon as it serves. `folders` are the subfolders of a node's scheduler and store.
+ *
+ * If the directory vanishes while the server keeps running on its open files, the error is only logged, because
+ * stopping the server would discard the last copy of its data.
  */
 export const explainingVanished = <A, E, R>(
   dataDir: string,
@@ -46,7 +58,7 @@ export const explainingVanished = <A, E, R>(
   Effect.suspend(() => {
     const directory = resolve(expandHome(dataDir))
     const paths = [directory, ...folders.map((folder) => join(directory, folder))]
-    // An engine in memory has no files, so only a directory that had some can vanish.
+    // The directories that were seen with files. Only these can vanish, since an in-memory engine never has files.
     const seen = new Set<string>()
     const findVanished = Effect.gen(function* () {
       const vanished: Array<string> = []
@@ -65,7 +77,8 @@ export const explainingVanished = <A, E, R>(
     const explain = Effect.fnUntraced(function* (cause: Cause.Cause<E>) {
       if (Cause.hasInterruptsOnly(cause)) return yield* Effect.failCause(cause)
       const vanished = mayBeOfFiles(cause) ? yield* findVanished : []
-      // A folder that the node has deleted itself must not hide a later failure of its store.
+      // Blame a subfolder only if the error mentions it. The node may have deleted that folder itself, which must not
+      // hide a later failure of its store.
       const isCause = (path: string): boolean =>
         path === directory || mentions(cause, join(basename(directory), basename(path)))
       const path = vanished.find(isCause) ?? paths.find(isBehindBrokenLink)
@@ -73,7 +86,8 @@ export const explainingVanished = <A, E, R>(
       yield* Effect.logDebug(Cause.pretty(cause))
       return yield* new StartError({ message: vanishedText(path) })
     })
-    // A signal interrupts the server, and closing its files can then fail too.
+    // Explain the failure even after an interruption. A signal interrupts the server, and closing its files can then
+    // fail too.
     return Effect.uninterruptibleMask((restore) =>
       Effect.andThen(findVanished, Effect.catchCause(restore(serve(watch)), explain))
     )

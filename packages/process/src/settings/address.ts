@@ -11,7 +11,10 @@ export interface HostPort {
 
 const portMax = 65_535
 
-/** An IPv6 host is written in brackets. Port 0 lets the system choose. */
+/**
+ * Parses `host:port`, where an IPv6 host is written in brackets. Port 0 lets the system choose. `name` is the setting
+ * that errors name.
+ */
 export const parseAddress = (name: string, text: string): Effect.Effect<HostPort, ConfigProblems> => {
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:\s]+)):(\d{1,5})$/.exec(text)
   const port = Number(match?.[3])
@@ -21,7 +24,7 @@ export const parseAddress = (name: string, text: string): Effect.Effect<HostPort
   return Effect.succeed({ host: match[1] ?? match[2]!, port })
 }
 
-/** The text for `parseAddress`. An IPv6 host may have its brackets already. */
+/** Formats `host:port`, and puts an IPv6 host in brackets unless it already has them. */
 export const addressOf = (host: string, port: number): string =>
   isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`
 

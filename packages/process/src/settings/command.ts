@@ -19,7 +19,7 @@ import { Command, Flag } from "effect/cli"
 import { fileProblem } from "./fileProblem.ts"
 import { tomlText } from "./tomlText.ts"
 
-/** An error that the operator can fix: printed without a stack trace. */
+/** An error that the administrator can fix. It is printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
 
 /** Short names of flags, by the names of their keys. */
@@ -45,13 +45,16 @@ const keyFlags = (table: Table, aliases: Aliases): Record<string, Flag.Flag<Opti
 
 const engineKey = "storage.engine"
 
-/** `--engine` is a flag of its own, because the command line library does not compare the values of a flag and its alias. */
+/**
+ * Defines `--engine` as a separate flag rather than an alias of `--storage.engine`. The command line library would not
+ * notice if a flag and its alias were given different values.
+ */
 const engineFlag = (table: Table): Record<string, Flag.Flag<Option.Option<string>>> =>
   table["storage"]?.["engine"] === undefined
     ? {}
     : { engine: Flag.String("engine").pipe(Flag.withDescription(`The same as --${engineKey}`), Flag.optional) }
 
-/** `env` is the environment of the process, passed in by the app. */
+/** Makes the command. `env` is the environment of the process, which the app passes in. */
 export const configCommand = <T extends Table, E, R>(
   name: string,
   description: string,

@@ -10,7 +10,10 @@ const wildcards: ReadonlyArray<string> = ["0.0.0.0", "::"]
 
 const problem = (text: string) => new ConfigProblems({ problems: [`${key}: ${text}`] })
 
-/** `name=host:port`, or `host:port`, which is then the name too. As in PD, the address may be a URL. */
+/**
+ * Parses one member: `name=host:port`, or `host:port`, which then also serves as the name. As in PD, the address may be
+ * a URL.
+ */
 const parseSeat = Effect.fnUntraced(function* (entry: string) {
   const at = entry.indexOf("=")
   const written = entry.slice(at + 1).replace(/^https?:\/\//, "")

@@ -3,8 +3,8 @@ import { ConfigProblems, keyName } from "@reefkv/config"
 import { Effect } from "effect"
 
 /**
- * `validate` names fields in its errors (`leaseMs`); they are replaced by the keys that the operator knows
- * (`raftstore.lease`).
+ * Fails with the problems that `validate` finds in a section. Field names in its messages, such as `leaseMs`, are
+ * replaced by the configuration keys that users know, such as `raftstore.lease`.
  */
 export const obeyRules = <Section extends object>(
   section: string,

@@ -4,7 +4,10 @@ import { parseTomlFile } from "@reefkv/config"
 import { linesOfFile, textOfFile } from "@reefkv/wire"
 import { Result } from "effect"
 
-/** Bytes that are not UTF-8 are accepted in comments, where they change no value. Throws TextError. */
+/**
+ * Decodes the bytes of a TOML file. Invalid UTF-8 is accepted in comments, where it changes no value. Anywhere else it
+ * throws a TextError.
+ */
 export const tomlText = (bytes: Uint8Array): string => {
   const lines = linesOfFile(bytes, { mayBeInvalid: () => true })
   const documentOf = (from: ReadonlyArray<string>) =>
