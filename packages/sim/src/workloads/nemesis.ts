@@ -1,4 +1,7 @@
-/** Starts random faults, and ends each one after its time, or all of them when the final checks begin. */
+/**
+ * The fault injector. It starts random faults and ends each fault after its duration. All remaining faults end when the
+ * final checks begin.
+ */
 import type { Cluster, Rng } from "@reefkv/sim-world/internal"
 import { type End, type Fault, faults } from "./faults.ts"
 import { groupFaults } from "./group/faults.ts"
@@ -28,7 +31,10 @@ export class Nemesis {
     this.begin(faults[name])
   }
 
-  /** Apart from `act`, so that the faults of the group do not thin out those of the stores. */
+  /**
+   * Starts a random fault of the scheduler group. This is separate from `act`, so that the group's faults do not make
+   * the stores' faults less frequent.
+   */
   actOnGroup(weights: GroupTrouble["faults"]): void {
     if (this.isOver || weights.length === 0) return
     this.faults++
@@ -59,7 +65,8 @@ export class Nemesis {
       for (const store of stores) store.start()
     }
     start()
-    // Repeated, because a process may still be stopping, or end later because of an earlier disk failure.
+    // Keep restarting hosts, because a process may still be stopping, or may exit later because of an earlier disk
+    // failure.
     world.repeat(() => 100, start)
   }
 }

@@ -1,7 +1,12 @@
 /**
- * The workload `append`, beside readers that do not know async commit. One resolves locks as TiKV's Python client does, with Cleanup.
- * The other repeats CheckTxnStatus, as the Java and Rust clients do. Their reads are checked with those of all other clients.
- * Writers with the requests of the Rust client append to the same lists, beside a steady reader of the past.
+ * Runs the workload `append` together with imitations of older TiKV clients.
+ *
+ * Two readers do not know async commit. The first resolves locks with Cleanup, as TiKV's Python client does. The second
+ * repeats CheckTxnStatus, as the Java and Rust clients do. Their reads are checked together with the reads of all other
+ * clients.
+ *
+ * Two writers append to the same lists with the requests of the Rust client, while another reader keeps reading at
+ * explicit timestamps.
  */
 import type { KvError, Routing } from "@reefkv/client/parts"
 import { type kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
@@ -19,11 +24,14 @@ const { KvCheckTxnStatus, KvCleanup, KvGet, KvResolveLock } = services.Tikv.meth
 const pauseMs = 5
 const lastReadMaxMs = 30_000
 
-/** Returns the commit timestamp, 0n for a rollback, or undefined if the reader must wait. */
+/**
+ * Finds the outcome of the transaction that holds a lock. Returns the commit timestamp, 0n for a rollback, or undefined
+ * if the reader must wait.
+ */
 type FindEnd = (routing: Routing, lock: kvrpcpb.LockInfo, ts: bigint) => Effect.Effect<bigint | undefined, KvError>
 
 const readers: Readonly<Record<string, FindEnd>> = {
-  // It does not wait until the lock expires, so it also races with the requests of running transactions.
+  // This reader does not wait until the lock expires, so it also races with the requests of running transactions.
   cleanups: (routing, { lockVersion: startVersion, primaryLock: key }) =>
     Effect.map(send(routing, KvCleanup, key, { key, startVersion }), ({ commitVersion, error }) =>
       error === undefined ? commitVersion : undefined
@@ -37,7 +45,10 @@ const readers: Readonly<Record<string, FindEnd>> = {
   }
 }
 
-/** Reads lists until `isOver`. Returns a function that is true when the last read has ended. */
+/**
+ * Starts a client that reads lists until `isOver` returns true. Returns a function that reports whether the last read
+ * has ended.
+ */
 const startReader = (
   run: Run,
   lists: Lists,
@@ -52,7 +63,7 @@ const startReader = (
       const version = yield* newTimestamp(routing)
       const { error, notFound, value } = yield* send(routing, KvGet, key, { key, version })
       if (error === undefined) return notFound ? undefined : value
-      // A delayed read can fall below the safe point.
+      // Retry after an error other than a lock. The timestamp of a delayed read can fall below the GC safe point.
       if (error.locked === undefined) continue
       if (error.locked.useAsyncCommit) run.count(name)
       const commitVersion = yield* findEnd(routing, error.locked, version)
@@ -77,7 +88,7 @@ export const olderClients: Workload = {
   options: append.options,
   play: (run) => {
     const usual = appending(run)
-    // Transactions with long keys do not use async commit.
+    // Disable long keys, because transactions with long keys do not use async commit.
     runListClients(run, { ...usual, lists: () => ({ ...usual.lists(), hasLongKeys: false }) }, (acting, lists) => {
       let isOver = false
       const ends = Object.entries(readers).map(([name, findEnd]) =>

@@ -24,20 +24,20 @@ const adminNames = [
 ] as const
 export type AdminName = (typeof adminNames)[number]
 
-/** Approximate virtual time of start and settle in a small run. */
+/** The approximate virtual time that a small run needs to start and to settle. */
 const startMs = 2_000
 
 export interface GroupTrouble {
-  /** Each with its weight. */
+  /** The faults of the scheduler group, each with its weight. */
   readonly faults: ReadonlyArray<readonly [GroupFaultName, number]>
   readonly everyMs: number
 }
 
 export interface RunOptions extends ClusterOptions {
-  /** Each with its weight. */
+  /** The faults of the run, each with its weight. */
   readonly faults: ReadonlyArray<readonly [FaultName, number]>
   readonly admin: ReadonlyArray<readonly [AdminName, number]>
-  /** Average interval of orders to merge two neighbours. Undefined: there are none. */
+  /** The average interval between requests to merge two adjacent regions. If undefined, no merges are requested. */
   readonly mergeEveryMs?: number | undefined
   readonly groupTrouble?: GroupTrouble | undefined
 }
@@ -47,17 +47,19 @@ export const longestLeaseMs = (store: Parameters<typeof leaseBoundMs>[0], drift:
   Math.floor((leaseBoundMs(store) * (1 - drift)) / (1 + drift))
 
 /**
- * For `StoreConfig.commitDelayMs`. Some orders of events appear only if commit indexes are sent at once, others only if they wait for
- * the next entries.
+ * Draws `StoreConfig.commitDelayMs`. Some orders of events occur only if commit indexes are sent immediately, and other
+ * orders only if they are sent with the next entries.
  */
 export const drawCommitDelayMs = (seed: number): number => new Rng(`commit delay ${seed}`).pick([0, 5])
 
-/** 0 is a scheduler without a group, which has code of its own. */
+/**
+ * Draws the size of the scheduler group. 0 means a standalone scheduler, which runs different code than a group of one.
+ */
 const drawMembers = (seed: number): number => new Rng(`members ${seed}`).pick([0, 1, 3, 3, 3, 3, 5, 0])
 
 /**
- * `sharing` is the probability that members run on the machines of stores. Members tick less often than stores: a failover
- * takes 0.2 to 0.8 seconds, and a run is cheaper.
+ * Draws the options of the scheduler group. `sharing` is the probability that members run on the machines of stores.
+ * Members tick less often than stores, which makes a run cheaper. A failover then takes 0.2 to 0.8 seconds.
  */
 export const drawGroup = (
   seed: number,
@@ -91,13 +93,19 @@ export const drawGroup = (
   }
 }
 
-/** For plots: the members have machines of their own, and only the plot changes them. */
+/**
+ * Draws the scheduler group for a scripted scenario. Each member has its own machine, and only the scenario changes the
+ * membership.
+ */
 export const drawCalmGroup = (seed: number, drift: number, size = drawMembers(seed)): GroupOptions | undefined => {
   const group = drawGroup(seed, drift, size, 0)
   return group && { ...group, member: { ...group.member, node: undefined } }
 }
 
-/** Operators end with each failover, so a run of the stores must have long times without one. */
+/**
+ * Draws the faults of the scheduler group. They are infrequent, because each failover cancels all operators, and
+ * operators need time to finish.
+ */
 const drawGroupTrouble = (seed: number): GroupTrouble => {
   const rng = new Rng(`group trouble ${seed}`)
   return {
@@ -106,7 +114,7 @@ const drawGroupTrouble = (seed: number): GroupTrouble => {
   }
 }
 
-/** All have ample space for the data of a run. */
+/** Draws the sizes of the disks. Each size is ample for the data of a run. */
 const drawDiskBytes = (seed: number): ReadonlyArray<number> => {
   const rng = new Rng(`disk sizes ${seed}`)
   return Array.from({ length: 5 }, () => rng.pick([2 ** 30, 2 ** 33, 2 ** 40]))
@@ -120,7 +128,10 @@ export const drawStoreKinds = (seed: number): ReadonlyArray<StoreKind> => {
   return Array.from({ length: 9 }, () => rng.pick(kinds))
 }
 
-/** Narrow links are left to the workloads that add them, such as `narrow-links`. */
+/**
+ * The faults from which ordinary runs choose. `narrowLink` is only used by workloads that add it, such as
+ * `narrow-links`.
+ */
 const commonFaults = faultNames.filter((name) => name !== "narrowLink")
 
 export const drawOptions = (seed: number): RunOptions => {
@@ -169,7 +180,8 @@ export const drawOptions = (seed: number): RunOptions => {
       requestTimeoutMs: 1_000,
       mailboxMax: rng.pick([64, 4_096]),
       proposalsMaxPerRegion: rng.pick([8, 1_024]),
-      // Drawn apart, as the commit delay, so that the other options of a seed stay the same.
+      // Like the commit delay, this option has its own random stream, so that the other options of a seed stay the
+      // same.
       openWritesMaxBytes: new Rng(`open writes ${seed}`).pick([500, defaultStoreConfig.openWritesMaxBytes]),
       regionMaxBytes: Math.floor(splitBytes * 1.5),
       regionSplitBytes: splitBytes,
@@ -203,7 +215,8 @@ export const drawOptions = (seed: number): RunOptions => {
       storePersistIntervalMs: 500,
       prepareTimeoutMs: 1_000,
       regionFlushIntervalMs: 300,
-      // Only a window that outlasts an election shows a deposed leader.
+      // A group sometimes gets a long timestamp window. A deposed leader can only issue stale timestamps if its window
+      // outlasts an election.
       tsoSaveIntervalMs: drawMembers(seed) === 0 ? 50 : new Rng(`window ${seed}`).pick([50, 300, 1_000]),
       idReserveStep: rng.pick([10, 1_000]),
       useJointConsensus: rng.chance(0.8),
@@ -221,7 +234,10 @@ export const drawOptions = (seed: number): RunOptions => {
   }
 }
 
-/** Longer ticks make a run cheaper. Elections take half a second instead of a tenth, which is short enough in 15 seconds. */
+/**
+ * The Raft tick of small runs. Longer ticks make a run cheaper. An election then takes half a second instead of a
+ * tenth, which is acceptable in a run of 15 seconds.
+ */
 const smallTickMs = 40
 
 /** Options of a cheap run: 15 virtual seconds with about one fault per second. */

@@ -45,7 +45,7 @@ export const raw: Workload = {
 const { methods } = services.Tikv
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
-/** An end key behind all keys of this workload. */
+/** An end key that sorts after all keys of this workload. */
 const keysEnd = bytesOf("l")
 const successor = (key: string): Uint8Array => bytesOf(`${key}\0`)
 
@@ -91,7 +91,7 @@ class RawClient {
     else this.client.swapLastSeen(key, () => done())
   }
 
-  /** The key and some others of its region, in random order. */
+  /** Returns the key and some other keys of its region, in random order. */
   private some(key: string, region: metapb.Region): Array<string> {
     const others = this.keys.filter((other) => other !== key && this.rng.chance(0.4) && holds(region, other))
     return this.rng.shuffle([key, ...others])
@@ -198,7 +198,7 @@ class RawClient {
           order.join() === [...found.keys()].join(),
           `a scan returned ${[...found.keys()]}, which is the wrong order`
         )
-        // If the scan has reached its limit, it shows nothing about keys behind its last pair.
+        // A scan that has reached its limit shows nothing about the keys after its last pair.
         const covered = found.size < limit ? range : range.slice(0, range.indexOf(order[order.length - 1]!) + 1)
         for (const one of covered) {
           if (!keyOnly) record(one, { type: "get", found: found.get(one) }, true)
@@ -210,7 +210,7 @@ class RawClient {
     })
   }
 
-  /** One range for each key. */
+  /** Sends a batch scan with one single-key range for each chosen key. */
   private batchScan(key: string, done: () => void): void {
     const record = this.recorder()
     let asked: Array<string> = []
@@ -228,7 +228,7 @@ class RawClient {
     })
   }
 
-  /** The checksum of one key counts as `exists`. */
+  /** Requests the checksum of one key, and records the result as an `exists` operation. */
   private checksum(key: string, done: () => void): void {
     const record = this.recorder()
     const ranges = [{ startKey: bytesOf(key), endKey: successor(key) }]

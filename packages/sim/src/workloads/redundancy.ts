@@ -1,10 +1,11 @@
 /**
- * Decides which conf changes an admin request may make while one store, the victim, may have corrupt data: the voters on the
- * other stores must still be a quorum afterwards. The request is checked against the scheduler's region in the event-loop
- * tick in which the scheduler plans the operator. The operator ends if another conf change changes the region first.
+ * Decides which conf changes an admin request may make while one store, the victim, may have corrupt data. The voters
+ * on the other stores must still form a quorum after the change. The request is checked against the scheduler's view of
+ * the region, in the same event-loop tick in which the scheduler plans the operator. If another conf change gets to the
+ * region first, the operator is cancelled.
  *
- * A removal can leave two voters, both on intact stores. Such a region tolerates no damage. So no other store may become the
- * victim until the region has three voters again, and no removal can be in progress.
+ * A removal can leave two voters, both on intact stores. Such a region tolerates no damage. A different store may
+ * therefore only become the victim once the region has three voters again and no removal can still be in progress.
  */
 import { EngineError, type RaftLogService } from "@reefkv/engine"
 import type { OperatorRequest, SchedulerEvent } from "@reefkv/scheduler"
@@ -13,7 +14,7 @@ import { isInJointState, isVoter, type metapb, type StoreId } from "@reefkv/wire
 
 /** Smallest number of voters that tolerates one damaged voter. */
 const votersMin = 3
-/** If a step of an operator has no effect after this time, it is lost. */
+/** A step of an operator that has had no effect for this long is considered lost. */
 const stepLostMs = 1_500
 /** `LogEntry.kind` of all entries except conf changes. */
 const normalEntry = 0
@@ -68,7 +69,10 @@ export class Redundancy implements Checker {
   }
 }
 
-/** The entries; undefined if the log is unreadable. There are few, because a leader limits its uncommitted entries. */
+/**
+ * Returns the log entries, or undefined if the log is unreadable. The entries are few, because a leader limits its
+ * uncommitted entries.
+ */
 const readLog = (raftLog: RaftLogService, regionId: number, from: number, to: number) => {
   try {
     return raftLog.entries(regionId, from, to, Number.MAX_SAFE_INTEGER)
@@ -78,7 +82,10 @@ const readLog = (raftLog: RaftLogService, regionId: number, from: number, to: nu
   }
 }
 
-/** The stores with a voter after the change. A scatter keeps the number of voters; their new stores are not known yet. */
+/**
+ * Returns the stores that have a voter after the change. For a scatter it returns the current stores: the number of
+ * voters stays the same, and their new stores are not known yet.
+ */
 const votersAfter = (
   before: ReadonlyArray<StoreId>,
   region: metapb.Region,

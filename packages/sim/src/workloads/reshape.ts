@@ -1,6 +1,7 @@
 /**
- * The transactions of `append`, while the regions of their lists merge, split and move all the time. Other workloads leave it to
- * chance whether a run has all of these. This one goes on until it has had them, and fails if they do not happen without faults.
+ * Runs the transactions of `append` while the regions of their lists constantly merge, split and move. In other
+ * workloads it is a matter of chance whether a run has all three. This workload continues until all three have
+ * happened, and fails if they do not happen even after the faults have ended.
  */
 
 import { Rng } from "@reefkv/sim-world/internal"
@@ -14,7 +15,7 @@ import type { Lists } from "./Lists.ts"
 import { drawSmallOptions, type RunOptions } from "./options.ts"
 import { beginTrouble } from "./trouble.ts"
 
-/** What each run has at least, while its clients work. */
+/** The minimum number of each event that must happen in a run while its clients work. */
 const quota = { merges: 2, splits: 2, moves: 1, commits: 10 }
 type Tally = typeof quota
 
@@ -46,7 +47,10 @@ const draw = (seed: number): RunOptions => {
   }
 }
 
-/** Counts from now on. A region has moved when all its replicas are voters again, on other stores than before. */
+/**
+ * Returns a function that counts the events since this call. A region counts as moved when all its replicas are voters
+ * again and its set of stores has changed.
+ */
 const tallyOf = ({ cluster }: Run, lists: Lists): (() => Tally) => {
   const [merges, splits] = [cluster.merges.committed, cluster.regions.splits]
   const places = new Map<RegionId, string>()

@@ -1,13 +1,14 @@
 /**
- * Stored bytes change while clients send requests and stores crash. Only one store at a time, the victim, has corrupt data,
- * so the other replicas of its regions are an intact quorum. The next victim is chosen when all replicas are intact again.
+ * Corrupts stored bytes (bit rot) while clients send requests and stores crash. Only one store at a time, the victim,
+ * has corrupt data, so the other replicas of its regions form an intact quorum. The next victim is chosen when all
+ * replicas are intact again.
  *
  * - A client never receives corrupt data: the history is linearizable.
- * - The victim finds each changed byte within a time limit, and the scheduler replaces the damaged replicas.
+ * - The victim detects each corrupt byte within a time limit, and the scheduler replaces the damaged replicas.
  * - Meanwhile admin requests move and remove replicas, as long as an intact quorum remains (redundancy.ts).
  *
- * If a key or a record of the store itself is corrupt, the process ends and cannot start again. Then the workload does what
- * the error message says: it removes the store, and an empty one joins instead.
+ * If a key or one of the store's own records is corrupt, the process exits and cannot start again. The workload then
+ * follows the advice of the error message: it removes the store, and adds an empty store instead.
  */
 import { markGroupId } from "@reefkv/core/testing"
 import { type ColumnFamily, columnFamilies, EngineError } from "@reefkv/engine"
@@ -29,16 +30,16 @@ type Flip =
   | { readonly kind: "state"; readonly regionId: number }
 interface Made {
   readonly flip: Flip
-  /** Time since the change during which the store was running. */
+  /** How long the store has been running since the corruption. */
   ranMs: number
 }
 
 const lookEveryMs = 50
-/** Additional time to find a changed byte: for running scrubs, the store's loop and slow disks. */
+/** Extra time to detect a corrupt byte, which allows for scrubs in progress, the store's loop and slow disks. */
 const foundSlackMs = 3_000
 const everything = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Number.MAX_SAFE_INTEGER }
 
-/** No disk failures: errors of the disk must come from changed bytes. */
+/** The faults of this workload. Disk failures are left out, so that every disk error is caused by corruption. */
 const faults: ReadonlyArray<FaultName> = [
   "kill",
   "killAtWrite",
@@ -143,7 +144,10 @@ class Decay {
   victim: SimStore | undefined
   private flips: Array<Made> = []
   private removing = false
-  /** True after the replacement of a store, until the new one has all replicas. No bytes change in this time. */
+  /**
+   * True from the replacement of a store until the new store has all its replicas. No data is corrupted during this
+   * time.
+   */
   private mustHeal = false
 
   constructor(run: Run) {
@@ -151,7 +155,7 @@ class Decay {
     this.redundancy = new Redundancy(run.cluster)
   }
 
-  /** Changes some bytes of the victim, or chooses a new victim if all replicas are intact. */
+  /** Corrupts a few bytes on the victim. Sometimes chooses a new victim first, if all replicas are intact. */
   act(): void {
     const { run } = this
     const { cluster, rng } = run
@@ -177,7 +181,7 @@ class Decay {
     }
   }
 
-  /** Fails if a changed byte was not found in time. Replaces the victim if it cannot start any more. */
+  /** Fails the run if a corruption was not detected in time. Replaces the victim if it cannot start any more. */
   look(): void {
     const { run, victim } = this
     if (victim === undefined) return
@@ -196,7 +200,7 @@ class Decay {
     }
   }
 
-  /** The reason why no other store may become the victim yet; undefined if it may. */
+  /** Returns the reason why a different store must not become the victim yet, or undefined if the cluster is intact. */
   whyNotWhole(): string | undefined {
     const { run, victim } = this
     const { cluster } = run
@@ -296,7 +300,9 @@ const unreadable = (store: SimStore): Fault => ({
 /** Timeout of a request to remove a store. Afterwards it is sent again. */
 const removalMs = 500
 
-/** Removes the store. When the scheduler has saved that, an empty store starts on the same host. */
+/**
+ * Removes the store from the cluster. When the scheduler has saved the removal, an empty store starts on the same host.
+ */
 export const replaceStore = (run: Run, store: SimStore, onEnd: (replaced: boolean) => void): void => {
   const { cluster, world } = run
   const { storeId } = store
@@ -325,7 +331,7 @@ export const replaceStore = (run: Run, store: SimStore, onEnd: (replaced: boolea
   world.after(removalMs, undefined, () => end(false))
 }
 
-/** Undefined if the data is unreadable. */
+/** Returns the result of `read`, or undefined if the data is unreadable. */
 const readable = <A>(read: () => A): A | undefined => {
   try {
     return read()
@@ -339,13 +345,13 @@ const isCorrupt = (read: () => unknown): boolean => {
     read()
     return false
   } catch (error) {
-    // After an I/O error it is not known, so the change counts as still there.
+    // An I/O error counts as corruption too, because it does not show whether the corrupt byte is still there.
     if (error instanceof EngineError) return true
     throw error
   }
 }
 
-/** True if the changed byte still exists: it was not overwritten, deleted or compacted. */
+/** Returns true if the corrupt byte still exists, which means that it was not overwritten, deleted or compacted. */
 const isThere = ({ running }: SimStore, flip: Flip): boolean => {
   if (running === undefined) return true
   const { engine, raftLog } = running
@@ -365,8 +371,8 @@ const isThere = ({ running }: SimStore, flip: Flip): boolean => {
 }
 
 /**
- * True for the record of the conf change that removed a peer. It is read only to answer vote requests, so the store need not
- * find a change in it.
+ * Returns true if the flip hits the record of the conf change that removed a peer. The store reads that record only to
+ * answer vote requests, so it need not detect the corruption.
  */
 const isOfThePast = (flip: Flip): boolean =>
   "key" in flip && flip.cf === "raft" && /^region\/\d+\/removal$/.test(new TextDecoder().decode(flip.key))
@@ -381,7 +387,8 @@ const isFound = (store: SimStore, flip: Flip): boolean => {
         ? Number(/^(?:region|snapshot)\/(\d+)/.exec(new TextDecoder().decode(flip.key))?.[1])
         : regions.byKey(flip.key)?.id
   const peer = owner === undefined ? undefined : peers.get(owner)
-  // Data without a peer is deleted without a read, so it need not be found. The store's own records must be found.
+  // Data without a peer is deleted without being read, so its corruption need not be detected. Corruption of the
+  // store's own records must be detected.
   return peer === undefined ? "regionId" in flip || flip.cf !== "raft" : peer.damaged !== undefined
 }
 

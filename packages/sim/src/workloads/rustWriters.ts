@@ -1,7 +1,10 @@
 /**
- * Writers that append to lists with the requests of client-rust 0.4.0. Its prewrites have neither `min_commit_ts` nor
- * `max_commit_ts`, and it cannot fall back to two phases, so a reply without a commit timestamp fails the run. Reads of
- * the past make a store fall back for other clients, so a reader sends them all the time.
+ * Writers that append to lists with the requests of client-rust 0.4.0. That client's prewrites have neither
+ * `min_commit_ts` nor `max_commit_ts`, and it cannot fall back to a two-phase commit. A prewrite reply without a commit
+ * timestamp therefore fails the run.
+ *
+ * Reads at an explicit timestamp can make a store fall back to two phases for other clients. A reader sends such reads
+ * constantly, to check that the store never falls back for this client.
  */
 import type { KvError, Routing, TxnClientService } from "@reefkv/client/parts"
 import { makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
@@ -15,10 +18,10 @@ import type { Lists, Reading } from "./Lists.ts"
 const { KvBatchRollback, KvCommit, KvPessimisticLock, KvPrewrite } = services.Tikv.methods
 const writerPauseMs = 20
 const readerPauseMs = 10
-/** Shorter than the client's 3 s, so that locks also expire while their prewrites wait. */
+/** The TTL of locks. It is shorter than the real client's 3 s, so that some locks expire while their prewrites wait. */
 const lockTtl = 300
 const keysMax = 3
-/** Shares of transactions. */
+/** The shares of transactions that are pessimistic, that try a one-phase commit, and that check an absent key. */
 const pessimistic = 0.3
 const withOnePhase = 0.5
 const withAbsentKey = 0.1
@@ -29,14 +32,14 @@ interface Commit {
   readonly startVersion: bigint
   /** 0n in an optimistic transaction. */
   readonly forUpdateTs: bigint
-  /** The first one has the primary key. */
+  /** The transaction's mutations. The first mutation has the primary key. */
   readonly mutations: ReadonlyArray<kvrpcpb.Mutation>
   readonly tryOnePc: boolean
 }
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** Reads go through our own client, which resolves the locks that they meet. */
+/** Creates ReefKV's own client for the reads, because it resolves the locks that a read encounters. */
 const makeReader = ({ cluster }: Run): Effect.Effect<TxnClientService, KvError, Scope.Scope> => {
   const { clients: host, rpc, scheduler } = cluster
   return makeSimTxnClient({ host, scheduler, rpc, hostOf: (storeId) => cluster.storeOf(storeId)?.host }, settings)
@@ -53,10 +56,10 @@ const drawCommit = Effect.fnUntraced(function* (client: TxnClientService, lists:
   }
   const startVersion = yield* snapshot.timestamp
   const isPessimistic = rng.chance(pessimistic)
-  // The client sends this for a key that a transaction has inserted and deleted again.
+  // The Rust client sends CheckNotExists for a key that a transaction has inserted and then deleted.
   if (!isPessimistic && rng.chance(withAbsentKey))
     mutations.push(kvrpcpb.Mutation.create({ op: kvrpcpb.Op.CheckNotExists, key: bytesOf(`list-${startVersion}`) }))
-  // A lock at the start timestamp fails if the list has changed since it was read.
+  // Lock at the start timestamp, so that the lock request fails if the list has changed since it was read.
   const forUpdateTs = isPessimistic ? startVersion : 0n
   const tryOnePc = mutations.length === 1 && rng.chance(withOnePhase)
   return { startVersion, forUpdateTs, mutations, tryOnePc } satisfies Commit
@@ -96,13 +99,16 @@ const finish = Effect.fnUntraced(function* (run: Run, routing: Routing, commit: 
     return "failed"
   }
   run.count(tryOnePc ? "rustOnePhase" : "rustAsyncCommits")
-  // The client has reported success by now, and only logs the errors of these requests.
+  // Ignore errors of the commit requests. The Rust client has already reported success, and only logs these errors.
   for (const { key } of tryOnePc ? [] : mutations)
     yield* Effect.result(send(routing, KvCommit, key, { startVersion, commitVersion, keys: [key] }))
   return "committed"
 })
 
-/** Commits until `isOver`. Returns a function that is true when the last transaction has ended. */
+/**
+ * Starts a client that commits transactions until `isOver` returns true. Returns a function that reports whether the
+ * last transaction has ended.
+ */
 export const startRustWriter = (run: Run, lists: Lists, name: string, isOver: () => boolean): (() => boolean) => {
   const rng = run.world.rng(`older client ${name}`)
   const writes = Effect.fnUntraced(function* (routing: Routing) {
@@ -120,7 +126,10 @@ export const startRustWriter = (run: Run, lists: Lists, name: string, isOver: ()
   return startForeignClient(run, name, writes)
 }
 
-/** Reads with `snapshot({ timestamp })` until `isOver`. Returns a function that is true after the last read. */
+/**
+ * Starts a client that reads with `snapshot({ timestamp })` until `isOver` returns true. Returns a function that
+ * reports whether the last read has ended.
+ */
 export const startReaderOfThePast = (run: Run, lists: Lists, name: string, isOver: () => boolean): (() => boolean) => {
   const rng = run.world.rng(`older client ${name}`)
   const reads = Effect.fnUntraced(function* (routing: Routing) {

@@ -1,8 +1,9 @@
 /**
- * Aimed workloads test one mechanism each, in rounds. A round causes a fault at the moment when it can do harm; in `mix` the
- * same fault rarely happens at this moment. Clients send requests all the time. All faults end before the next round.
+ * Each aimed workload targets one mechanism, in rounds. A round injects a fault at the exact moment when it can do
+ * harm, which the random faults of `mix` rarely hit. Clients send requests all the time. All faults end before the next
+ * round.
  *
- * A round asserts nothing, because its requests can be rejected or be too late. The checkers find the violations.
+ * A round asserts nothing, because its requests can be rejected or come too late. The checkers find the violations.
  */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -18,7 +19,7 @@ import { addVoter, type Command, change, type Led, peerOn, remove, Steps } from 
 
 export { electionMs } from "./calm.ts"
 
-/** New rounds begin until this time after the start of the cluster. */
+/** How long new rounds keep starting, measured from the start of the cluster. */
 const roundsMs = 5_000
 /** Longest wait for leaders between two rounds. Without a leader the next round is skipped. */
 const leaderMaxMs = 2_000
@@ -27,10 +28,10 @@ const leaderMaxMs = 2_000
 const lookEveryMs = 25
 
 interface Load {
-  /** Set by rounds that need equal logs: clients send only reads. */
+  /** While true, clients send only reads. Rounds set this when they need all replicas' logs to be equal. */
   readsOnly: boolean
 }
-/** Executes the next operation of a client, unless `readsOnly` is set. */
+/** Executes the next operation of a client. Not called while `readsOnly` is set. */
 export type Act = (client: KvClient, key: string, rng: Rng, next: () => void) => void
 
 /** A region at the beginning of a round. */
@@ -45,13 +46,13 @@ export type Round = (s: Steps, scene: Scene) => void
 export interface Aim {
   readonly name: string
   readonly what: string
-  /** Default: any operation. */
+  /** The operation that clients execute. By default they choose a random operation. */
   readonly act?: Act
   /** Changes the options of a calm cluster. */
   readonly options: (calm: RunOptions, rng: Rng) => RunOptions
   /** Runs before the load and the first fault. */
   readonly setup?: (s: Steps) => void
-  /** Each with its weight. */
+  /** The kinds of round, each with its weight. */
   readonly rounds: ReadonlyArray<readonly [Round, number]>
 }
 
@@ -60,7 +61,7 @@ export const aimed = ({ name, what, act = anything, options, setup, rounds }: Ai
   what,
   options: (seed) => {
     const drawn = options(calmOptions(seed), new Rng(`${name} options ${seed}`))
-    // The rounds aim at stores, and need a scheduler that answers meanwhile.
+    // Use a calm scheduler group. The rounds target stores, and need a scheduler that keeps answering.
     return { ...drawn, group: drawCalmGroup(seed, drawn.clockDrift) }
   },
   play: (run) => {
@@ -96,7 +97,7 @@ export const aimed = ({ name, what, act = anything, options, setup, rounds }: Ai
 
 const anything: Act = (client, _key, _rng, next) => client.act(next)
 
-/** Checks the regions in the scheduler's responses, not only in its events. */
+/** Periodically checks the regions in the scheduler's responses, in addition to the regions in its events. */
 const lookAtScheduler = (s: Steps, goesOn: () => boolean): void => {
   const { cluster, world } = s
   world.repeat(
@@ -111,8 +112,8 @@ const lookAtScheduler = (s: Steps, goesOn: () => boolean): void => {
 }
 
 /**
- * In some runs, all reads of a disk fail for a short time, again and again. Some stores continue afterwards. Others end, and
- * are started again after the round.
+ * In some runs, repeatedly makes all reads of a random disk fail for a short time. Some stores survive this. Other
+ * stores exit, and are restarted after the round.
  */
 const failReads = (s: Steps, goesOn: () => boolean): void => {
   const rng = s.world.rng("failing reads")
@@ -120,7 +121,7 @@ const failReads = (s: Steps, goesOn: () => boolean): void => {
   s.world.repeat(
     () => (goesOn() ? rng.between(100, 1_500) : undefined),
     () => {
-      // The rounds can end during the interval. After them, the checks read the disks.
+      // The rounds may have ended during the interval. Inject no fault then, because the final checks read the disks.
       if (!goesOn()) return
       const { host, disk } = rng.pick(s.stores)
       s.world.log(`${host.name} cannot be read`)

@@ -13,7 +13,7 @@ import { Steps } from "./steps.ts"
 export interface CalmChange {
   readonly stores?: number
   readonly storeRecords?: RunOptions["storeRecords"]
-  /** Default: the seed decides. */
+  /** The kinds of the stores. By default they are drawn from the seed. */
   readonly storeKinds?: RunOptions["storeKinds"]
   readonly keys?: number
   readonly thinkMs?: number
@@ -22,7 +22,10 @@ export interface CalmChange {
   readonly wander?: number
   readonly store?: Partial<StoreConfig>
   readonly scheduler?: Partial<SchedulerConfig>
-  /** The scheduler is a group with so many members, on machines of their own. Default: a single process. */
+  /**
+   * Runs the scheduler as a group with this many members, each on its own machine. By default the scheduler is a single
+   * process.
+   */
   readonly members?: number
   readonly network?: Partial<RunOptions["network"]>
   readonly disk?: Partial<RunOptions["disk"]>
@@ -105,19 +108,19 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
   return { ...options, group: drawCalmGroup(seed, options.clockDrift, change.members ?? 0) }
 }
 
-/** A plot on a calm cluster. */
+/** A scripted test (the "plot") on a calm cluster. */
 export interface Scenario {
-  /** The promise that the plot checks. */
+  /** The guarantee that the scenario checks. */
   readonly what: string
   readonly options?: CalmChange
   readonly plot: (s: Steps, scene: Scene) => void
 }
-/** By name, without the folder. */
+/** Scenarios keyed by name, without the folder prefix. */
 export type Scenarios = Readonly<Record<string, Scenario>>
 
 /**
- * The scenarios as workloads `folder/name`. Each starts the cluster, halts scheduling, runs its plot, and lets the cluster
- * repair what the plot left.
+ * Turns scenarios into workloads named `folder/name`. Each workload starts the cluster, halts scheduling, runs the
+ * scenario's plot, and then lets the cluster repair any damage that the plot left.
  */
 export const workloadsOf = (
   folder: string,
@@ -139,7 +142,7 @@ export const workloadsOf = (
 
 /** A timeout that is longer than any plot, so that no request is answered only because of its timeout. */
 export const noDeadline = { requestTimeoutMs: 60_000 } as const
-/** Only the plot compacts the log. */
+/** Store options that prevent automatic log compaction, so that only the plot compacts the log. */
 export const keepLog = { logGcCountLimit: 10_000, logGcThreshold: 5_000 } as const
 
 /** The options of `weak/…`: the seed decides whether groups hibernate, and whether clients use compare-and-swap. */

@@ -41,10 +41,11 @@ export const damage: Scenarios = {
         const other = new WriteBatch().put("default", bytesOf("k"), bytesOf("other"))
         store.host.fork(store.running!.engine.write(other, { sync: true }))
       })
-      // An unchanged region is not checked again.
+      // Write another key, because an unchanged region is not checked again.
       s.put("l", "1")
       s.until("the replica is found", () => isDamaged(s, store, id))
-      // The checksums are right, so after a restart only the store's record shows that the data is wrong.
+      // Restart the store. The row checksums are valid, so after the restart only the store's damage record shows that
+      // the data is wrong.
       s.forMs(50)
       s.kill(store)
       s.start(store)

@@ -1,4 +1,7 @@
-/** Reads fail although the files are intact. Only a page that stays unreadable counts as damage, and that can end. */
+/**
+ * Scenarios in which reads fail although the files are intact. Only a page that stays unreadable counts as damage, and
+ * the replica can recover when the page is readable again.
+ */
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { metapb, nextKey } from "@reefkv/wire"
 import type { CalmChange, Scenario, Scenarios } from "../calm.ts"
@@ -9,10 +12,10 @@ import { isDamaged, isWholeWithout, victim } from "./replacement.ts"
 
 const scrubbing = (stores = 3): CalmChange => withDigests({ scrubIntervalMs: 50 }, stores)
 
-/** More than all checks of an unreadable page take. */
+/** A time that is long enough for a store to finish all its rechecks of an unreadable page. */
 const confirmedMs = 12_000
 
-/** Makes the row unreadable. The result repairs it. */
+/** Makes the row unreadable, and returns a function that repairs it. */
 const breakRow = (store: SimStore, key: string): (() => void) =>
   store.disk.readErrors.add({ of: "data", rows: { cf: "default", start: bytesOf(key), end: nextKey(bytesOf(key)) } })
 
@@ -22,7 +25,7 @@ const haltOn = (s: Steps, store: SimStore, key: string): (() => void) => {
   s.holds(victim(s, store), key, s.get(key))
   const repair = breakRow(store, key)
   s.until("the replica halts", () => isDamaged(s, store, s.region(key).id), confirmedMs)
-  // The halt is recorded by then.
+  // Wait until the halt is persisted.
   s.forMs(50)
   return repair
 }
@@ -67,7 +70,7 @@ export const failedReads: Scenarios = {
     plot: (s, { store, followers: [late] }) => {
       s.kill(late, false)
       s.put("k", "1")
-      // The leader drops its cache of entries.
+      // Wait until the leader has dropped its cache of log entries.
       s.forMs(1_000)
       store.disk.readErrors.add({ of: "log", count: 2 })
       s.start(late)
