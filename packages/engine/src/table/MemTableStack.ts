@@ -1,15 +1,17 @@
 /**
- * The memtables in front of an engine's files. Each engine extends this class with its flush and its limits.
+ * The memtables in front of an engine's files. Each engine extends this class with its own flush and limits. A memtable
+ * goes through these states:
  *
- *    active ── full, due, or waited for ──▶ frozen ── flushed ──▶ dropped ── last snapshot released ──▶ memory reused
+ *     active ── full, due, or waited for ──▶ frozen ── flushed ──▶ dropped ── last snapshot released ──▶ memory reused
  *
- * - The active memtable receives all writes. At most one memtable is frozen, and reads use it until its flush has ended.
- * - A write that finds no room in the active memtable waits. Writes are applied in the order of their calls.
- * - If a flush fails, the frozen memtable stays. The next write that finds no room, or the next call of `flush`, repeats the flush
- *   and waits for its result.
+ * - The active memtable receives all writes. At most one memtable is frozen, and reads use it until its flush has
+ *   ended.
+ * - A write waits while the active memtable has no space for it. Writes are applied in call order.
+ * - If a flush fails, the frozen memtable stays. The flush is retried by the next call of `flush`, or by the next write
+ *   that finds no space; that caller waits for the result.
  *
- * A flush may end before `startFlush` returns, and a caller that is resumed may write again at once. So each method completes its
- * change of the state before it starts a flush or resumes a caller.
+ * The methods must be reentrant: a flush may end before `startFlush` returns, and a resumed caller may write again at
+ * once. Each method therefore finishes updating the state before it starts a flush or resumes a caller.
  */
 import { Deferred, Effect } from "effect"
 import type { ReadView } from "../Engine.ts"
@@ -29,7 +31,7 @@ const isOfLock = ({ cf }: WriteOp): boolean => cf === "lock"
 export abstract class MemTableStack<T extends MemTable> {
   /** The active memtable, and then the frozen one if there is one. */
   all: ReadonlyArray<T>
-  /** The latest states of the same memtables, for reads. */
+  /** The latest state of each memtable in `all`, for reads. */
   states: ReadonlyArray<TableState>
   isFlushing = false
   /** The size at which the active memtable is full. */
@@ -41,7 +43,7 @@ export abstract class MemTableStack<T extends MemTable> {
   protected readonly gate = new WriteGate(() => this.isClosed || this.hasRoom())
   private isDue = false
   private isClosed = false
-  /** For each memtable that a caller of `flush` waits for. */
+  /** The pending result for each memtable that a caller of `flush` is waiting for. */
   private readonly flushed = new Map<T, Deferred.Deferred<void, EngineError>>()
   /** Snapshots share these states until the next write or flush. */
   private snapshotStates: ReadonlyArray<TableState> | undefined
@@ -49,7 +51,10 @@ export abstract class MemTableStack<T extends MemTable> {
   /** The memory of a dropped memtable, for the next one. */
   private spare: Writes | undefined
 
-  /** A frozen memtable in `memtables` is flushed after the first write. */
+  /**
+   * `memtables` are the initial memtables, newest first. If they include a frozen memtable, it is flushed after the
+   * first write.
+   */
   constructor(pool: BlockPool, memtables: ReadonlyArray<T>, fullBytes: number) {
     this.pool = pool
     this.all = memtables
@@ -59,13 +64,19 @@ export abstract class MemTableStack<T extends MemTable> {
 
   /** Writes `frozen` to the files, and calls `onEnd` once. */
   protected abstract startFlush(frozen: T, onEnd: (failure: FlushFailure | undefined) => void): void
-  /** The empty memtable that follows `frozen`, in the memory `writes`, and the size at which it is full. */
+  /**
+   * Creates the empty memtable that follows `frozen`, using `writes` as its memory. Also returns the size at which the
+   * new memtable is full.
+   */
   protected abstract successorOf(frozen: T, writes: Writes): { readonly memtable: T; readonly fullBytes: number }
-  /** True if the active memtable may take another batch. If that changes during a flush, call `gate.letIn`. */
+  /**
+   * True if the active memtable may accept another batch. If the result becomes true during a flush, the subclass must
+   * call `gate.letIn`.
+   */
   protected abstract hasRoom(): boolean
-  /** Called when reads see the operations, before any later batch is written. */
+  /** Called as soon as the operations are visible to reads, before any later batch is written. */
   protected abstract onWritten(ops: ReadonlyArray<WriteOp>): void
-  /** The memtables together with the files. */
+  /** Returns a view of the latest state, which includes both the memtables and the files. */
   protected abstract latest(): Pick<ReadView, "scan">
 
   get active(): T {
@@ -78,7 +89,10 @@ export abstract class MemTableStack<T extends MemTable> {
     return this.active.bytes + (this.frozen?.bytes ?? 0)
   }
 
-  /** The current states, which later writes do not change. After `release` other memtables may overwrite their memory. */
+  /**
+   * Returns a snapshot of each memtable, which later writes do not change. After `release`, the snapshots' memory may
+   * be reused by other memtables.
+   */
   snapshot(): { readonly states: ReadonlyArray<TableState>; readonly release: () => void } {
     const { all } = this
     for (const memtable of all) memtable.openSnapshots++
@@ -92,7 +106,7 @@ export abstract class MemTableStack<T extends MemTable> {
     return { states: this.snapshotStates, release }
   }
 
-  /** Runs `work`, which calls `write`, when the active memtable has room. */
+  /** Runs `work`, which must call `write`, as soon as the active memtable has space. */
   admit(work: () => Result): Result {
     const result = this.gate.admit(work)
     if (this.failure !== undefined && !this.hasRoom()) this.advance()
@@ -123,7 +137,7 @@ export abstract class MemTableStack<T extends MemTable> {
     return Deferred.await(flushed)
   }
 
-  /** Runs the waiting writes, with or without room. No other write may follow. */
+  /** Runs all waiting writes, even if the memtable is full. No further write may follow. */
   close(): void {
     this.isClosed = true
     this.gate.letIn()
@@ -175,7 +189,8 @@ export abstract class MemTableStack<T extends MemTable> {
     const waiting = [...this.flushed.values()]
     this.flushed.clear()
     this.gate.letIn()
-    // A caller that `letIn` has resumed may have repeated the flush. The remaining writes then wait for that result.
+    // Fail the remaining writes, unless a caller that `letIn` has resumed has retried the flush. They then wait for the
+    // result of that retry.
     if (this.failure === failure && !this.isFlushing) this.gate.refuse(failure)
     for (const flushed of waiting) Deferred.doneUnsafe(flushed, failure)
   }

@@ -1,6 +1,7 @@
 /**
- * What the memtables say about a key range: their entries, merged in key order, and whether they hide a row of the
- * engine's files. A newer memtable hides what older ones have for the same key or in a range that it has deleted.
+ * A merging iterator over the memtables' entries in a key range. It also reports whether the memtables hide a row of
+ * the engine's files. A newer memtable hides the entries of older memtables that have the same key, or that lie in a
+ * range it has deleted.
  */
 import type { RowCursor } from "../RowCursor.ts"
 import { compareBytes } from "../tree/index.ts"
@@ -11,14 +12,17 @@ import type { WriteCursor } from "./SortedWrites.ts"
 export class Overlay {
   /** The key of the current entry; undefined after the last one. */
   key: Uint8Array | undefined
-  /** False if `rangeAt` finds nothing for any key. */
+  /** False if no memtable has a deleted range, so that `rangeAt` need not be called. */
   readonly hasDeletedRanges: boolean
   private current: WriteCursor | undefined
   private readonly memtables: ReadonlyArray<FamilyTable>
   private readonly cursors: ReadonlyArray<WriteCursor>
   private readonly reverse: boolean
 
-  /** `memtables` from the newest to the oldest. Undefined if they have nothing in `[start, end)`. */
+  /**
+   * Creates an overlay of `memtables`, which are ordered from newest to oldest. Returns undefined if they have no entry
+   * or deleted range in `[start, end)`.
+   */
   static of(
     memtables: ReadonlyArray<FamilyTable>,
     start: Uint8Array,
@@ -44,7 +48,7 @@ export class Overlay {
     return this.current!.value()
   }
 
-  /** True if the current entry is that of a deleted key. */
+  /** True if the current entry is a deletion. */
   get isDeleted(): boolean {
     return this.current!.isDeleted
   }
@@ -63,12 +67,12 @@ export class Overlay {
     this.settle()
   }
 
-  /** True if a range that includes `key` was deleted from the file. */
+  /** True if a memtable has deleted a range that includes `key`, which hides the file's row. */
   hidesInFile(key: Uint8Array): boolean {
     return this.isDeletedBy(this.memtables.length, key)
   }
 
-  /** The range that includes `key` and was deleted from the file, if there is one. */
+  /** Returns a deleted range of any memtable that includes `key`, if there is one. */
   rangeAt(key: Uint8Array): DeletedRange | undefined {
     for (const { ranges } of this.memtables) {
       const range = ranges.count > 0 ? ranges.at(key) : undefined

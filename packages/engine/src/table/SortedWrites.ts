@@ -1,6 +1,7 @@
 /**
- * The newest write of each key of one column family, in key order: a list of sorted leaves. Two levels are enough, because a memtable
- * has at most a few million keys. Keys are never removed, so reads of earlier states use the same leaves.
+ * An index of the newest write of each key in one column family, sorted by key. It is a two-level tree: a list of
+ * sorted leaves. Two levels are enough, because a memtable has at most a few million keys. Keys are never removed, so
+ * snapshots can read the same leaves.
  */
 import type { RowCursor } from "../RowCursor.ts"
 import { compareBytes } from "../tree/index.ts"
@@ -20,7 +21,10 @@ export class SortedWrites {
     this.writes = writes
   }
 
-  /** The value when `writes` ended at `end`: `deleted`, or undefined if the key was not known. */
+  /**
+   * Returns the key's value as of position `end` in `writes`. The result is `deleted` for a deletion, and undefined if
+   * the memtable did not have the key then.
+   */
   get(key: Uint8Array, end: Write): Uint8Array | undefined {
     if (this.count === 0) return undefined
     const { writes } = this
@@ -31,7 +35,7 @@ export class SortedWrites {
     return write === noWrite ? undefined : writes.value(write)
   }
 
-  /** `value` as in `Writes.add`. */
+  /** Adds a write of `key`. See `Writes.add` for the meaning of `value`. */
   put(key: Uint8Array, value: Uint8Array | undefined): void {
     const write = this.writes.stage(key)
     const index = this.leafOf(write)
@@ -42,7 +46,7 @@ export class SortedWrites {
       leaf[at] = write
       return
     }
-    // `splice` is slower, because it allocates an array for its result.
+    // Insert with a loop, because `splice` allocates an array for its result and is slower.
     for (let to = leaf.push(write) - 1; to > ~at; to--) leaf[to] = leaf[to - 1]!
     leaf[~at] = write
     this.count++
@@ -53,8 +57,8 @@ export class SortedWrites {
   }
 
   /**
-   * The leaf and the position in it of the first key at or after `key`; an undefined key is +∞. May be the end of the
-   * leaf.
+   * Returns the leaf, and the position in that leaf, of the first key at or after `key`. The position may be the end of
+   * the leaf. An undefined `key` is +∞.
    */
   find(key: Uint8Array | undefined): readonly [leaf: number, at: number] {
     if (key === undefined) return [this.bounds.length, this.leaves.at(-1)!.length]
@@ -75,7 +79,7 @@ export class SortedWrites {
     return next !== undefined && this.writes.startsWith(next, wanted)
   }
 
-  /** The number of keys in `[start, end)`, with deleted ones. */
+  /** Returns the number of keys in `[start, end)`, including deleted keys. */
   countOf(start: Uint8Array, end: Uint8Array): number {
     const [first, from] = this.find(start)
     const [last, to] = this.find(end)
@@ -89,7 +93,7 @@ export class SortedWrites {
     return at < 0 ? ~at : at + 1
   }
 
-  /** The position of the key, or `~position` of the first greater one. */
+  /** Returns the position of the key. If the key is absent, returns `~position` of the first greater key. */
   private search(sorted: ReadonlyArray<Write>, wanted: Write): number {
     let low = 0
     let high = sorted.length
@@ -111,9 +115,12 @@ export interface CursorRange {
   readonly reverse: boolean
 }
 
-/** Reads the keys of a range one by one, as they were at one moment. Writes may follow while it is in use. */
+/**
+ * Iterates over the keys of a range as they were at one moment. The memtable may be written to while the cursor is in
+ * use.
+ */
 export class WriteCursor {
-  /** Undefined after the last key. */
+  /** The current key, or undefined after the last key. */
   key: Uint8Array | undefined
   private readonly sorted: SortedWrites
   private readonly range: CursorRange
@@ -121,7 +128,10 @@ export class WriteCursor {
   private write = noWrite
   private leaf = 0
   private at = 0
-  /** The number of keys when the position was found. New keys move the others. */
+  /**
+   * The number of keys at the last seek. If it changes, inserted keys have shifted the positions, and the cursor must
+   * seek again.
+   */
   private count = 0
 
   constructor(sorted: SortedWrites, writesEnd: Write, range: CursorRange) {
@@ -133,11 +143,11 @@ export class WriteCursor {
     this.next()
   }
 
-  /** `deleted` for a deleted key. */
+  /** Returns the current value, or `deleted` for a deleted key. */
   value(): Uint8Array {
     return this.sorted.writes.value(this.write)
   }
-  /** For a caller that copies the value at once. */
+  /** Like `value`, but without a copy. The caller must use or copy the result at once. */
   valueView(): Uint8Array {
     return this.sorted.writes.valueView(this.write)
   }

@@ -3,13 +3,18 @@ import { owned } from "../cache/index.ts"
 import type { RowCursor } from "../RowCursor.ts"
 
 const blockBytes = 256 * 1024
-/** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */
+/**
+ * The length of the longest value that is copied into a block. A longer value is kept as a separate array, because it
+ * would leave much of a block unused, and each read would have to copy it.
+ */
 const copiedBytesMax = 8 * 1024
 
 /** Up to this length, a loop copies faster than a call into the runtime. */
 const loopBytesMax = 128
 
-/** Blocks that no memtable uses. Without reuse, they would stay in memory until the next full garbage collection. */
+/**
+ * A pool of unused blocks. Without reuse, discarded blocks would stay in memory until the next full garbage collection.
+ */
 export class BlockPool {
   private readonly free: Array<Uint8Array> = []
   private readonly bytesMax: number
@@ -30,14 +35,14 @@ export class ValueBlocks {
   private readonly pool: BlockPool
   private readonly blocks: Array<Uint8Array> = []
   private long: Array<Uint8Array> = []
-  /** The place of the next value, counted over all blocks. */
+  /** The offset of the next value, counted across all blocks. */
   private end = 0
 
   constructor(pool: BlockPool) {
     this.pool = pool
   }
 
-  /** Returns the place of the value, which the other methods need together with its length. */
+  /** Stores a value and returns its `place`. The other methods need the place together with the value's length. */
   add(value: Uint8Array): number {
     if (value.length > copiedBytesMax) return this.long.push(owned(value)) - 1
     const room = blockBytes - (this.end % blockBytes)
@@ -48,7 +53,7 @@ export class ValueBlocks {
     return place
   }
 
-  /** The result stays valid after `clear`. */
+  /** Returns a value. The result stays valid after `clear`. */
   read(place: number, length: number): Uint8Array {
     if (length > copiedBytesMax) return this.long[place]!
     const from = place % blockBytes
@@ -59,14 +64,14 @@ export class ValueBlocks {
     return value
   }
 
-  /** Copies nothing, so the result is valid only until `clear`. */
+  /** Returns a value without copying it. The result is valid only until `clear`. */
   view(place: number, length: number): Uint8Array {
     if (length > copiedBytesMax) return this.long[place]!
     const from = place % blockBytes
     return length === 0 ? new Uint8Array(0) : this.blockAt(place).subarray(from, from + length)
   }
 
-  /** As `view`, but sets the value of `row`. */
+  /** Points `row` at a value without copying it. As with `view`, the value is valid only until `clear`. */
   pointAt(place: number, length: number, row: RowCursor): void {
     if (length === 0 || length > copiedBytesMax) row.setValue(this.view(place, length))
     else {

@@ -1,11 +1,11 @@
 /**
- * The writes of a memtable, in the order of their arrival. They are numbers in one array, not objects, so the garbage
- * collector has nothing to visit. A write is named by its position in the array:
+ * The writes of a memtable, in arrival order. They are stored as numbers in one typed array instead of as objects, so
+ * the garbage collector has nothing to trace. A write is identified by its position in the array, and has this layout:
  *
- *   length of the key · older write of the same key, or -1 · place of the value · length of the value · key
+ *     length of the key · older write of the same key, or -1 · place of the value · length of the value · key
  *
- * The key is stored in words of four bytes, padded with zeros, which compare as the bytes do. A write never changes. So the state
- * of the memtable at one moment is just the `end` of the array at that moment.
+ * The key is stored in four-byte words, padded with zeros, which compare in the same order as the bytes. A write never
+ * changes, so a snapshot of the memtable is just the value of `end` at that moment.
  */
 import type { RowCursor } from "../RowCursor.ts"
 import { newBytes } from "../slab.ts"
@@ -22,7 +22,10 @@ const olderAt = 1
 const placeAt = 2
 const lengthAt = 3
 const keyAt = 4
-/** Memory of a write besides its key and its value: these four words, padding, and its place in `SortedWrites`. */
+/**
+ * The memory overhead of a write, in addition to its key and value: its four header words, padding, and its entry in
+ * `SortedWrites`.
+ */
 export const writeBytes = 32
 
 // Special value lengths, which mean that there is no value.
@@ -45,7 +48,8 @@ export class Writes {
   }
 
   /**
-   * Puts a key at `end`, to compare it with others and perhaps to `add` it. The key stays there until the next call.
+   * Copies a key to position `end` without adding a write, so that the key can be compared with stored keys. `add` may
+   * then complete the write. The next call overwrites the staged key.
    */
   stage(key: Uint8Array): Write {
     const { end } = this
@@ -66,7 +70,8 @@ export class Writes {
   }
 
   /**
-   * Adds a write of the staged key. An undefined value removes the key from the memtable, without leaving a deletion.
+   * Adds a write of the staged key. `older` is the key's previous write, or `noWrite`. An undefined value removes the
+   * key from the memtable without leaving a tombstone.
    */
   add(value: Uint8Array | undefined, older: Write): void {
     const { end, words } = this
@@ -93,8 +98,8 @@ export class Writes {
   }
 
   /**
-   * The latest write to the key of `newest` before position `end`. Returns `noWrite` if the memtable did not have the
-   * key at that point.
+   * Follows the key's chain of writes from `newest`, and returns the latest write before position `end`. Returns
+   * `noWrite` if the memtable did not have the key at that point.
    */
   before(newest: Write, end: Write): Write {
     let write = newest
@@ -120,7 +125,7 @@ export class Writes {
     for (let i = 0; i < count; i++) target.setInt32(at + 4 * i, words[write + keyAt + i]! ^ signBit)
   }
 
-  /** True if the key of `write` begins with that of `prefix`. */
+  /** True if the key of `write` begins with the key of `prefix`. */
   startsWith(write: Write, prefix: Write): boolean {
     const { words } = this
     const length = words[prefix]!
@@ -130,13 +135,13 @@ export class Writes {
     return (length & 3) === 0 || (words[write + last]! ^ words[prefix + last]!) >>> (32 - 8 * (length & 3)) === 0
   }
 
-  /** `write` must be a result of `before`. */
+  /** Returns the value of a write, or `deleted`. `write` must be a result of `before`. */
   value(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
     return length === deletedLength ? deleted : this.values.read(this.words[write + placeAt]!, length)
   }
 
-  /** As `value`, but valid only until `clear`. */
+  /** Like `value`, but without a copy, so the result is valid only until `clear`. */
   valueView(write: Write): Uint8Array {
     const length = this.words[write + lengthAt]!
     return length === deletedLength ? deleted : this.values.view(this.words[write + placeAt]!, length)
@@ -151,7 +156,7 @@ export class Writes {
     return this.words[write + lengthAt] === deletedLength
   }
 
-  /** As `valueView`, for a write that is not a delete. */
+  /** Points `row` at the value of a write, without copying it. The write must not be a deletion. */
   pointAtValue(write: Write, row: RowCursor): void {
     this.values.pointAt(this.words[write + placeAt]!, this.words[write + lengthAt]!, row)
   }

@@ -1,4 +1,7 @@
-/** A simple, slow raft log that real ones are compared with. Only for valid calls. */
+/**
+ * A simple, slow reference Raft log, with which tests compare the real implementations. It does not validate its
+ * arguments.
+ */
 import type { GroupAppend, GroupLog, LogEntry, TruncationMark } from "../RaftLog.ts"
 
 interface Group {

@@ -1,6 +1,6 @@
 /**
- * Random keys, ranges and batches for the suites. Keys are short and of few letters, so that they are often equal or
- * adjacent.
+ * Random keys, ranges and batches for the test suites. Keys are short and use a small alphabet, so that they are often
+ * equal or adjacent.
  */
 import fc from "fast-check"
 import { columnFamilies } from "../ColumnFamily.ts"

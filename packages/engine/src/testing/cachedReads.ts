@@ -14,7 +14,10 @@ const versionsMax = 24
 const locks = 9_000
 
 const names = [[1], [1, 255], [2]].map((bytes) => Uint8Array.from(bytes))
-/** No name may begin with another one, so the first byte is the length. */
+/**
+ * Builds the key of one version of `name`. The first byte is the name's length, so that no key is a prefix of another
+ * key.
+ */
 const versioned = (name: Uint8Array, version: number): Uint8Array => {
   const key = new Uint8Array(1 + name.length + versionBytes)
   key[0] = name.length
@@ -66,7 +69,7 @@ const firstOf = (view: ReadView, name: Uint8Array, derive = firstRow): string | 
   return derived instanceof FirstRow ? derived.row : undefined
 }
 
-/** `make` returns a new, empty engine. */
+/** Registers the tests of cached reads. `make` must return a new, empty engine. */
 export const cachedReads = (
   runScoped: <A>(effect: Effect.Effect<A, EngineError, Scope.Scope>) => Promise<A>,
   make: Effect.Effect<EngineService, EngineError, Scope.Scope>,
@@ -83,7 +86,7 @@ export const cachedReads = (
             for (const { ops, reads } of steps) {
               yield* engine.write(batchOf(ops), { sync: false })
               twin.apply(ops)
-              // Twice each, because the second read keeps the row.
+              // Request each key twice, because a row is cached only on its second read.
               const several = reads.slice(0, 3).flatMap(({ name }) => [name, name])
               const firsts = engine.latest.firstVersions?.(
                 several.map((one) => versioned(one, 0).slice(0, -versionBytes))

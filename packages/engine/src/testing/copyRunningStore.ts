@@ -1,4 +1,4 @@
-/** Copies the files of an open store as a crash at one moment leaves them. */
+/** Copies the files of an open store, to simulate the state that a crash would leave. */
 import { readdirSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
 
@@ -13,7 +13,10 @@ const namesAndSizes = (directory: string): string =>
     .sort()
     .join()
 
-/** `to` must not exist. Copies in another process: closing a file in this one would release SQLite's locks on it. */
+/**
+ * Copies the store to `to`, which must not exist. The copy runs in another process, because closing a file in this
+ * process would release SQLite's locks on it.
+ */
 export const copyRunningStore = (from: string, to: string): void => {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = namesAndSizes(from)

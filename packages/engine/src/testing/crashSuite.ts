@@ -1,9 +1,9 @@
 /**
- * The rules for every durable engine after a crash: synced writes are there; of the later writes only the last ones may be
- * missing, and each of them as a whole.
+ * Tests the crash guarantees of a durable engine. All synced writes must survive. Of the unsynced writes, only the most
+ * recent may be lost, and never a part of one.
  *
- * The suite writes numbered batches over several column families, crashes the store (an Engine and a RaftLog) and opens it
- * again. The state must equal that after the first n batches, for some n.
+ * The suite writes numbered batches to several column families, crashes the store (an Engine and a RaftLog) and reopens
+ * it. The state must then equal the state after the first n batches, for some n.
  */
 import { describe, expect, test } from "bun:test"
 import { Effect, type Scope } from "effect"
@@ -25,7 +25,7 @@ export interface OpenStore {
 
 /** A store whose disk can be opened again after a crash. */
 export interface CrashStore {
-  /** Opens the store: an empty one first, later the state after `crash` or `close`. */
+  /** Opens the store. It is empty the first time, and later has the state that `crash` or `close` has left. */
   readonly open: Effect.Effect<OpenStore, EngineError>
   /**
    * Simulates a power loss. `keep`, from 0 to 1, is the share of the unsynced writes that should survive. A store may keep
@@ -157,7 +157,7 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
             const found = dumpLog(after.raftLog).join("\n")
             const allowed = [dumpNaiveLog(twin), dumpNaiveLog(uncompacted)].map((lines) => lines.join("\n"))
             expect(allowed).toContain(found)
-            // The group can continue in both cases.
+            // The group must be usable whether the compaction was kept or undone.
             if (found !== allowed[0]) {
               yield* after.raftLog.compact([{ groupId: 1, mark }])
               yield* after.raftLog.append([])

@@ -54,7 +54,7 @@ export const failureReason = <A>(effect: Effect.Effect<A, EngineError>): Effect.
 export const defectOf = (exit: Exit.Exit<unknown, unknown>): string =>
   Exit.isFailure(exit) && Cause.hasDies(exit.cause) ? String(Cause.squash(exit.cause)) : "no defect"
 
-/** The rows of a scan, after checking that the cursor visits the same ones. */
+/** Returns the rows of a scan, and checks that a cursor visits the same rows. */
 const collect = (view: ReadView, cf: ColumnFamily, options: Partial<ScanOptions> = {}): Array<string> => {
   const entries: Array<string> = []
   view.scan(cf, { ...everything, limit: 1000, ...options }, (k, v) => {
@@ -71,7 +71,7 @@ const collect = (view: ReadView, cf: ColumnFamily, options: Partial<ScanOptions>
 }
 const printEntries = (entries: ReadonlyArray<Entry>): Array<string> => entries.map(([k, v]) => `${hex(k)}=${hex(v)}`)
 
-/** The same scan on the naive state. */
+/** Runs a scan on the reference state, and formats the rows as `collect` does. */
 const naiveScan = (state: NaiveState, cf: ColumnFamily, options: ScanOptions): Array<string> => {
   const entries = state.range(cf, options)
   const ordered = options.reverse === true ? entries.reverse() : entries

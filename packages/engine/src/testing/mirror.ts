@@ -1,6 +1,7 @@
 /**
- * Two engines behind one interface. Every call is made on both; if the results differ, it throws, otherwise it returns the
- * first one's. Estimates (sizes, split keys) may differ and are only checked for validity.
+ * Runs two engines behind one interface, to compare them. Every call is made on both engines. It throws if the results
+ * differ, and otherwise returns the first engine's result. Estimates (sizes, split keys) may differ, and are only
+ * checked for validity.
  */
 import { Effect, Exit, Scope } from "effect"
 import type { ColumnFamily } from "../ColumnFamily.ts"
@@ -89,7 +90,7 @@ const mirrorView = (a: ReadView, b: ReadView): ReadView => ({
       a.scan(cf, options, visit)
     })
   },
-  // An engine may have the row in memory when the other one does not.
+  // Ask only the first engine, because one engine may have the row cached while the other does not.
   firstVersion: (key, derive) => a.firstVersion?.(key, derive)
 })
 
