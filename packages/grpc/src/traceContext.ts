@@ -1,6 +1,6 @@
 /**
- * What client and server of a traced call have in common: the header `traceparent` of W3C's Trace Context, and a limit, so
- * that tracing never takes much time.
+ * The tracing code that clients and servers share: the header `traceparent` of W3C Trace Context, and a rate limit that
+ * bounds the overhead of tracing.
  */
 import { Tracer } from "effect"
 
@@ -9,7 +9,7 @@ export const traceHeaders = ({ spanId, traceId }: Tracer.Span): { readonly trace
   traceparent: `00-${traceId}-${spanId}-01`
 })
 
-/** Undefined unless the header is valid and says that the trace is sampled. */
+/** Parses a `traceparent` header. Returns undefined unless the header is valid and the trace is sampled. */
 export const parseTraceparent = (header: string): Tracer.ExternalSpan | undefined => {
   const [, traceId, spanId] = /^00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f][13579bdf]$/.exec(header) ?? []
   return traceId === undefined || spanId === undefined
@@ -26,7 +26,7 @@ export class TraceLimit {
     this.perSecondMax = perSecondMax
   }
 
-  /** Counts a trace that begins in this second. False: it is one too many. */
+  /** Counts a trace that begins in this second. Returns false if the trace exceeds the limit. */
   allows(second: number): boolean {
     if (second !== this.second) this.inSecond = 0
     this.second = second

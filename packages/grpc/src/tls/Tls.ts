@@ -1,9 +1,9 @@
 /**
- * The certificates of a process: its own, with the key, and those of the authorities that it trusts.
+ * The certificates of a process: its own certificate with the private key, and the certificates of the authorities that
+ * it trusts.
  *
- * Files are compared with those of the last use before each new connection, and read again if one has changed. So a
- * renewed certificate needs no restart; open connections keep the old one. Source: tikv `components/security`, which does the
- * same.
+ * Before each new connection, the files are checked for changes and reloaded if necessary. So a renewed certificate
+ * needs no restart; open connections keep the old certificate. TiKV does the same (`components/security`).
  */
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { createSecureContext, type SecureContext } from "node:tls"
@@ -12,11 +12,11 @@ import { type FileValue, makeFileValue } from "./FileValue.ts"
 import { readPem } from "./readPem.ts"
 import type { TokenSource } from "./TokenSource.ts"
 
-/** Each is the path of a PEM file, or its content. */
+/** The certificates and the key for TLS. Each field is either the path of a PEM file, or the PEM text itself. */
 export interface TlsFiles {
-  /** The authorities that sign the certificates of the other side. Default: those that the system trusts. */
+  /** The authorities that sign the certificates of the other side. Default: the authorities that the system trusts. */
   readonly ca?: string | undefined
-  /** The certificate of this side, followed by intermediate ones. */
+  /** The certificate of this side, followed by any intermediate certificates. */
   readonly cert?: string | undefined
   readonly key?: string | undefined
 }
@@ -34,9 +34,9 @@ export class TlsError extends Data.TaggedError("TlsError")<{ readonly message: s
 export type Tls = FileValue<Certificates>
 
 export interface Security {
-  /** Undefined: connections are not encrypted. */
+  /** The certificates, or undefined if connections are not encrypted. */
   readonly tls: Tls | undefined
-  /** What clients are identified by besides their certificate. */
+  /** The token that identifies this client, in addition to its certificate or instead of it. */
   readonly token?: TokenSource | undefined
 }
 
@@ -56,7 +56,7 @@ const read = (source: string): string => {
   }
 }
 
-/** Throws a TlsError that names the file. */
+/** Runs `parse`, and replaces its error with a TlsError that names the file. */
 const parsed = <A>(source: string, expected: string, parse: () => A): A => {
   try {
     return parse()
@@ -86,7 +86,8 @@ const loadOwn = (files: TlsFiles, nowMs: number): Pick<Certificates, "cert" | "k
   if (!own.checkPrivateKey(ownKey)) {
     throw new TlsError({ message: `the key in ${keyName} does not belong to the certificate in ${certName}` })
   }
-  // It throws for a damaged intermediate certificate, and must not do so later, in `current`.
+  // Check the chain now. `createSecureContext` throws for a damaged intermediate certificate, and `current`, which
+  // calls it later, must never throw.
   parsed(files.cert, "usable chain of certificates", () => createSecureContext({ cert, key }))
   return { cert, key }
 }
@@ -105,7 +106,8 @@ export const makeTls = Effect.fnUntraced(function* (files: TlsFiles): Effect.fn.
       changed: "the certificates have changed; new connections use the new ones",
       unusable: "the changed certificates cannot be used, new connections use the old ones"
     })
-  // Each by itself, so that an authority can be removed while the own certificate is broken.
+  // Load the authorities and the own certificate separately, so that an authority can be removed even while the own
+  // certificate is broken.
   const authorities = yield* valueOf([files.ca], () => loadAuthorities(files.ca))
   const own = yield* valueOf([files.cert, files.key], () => loadOwn(files, clock.currentTimeMillisUnsafe()))
   let known: Certificates | undefined

@@ -1,30 +1,37 @@
 /**
- * The token that a client sends with each call, as `authorization: Bearer …`. A server that no longer accepts it answers
- * UNAUTHENTICATED, and has not begun with the request. So a caller can renew the token and repeat the request, whatever it is.
+ * The token that a client sends with each call, as `authorization: Bearer …`. A server that no longer accepts the token
+ * answers UNAUTHENTICATED before it starts the request. A caller can therefore renew the token and retry any request,
+ * even one that is not idempotent.
  */
 import { timeoutText } from "@reefkv/wire/internal"
 import { Data, Effect, Semaphore } from "effect"
 
-/** The program's function for tokens has failed, or its text cannot be a token. */
+/** The program's token function has failed, or has returned text that cannot be a token. */
 export class TokenError extends Data.TaggedError("TokenError")<{ readonly message: string }> {}
 
 export interface TokenSource {
   readonly current: () => string
-  /** Gets a new token, once for all callers that ask at the same time. Undefined: there is only this one. */
+  /** Gets a new token. Concurrent callers share one renewal. Undefined if the token is fixed. */
   readonly renew: Effect.Effect<void, TokenError> | undefined
-  /** How often it has been renewed. */
+  /** Returns how often the token has been renewed. */
   readonly renewals?: () => number
 }
 
 export const tokenHeader = "authorization"
 export const headerOfToken = (token: string): string => `Bearer ${token}`
 
-/** Renewals wait for each other, so a function that never returns would block all later ones. */
+/**
+ * The timeout of the token function. Renewals run one at a time, so a function that never returns would block all later
+ * renewals.
+ */
 const renewalMsMax = 60_000
 
 const fixedToken = (token: string): TokenSource => ({ current: () => token, renew: undefined })
 
-/** Without the line break that a token from a file has. The error has no more of the token, because it may be logged. */
+/**
+ * Trims a token, because a token from a file ends with a line break, and checks its characters. The error shows only
+ * the invalid character, because errors may be logged.
+ */
 const checked = (given: string): Effect.Effect<string, TokenError> => {
   const token = given.trim()
   const at = token.search(/[^!-~]/)
@@ -62,7 +69,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
       const seen = renewals
       return oneAtATime.withPermit(
         Effect.suspend(() =>
-          // Another caller has renewed it while this one waited.
+          // Skip the renewal if another caller has renewed the token while this caller waited.
           renewals !== seen
             ? Effect.void
             : Effect.map(takeInTime, (next) => {

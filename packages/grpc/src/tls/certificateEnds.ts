@@ -1,13 +1,17 @@
-/** When the certificates of a process or a client end, and the words that announce it. */
+/** Finds out when the certificates of a process or a client expire, and builds the warnings about that. */
 import { X509Certificate } from "node:crypto"
 import type { Certificates } from "./Tls.ts"
 
 const dayMs = 86_400_000
-/** Less than 30 days, because tools that renew certificates by themselves do so 30 days ahead. */
+/**
+ * How long before the expiry the warnings start. It is less than 30 days, because automatic renewal tools renew 30 days
+ * ahead.
+ */
 const endWarningMsDefault = 28 * dayMs
 /**
- * The last part of the time of warnings is urgent: four days of four weeks. An own certificate with a shorter life is usually renewed by a
- * tool, so it is urgent only in that share of its life.
+ * The final fraction of the warning period in which a warning is urgent: four days of four weeks. If the process's own
+ * certificate lives shorter than the warning period, a tool usually renews it, so the fraction applies to its lifetime
+ * instead.
  */
 const urgentShare = 1 / 7
 
@@ -17,11 +21,14 @@ export interface CertificateEnd {
   readonly name: string
   readonly endMs: number
   readonly lifeMs: number
-  /** False for one of several authorities that has not signed the own certificate: it may be left from a change of authorities. */
+  /**
+   * False for an authority that may be left over from a change of authorities: it has not signed the own certificate,
+   * and another authority expires later.
+   */
   readonly isNeeded: boolean
 }
 
-/** Runtimes pass over a block that is no certificate, and so does this. */
+/** Parses the certificates in a PEM text. Like the runtimes, it skips blocks that are not valid certificates. */
 const certificatesIn = (pem = ""): ReadonlyArray<X509Certificate> =>
   (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((block) => {
     try {
@@ -38,14 +45,14 @@ const findEnds = ({ ca, cert }: Certificates): ReadonlyArray<CertificateEnd> => 
   const chain = certificatesIn(cert)
   const trusted = certificatesIn(ca).toSorted((a, b) => endOf(b) - endOf(a))
   const isSame = (a: X509Certificate, b: X509Certificate) => a.subject === b.subject && a.publicKey.equals(b.publicKey)
-  // A renewed authority may stand beside its old certificate.
+  // The file may hold both the old and the renewed certificate of an authority. Keep only the one that expires last.
   const authorities = trusted.filter((one, at) => !trusted.slice(0, at).some((later) => isSame(one, later)))
   const needed = new Set(chain)
   for (const one of needed) {
     const issuer = authorities.find((other) => one.issuer === other.subject && one.verify(other.publicKey))
     if (issuer !== undefined) needed.add(issuer)
   }
-  // If even the last one ends, no server can be trusted.
+  // The authority that expires last is always needed, because after its expiry no server can be trusted.
   if (authorities[0] !== undefined) needed.add(authorities[0])
   return [...chain, ...authorities].map((one) => ({
     role: one === chain[0] ? "own" : "authority",
@@ -66,7 +73,7 @@ export const certificateEnds = (certificates: Certificates): ReadonlyArray<Certi
 
 export interface EndWarning {
   readonly isUrgent: boolean
-  /** It changes once a day, so a log that repeats no text has a line a day. */
+  /** The warning. Its text changes once a day, so a log that suppresses repeated texts shows it daily. */
   readonly text: string
   readonly advice: string
 }
@@ -78,7 +85,7 @@ const whenText = (endMs: number, nowMs: number): string => {
   return `ends within ${days === 1 ? "a day" : `${days} days`}, at ${at}`
 }
 
-/** For the certificates that end within `warningMs`, the earliest first. */
+/** Returns warnings for the certificates that expire within `warningMs`, the earliest first. */
 export const endWarnings = (
   certificates: Certificates,
   nowMs: number,

@@ -1,11 +1,14 @@
-/** Who the client of a connection is, according to its certificate. */
+/** Identifies the client of a connection by its certificate. */
 import type { Duplex } from "node:stream"
 import { TLSSocket } from "node:tls"
 
-/** Undefined without TLS, and for a client without a certificate that the CA has signed. */
+/**
+ * Returns the common name in the client's certificate. Returns undefined without TLS, or if the client has no
+ * certificate that the CA has signed.
+ */
 export const certificateNameOf = (connection: Duplex): string | undefined => {
   if (!(connection instanceof TLSSocket) || !connection.authorized) return undefined
   const name: unknown = connection.getPeerCertificate()?.subject?.CN
-  // A certificate with several names is an array of them here. It proves none of them clearly.
+  // `CN` is an array if the certificate has several common names. That is ambiguous, so no name is accepted.
   return typeof name === "string" && name !== "" ? name : undefined
 }

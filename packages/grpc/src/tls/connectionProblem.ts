@@ -1,4 +1,4 @@
-/** Errors of TLS in words that say what to change. Runtimes report codes of their TLS library. */
+/** Translates the error codes of the runtimes' TLS libraries into messages that say what to change. */
 
 const problems: ReadonlyArray<readonly [pattern: RegExp, text: string]> = [
   [
@@ -23,10 +23,15 @@ const problems: ReadonlyArray<readonly [pattern: RegExp, text: string]> = [
  */
 const wrongName = /(?:Host|IP): (\S+?)\.? is not (?:in the )?cert's [^:]+: (.*?)(?:\. Resolution note|$)/
 
-/** A server that does not say why it closes a connection. Then the reason is a guess. */
+/**
+ * Matches the errors for a server that closed the connection without giving a reason. The explanation is then a guess.
+ */
 const isClosed = /Last error: (Failed to connect|Protocol error)/
 
-/** Undefined if the error has nothing to do with TLS. `usesTls`: of this side. */
+/**
+ * Explains a connection error that TLS may have caused. Returns undefined for other errors. `usesTls` says whether this
+ * client uses TLS.
+ */
 export const connectionProblem = (message: string, usesTls: boolean): string | undefined => {
   if (!usesTls) {
     return isClosed.test(message)

@@ -1,11 +1,12 @@
-/** Reads certificates and keys from files, as editors and shells save them. */
+/** Reads certificates and keys from files, and tolerates the encodings in which editors and shells save them. */
 import { readFileSync } from "node:fs"
 import { linesOfFile } from "@reefkv/wire"
 import { shownPath } from "@reefkv/wire/internal"
 
 /**
- * Lines may be indented, as after a copy from YAML. Text outside the PEM blocks, which OpenSSL writes in any encoding, means
- * nothing (RFC 7468, section 2). Throws an Error that names the file.
+ * Reads a PEM file. Lines may be indented, as after a copy from YAML. Text outside the PEM blocks may have any
+ * encoding, because OpenSSL writes such text and parsers ignore it (RFC 7468, section 2). Throws an Error that names
+ * the file.
  */
 export const readPem = (path: string): string => {
   try {
@@ -14,7 +15,7 @@ export const readPem = (path: string): string => {
       .join("")
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    // The message of the system has the path.
+    // Use our own text for system errors, because the system's message repeats the raw path.
     throw new Error(`${shownPath(path)} cannot be read: ${code === undefined ? message : (problems[code] ?? code)}`)
   }
 }

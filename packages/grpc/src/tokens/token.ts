@@ -1,21 +1,22 @@
 /**
- * Signed tokens for clients: JSON Web Tokens (RFC 7519) with Ed25519 signatures (`EdDSA`, RFC 8037). Servers have the public
- * key and ask no other service.
+ * Signed tokens for clients: JSON Web Tokens (RFC 7519) with Ed25519 signatures (`EdDSA`, RFC 8037). Servers verify
+ * them with the public key, without calling any other service.
  *
- * Not a library, because those verify asynchronously, and a server must know its client before the first request of a stream.
+ * No JWT library is used, because the libraries verify asynchronously, and a server must identify its client before the
+ * first request of a stream.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from "node:crypto"
 
 export interface TokenClaims {
   /** The name of the client, for error messages. */
   readonly sub: string
-  /** When the token ends, in seconds since the epoch. */
+  /** When the token expires, in seconds since the epoch. */
   readonly exp: number
   /** What the client may do. */
   readonly rights: object
 }
 
-/** A longer text is not looked at. Headers of 64 KiB are accepted in all. */
+/** The longest token that is verified; longer ones are invalid. All headers of a request together may have 64 KiB. */
 const TOKEN_BYTES_MAX = 16 * 1024
 const algorithm = "EdDSA"
 const keyKind = "ed25519"
@@ -23,7 +24,7 @@ const keyKind = "ed25519"
 const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString("base64url")
 const decode = (part: string): unknown => JSON.parse(Buffer.from(part, "base64url").toString("utf8"))
 
-/** Both are PEM text. Servers need the public key. */
+/** Generates a key pair for tokens, as PEM text. Servers need only the public key. */
 export const makeTokenKeys = (): { readonly publicKey: string; readonly privateKey: string } =>
   generateKeyPairSync(keyKind, {
     publicKeyEncoding: { type: "spki", format: "pem" },
@@ -35,7 +36,10 @@ const ofRightKind = (key: KeyObject): KeyObject => {
   return key
 }
 
-/** The public keys in a PEM text, so that a new key can be accepted beside the old one. Throws for other content. */
+/**
+ * Parses the public keys in a PEM text. There may be several, so that a new key can be accepted beside the old key.
+ * Throws for other content.
+ */
 export const readTokenKeys = (pem: string): ReadonlyArray<KeyObject> => {
   if (pem.includes("PRIVATE KEY")) throw new Error("it has the private key, which no server should have")
   const found = pem.match(/-----BEGIN PUBLIC KEY-----[^-]+-----END PUBLIC KEY-----/g) ?? []
@@ -50,7 +54,10 @@ export const signToken = (privateKey: string, claims: TokenClaims): string => {
   return `${signed}.${signature.toString("base64url")}`
 }
 
-/** The content, if one of the keys has signed it; the caller checks claims and time. Undefined for all other texts. */
+/**
+ * Returns the token's claims if one of the keys has signed it, and undefined otherwise. The caller must check the
+ * claims, including the expiry.
+ */
 export const verifyToken = (keys: ReadonlyArray<KeyObject>, token: string): unknown => {
   if (token.length > TOKEN_BYTES_MAX) return undefined
   const [header = "", claims = "", signature = "", ...rest] = token.split(".")

@@ -6,11 +6,14 @@ import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/inte
 
 type DatabaseKind = Parameters<typeof findBackupProblem>[1]
 
-/** While a backup stands still, its event is repeated at this interval. */
+/** While a backup is stalled, the event `backup-stalled` is repeated at this interval. */
 const repeatMs = 600_000
-/** An archive that fails every other request gives at most one pair of events in this time. */
+/** Limits the events of a flapping backup: it reports the same stall and its recovery at most once in this time. */
 const calmMs = 60_000
-/** A new cause is reported at once, but at most this many causes are reported within one of these intervals. */
+/**
+ * A stall with a new cause is reported at once, but only for this many causes within one `repeatMs` or `calmMs`
+ * interval.
+ */
 const causesMax = 4
 
 const problemOf = (report: BackupReport, databaseKind: DatabaseKind): string | undefined => {
@@ -18,7 +21,9 @@ const problemOf = (report: BackupReport, databaseKind: DatabaseKind): string | u
   return found?.kind === "backup-stands" ? terminalLine(`${found.text}. ${found.advice}`) : undefined
 }
 
-/** The status of one archive. Its `problem` also has those of the `others`. */
+/**
+ * Converts the report of one archive to its status. The status's `problem` also includes the problems of the `others`.
+ */
 export const statusOf = (
   report: BackupReport,
   databaseKind: DatabaseKind,
@@ -38,7 +43,10 @@ export const statusOf = (
   }
 }
 
-/** The backup of the option, or else one of `ctl backup --follow`: a stalled one, if there is any. */
+/**
+ * Returns the status of the main backup. That is the backup of the option `backup`, or else a backup of `ctl backup
+ * --follow`, preferably a stalled one.
+ */
 export const statusOfAll = (
   reports: ReadonlyArray<BackupReport>,
   databaseKind: DatabaseKind
@@ -68,7 +76,7 @@ export class BackupAlarm {
     this.onEvent({ type: "backup-warning", message })
   }
 
-  /** `nowMs` is monotonic. */
+  /** Emits the events that the status calls for. `nowMs` is on a monotonic clock. */
   check(status: BackupStatus, nowMs: number): void {
     if (status.warning !== undefined) this.warn(status.warning)
     if (status.problem !== undefined) {

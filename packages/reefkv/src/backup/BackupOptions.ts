@@ -10,8 +10,9 @@ export interface BackupOptions extends ArchiveAccess {
   /** Every moment of this period can be restored. Older parts of the archive are deleted. Default `"30d"`. */
   readonly keep?: Duration | undefined
   /**
-   * The time between two uploads of changes, from `"100ms"` to `"1h"`. A longer one costs fewer requests, and a lost
-   * machine loses the changes of that time. `close()` sends them at once. Default `"750ms"`.
+   * The time between two uploads of changes, from `"100ms"` to `"1h"`. A longer interval costs fewer requests, but if
+   * the machine is lost, so are the changes of one interval. `close()` uploads the remaining changes at once. Default
+   * `"750ms"`.
    */
   readonly interval?: Duration | undefined
   /**
@@ -20,9 +21,9 @@ export interface BackupOptions extends ArchiveAccess {
    */
   readonly restoreIfEmpty?: boolean | undefined
   /**
-   * A commit is acknowledged, and shown to reads, only when the archive has it. So a write takes the time of an upload,
-   * and fails while the archive is away. Raw writes are refused. It is for embedded databases, and includes
-   * `restoreIfEmpty`.
+   * A commit is acknowledged, and visible to reads, only when the archive has it. So a write takes as long as an
+   * upload, and fails while the archive is unreachable. Raw writes are refused. This option is for embedded databases,
+   * and implies `restoreIfEmpty`.
    */
   readonly durable?: boolean | undefined
 }

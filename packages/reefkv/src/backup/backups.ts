@@ -1,4 +1,4 @@
-/** `db.backup` and `db.restore`. It is imported by their first call. */
+/** Implements `db.backup` and `db.restore`. This file is imported lazily, by the first call of either. */
 
 import { resolve } from "node:path"
 import {
@@ -25,7 +25,10 @@ import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import { warnOfAccess } from "./warnOfAccess.ts"
 
-/** Regions at the same time. The work shares its thread with the program. */
+/**
+ * How many regions are processed concurrently. The number is small, because the work shares its thread with the
+ * program.
+ */
 const jobs = 2
 const callOptionNames = ["key", "oldKeys", "s3", "onProgress"]
 
@@ -42,11 +45,17 @@ const locationOf = (where: string, text: unknown): string => {
   return absoluteLocation(parsed.success)
 }
 
-/** An exception of the listener fails the call. The call does not wait for a promise, so a rejection is only a warning. */
+/**
+ * Calls the progress listener. If the listener throws, the backup or restore fails. A promise that it returns is not
+ * awaited, so a rejection only causes a warning.
+ */
 const tell = (onProgress: CallOptions["onProgress"], progress: BackupProgress): void =>
   warnOfRejection("onProgress threw", onProgress?.(progress))
 
-/** The options that both calls have. The archive checks the keys and `s3`. */
+/**
+ * Checks and converts the options that `backup` and `restore` share. The encryption keys and `s3` are checked later,
+ * when the archive is opened.
+ */
 const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {
   if (onProgress !== undefined && typeof onProgress !== "function") {
     throw errorIn(where, `onProgress must be a function, got ${typeof onProgress}`)
@@ -78,7 +87,10 @@ const kvErrorOf = (where: string, error: Error): KvError => {
   )
 }
 
-/** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
+/**
+ * Builds `backup` and `restore`. `closing` is aborted when the database is closed. Running calls must be ended that
+ * way, because they may have their own connections.
+ */
 const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
   const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
     const work = tellingSilence(given, (note) => tell(onProgress, { step: "wait", done: 0, total: 1, note }))
@@ -137,7 +149,10 @@ export const embeddedBackups = (
   closing: AbortSignal
 ): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing)
 
-/** `options` are those of the database's client, which warns of its certificates already. */
+/**
+ * Builds `backup` and `restore` for a cluster. Certificate warnings are turned off, because the database's client has
+ * the same `options` and already emits them.
+ */
 export const clusterBackups = (options: NetworkClientOptions, closing: AbortSignal): Backups => {
   const { apiVersion, endpoints, keyspace = apiVersion === "V2" ? "DEFAULT" : undefined } = options
   const connecting = connectEndpoint({ endpoints: endpointsOf(endpoints) ?? [], keyspace })

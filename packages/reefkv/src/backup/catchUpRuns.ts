@@ -1,14 +1,17 @@
-/** The work behind `CatchUp`, which is loaded only for a directory that has a continuous backup. */
+/** Implements `CatchUp`. This file is loaded only for a directory that has a continuous backup. */
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { CatchUp } from "@reefkv/database/internal"
 import { Clock, Effect, References } from "effect"
 
-/** A transaction on a standby repeats a failed catch-up at this interval, so that it outlasts a short outage. */
+/**
+ * A transaction on a standby retries a failed catch-up at this interval, so that it survives a short outage of the
+ * archive.
+ */
 const catchUpPauseMs = 500
-/** The owner gives up a guest's catch-up before this time. */
+/** How long a guest process waits for the directory's owner to catch up. The owner itself times out earlier. */
 const ownerAnswerMs = 15_000
 
-/** Repeats `attempt` as long as it returns a problem. */
+/** Retries `attempt` until it returns no problem. */
 export const catchUpUntilDone =
   (attempt: Effect.Effect<string | undefined>): CatchUp["run"] =>
   (signal, onProblem) =>
@@ -22,7 +25,10 @@ export const catchUpUntilDone =
       { signal }
     )
 
-/** For a guest without the option `backup`. An owner that is no durable standby answers at once. */
+/**
+ * Asks the process that owns the directory to catch up, and returns the problem if that fails. It is used by a guest
+ * process without the option `backup`. An owner that is not a durable standby answers at once.
+ */
 export const askOwnerToCatchUp = Effect.fnUntraced(function* ({ parts }: EmbeddedStore) {
   const deadlineMs = Number((yield* Clock.Clock).monotonicTimeNanosUnsafe()) / 1e6 + ownerAnswerMs
   const asking = parts.at(-1)?.pd.askBackupWriter?.("catch-up", deadlineMs)

@@ -12,9 +12,12 @@ import { warnOfAccess } from "./warnOfAccess.ts"
 
 const where = "open: backup"
 
-/** Throws KvError. The archive checks the keys and `s3`. */
+/**
+ * Validates the option and fills in defaults. Throws KvError. The encryption keys and `s3` are checked later, when the
+ * archive is opened.
+ */
 export const checkBackup = (options: BackupOptions, directory: string | undefined) => {
-  // `checkOptions` would show a text, and a URL may contain credentials.
+  // Reject a string here, because `checkOptions` would print it, and a URL may contain credentials.
   if (typeof options === "string") throw errorIn(where, 'expected an object such as { to: "s3://bucket/prefix" }')
   checkOptions(where, options, ["to", "keep", "interval", "restoreIfEmpty", "durable", "key", "oldKeys", "s3"])
   const {
@@ -25,9 +28,10 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
     to,
     ...secrets
   } = options
-  // With a variable that is not set, the program would run without a backup.
+  // Reject a missing `to`. It probably comes from an unset environment variable, and the program would run without a
+  // backup.
   if (typeof to !== "string" || to.trim() === "") {
-    // An object, such as a URL, may contain credentials.
+    // Do not print an object, because a URL object may contain credentials.
     const found = typeof to === "object" && to !== null ? "an object" : shown(to)
     throw errorIn(where, `to must be a folder or s3://bucket/prefix, got ${found}`)
   }

@@ -1,4 +1,4 @@
-/** `db.backupStatus()` of a cluster. It is imported by the first call. */
+/** Implements `db.backupStatus()` for a cluster. This file is imported lazily, by the first call. */
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"

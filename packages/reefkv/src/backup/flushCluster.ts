@@ -1,4 +1,4 @@
-/** `db.flushBackup()` of a cluster. It is imported by the first call. */
+/** Implements `db.flushBackup()` for a cluster. This file is imported lazily, by the first call. */
 import { reportsIfPd, requestFlush } from "@reefkv/backup/internal/reports"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"

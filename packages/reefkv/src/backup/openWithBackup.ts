@@ -1,4 +1,7 @@
-/** `open` with the option `backup`, for an embedded database. It is imported only by such a call. */
+/**
+ * Implements `open` with the option `backup`, for an embedded database. This file is imported only when that option is
+ * used.
+ */
 
 import {
   awaitDurable,
@@ -48,7 +51,10 @@ const run = <A>(work: Effect.Effect<A, { readonly message: string; readonly reas
     })
   )
 
-/** A program that never calls `close` ends when it has nothing to do. Its last changes are sent then. */
+/**
+ * Callbacks that upload the last changes of each open database. They run on `beforeExit`, for programs that end without
+ * calling `close`.
+ */
 const atExit = new Set<() => void>()
 const onBeforeExit = (): void => {
   const all = [...atExit]
@@ -81,7 +87,8 @@ export const openWithBackup = async (
     secrets
   } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
-  // It also fails if the archive is away. The database could then neither write nor tell which commits it may show.
+  // This check also fails if the archive is unreachable. A durable database could then neither write, nor know which
+  // commits may be visible.
   if (isDurable) await run(checkDurableArchive(archive))
   const withPlan = Effect.provideService(Memory, plan)
   const tell = guarded(onEvent)
@@ -101,16 +108,18 @@ export const openWithBackup = async (
   const onLoaded = (limitMs: number): void => {
     loadedLimitMs = limitMs
   }
-  // This writes the files of SQLite directly. Any other engine is filled through its open store, below.
+  // For SQLite, restore by writing its files directly. Other engines are restored below, through the open store.
   if (mayRestore && directory !== undefined && engine === "sqlite") {
     tellRestored(await run(withPlan(restoreDirectoryIfEmpty(directory, archive, { onLoaded, onProgress }))))
   }
   const store = await openStore()
   const { gate, startLimitMs, ungatedClients } = gateOf(store.embedded)
-  // Another process can have used the directory between the restore and this start.
+  // Trust the restore only if the time limit is unchanged, because another process may have used the directory between
+  // the restore and this start.
   if (loadedLimitMs !== undefined && loadedLimitMs === startLimitMs) gate.isRestored = true
   const onWritten = (): void => {
-    // The gate of a guest does not see the writes of other processes.
+    // Only the directory's owner can count the data as freshly restored, because a guest's gate does not see the writes
+    // of other processes.
     gate.isRestored = store.embedded.isOwner?.() === true
     gate.hasWritten = false
   }
@@ -171,7 +180,7 @@ export const openWithBackup = async (
       if (report === undefined || closing !== undefined)
         throw errorIn("backupStatus", "the database is closed", "closed")
       const status = statusOf(report, "directory", kept.followers())
-      // The event must not come later than the status.
+      // Emit any due event now, so that the program never sees a status before its event.
       alarm.check(status, performance.now())
       return status
     }

@@ -1,4 +1,7 @@
-/** `open` without the option `backup`, of a directory that has had a continuous backup. Other directories never load this file. */
+/**
+ * Reads the backup status of a directory that has had a continuous backup, but was opened without the option `backup`.
+ * This file is never loaded for other directories.
+ */
 import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
 import { errorIn } from "@reefkv/database/internal"
 import type { BackupStatus } from "@reefkv/database/internal/api"
@@ -6,8 +9,9 @@ import { backupAsOf } from "@reefkv/wire/internal/backupReport"
 import { statusOfAll } from "./BackupAlarm.ts"
 
 /**
- * If this process owns the directory, no writer runs. That is saved, so `ctl status` and the other processes see it at once.
- * A guest saves it when it closes after the last writer, because it may have written since then.
+ * Returns the status, after recording on disk if the backup has no writer, so that `ctl status` and other processes see
+ * that at once. There is no writer if this process owns the directory. A guest process also records it when it closes
+ * after the last writer has closed, because the guest may have written since then.
  */
 export const readDirectoryStatus = (
   directory: string,
@@ -15,7 +19,8 @@ export const readDirectoryStatus = (
 ): BackupStatus | undefined => {
   try {
     const problem = `process ${process.pid} has opened the directory without the option backup`
-    // While this process closes, the next owner may already have started the writer.
+    // When closing, mark the backup only if its writer has closed, because the next owner may already have started a
+    // writer.
     if (isClosing) markUnattended(directory, problem, { onlyIfClosed: true })
     else if (hasNoWriter) markUnattended(directory, problem)
     const reports = readReports(directory).map((report) => backupAsOf(report, Date.now()))

@@ -1,4 +1,7 @@
-/** `db.backupStatus()` where another process runs the writer. Every `open` loads this file, so the work is imported on first use. */
+/**
+ * Implements `db.backupStatus()` for a backup whose writer runs in another process. Every `open` loads this file, so it
+ * imports the heavier code only on first use.
+ */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
@@ -9,7 +12,10 @@ import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 
-/** The folder is that of `reportFiles.ts` in the package `backup`. */
+/**
+ * Whether the directory has had a continuous backup. The folder's name must match `reportFiles.ts` in the package
+ * `backup`.
+ */
 const hasBackupReports = (directory: string): boolean => existsSync(join(directory, "scheduler", "backups"))
 
 const ownsWithoutWriter = (embedded: EmbeddedStore): boolean => {
@@ -42,7 +48,10 @@ export const withBackupEvents = async <Store extends { close(): Promise<void> }>
   return { ...store, close, [Symbol.asyncDispose]: close }
 }
 
-/** For `open` without the option. If the directory has a continuous backup, the program learns when that stands still. */
+/**
+ * Wraps a store that was opened without the option `backup`. If the directory has a continuous backup, the program gets
+ * an event when that backup stalls.
+ */
 export const withoutBackup = async <Store extends { readonly embedded: EmbeddedStore; close(): Promise<void> }>(
   store: Store,
   directory: string | undefined,
@@ -60,12 +69,13 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
   const watched = hasBackupReports(directory) ? await withBackupEvents(store, backupStatus, onEvent) : store
   const tellFailure = (error: unknown) => onEvent({ type: "failed", work: "saving the status of the backup", error })
   let closing: Promise<void> | undefined
-  // The backup may have begun after this `open`, and its last writer may have closed since the last check.
+  // Check the status once more when closing. The backup may have begun after this `open`, and its last writer may have
+  // closed since the last check.
   const close = (): Promise<void> => {
     closing ??= Promise.all([watched.close(), read(true).catch(tellFailure)]).then(() => {})
     return closing
   }
-  // The owner of the directory may be a durable standby.
+  // A guest may need to catch up even without the option, because the directory's owner may be a durable standby.
   const catchUp: CatchUp = {
     isNeeded: () => store.embedded.backupSlot?.() === undefined && hasBackupReports(directory),
     run: async (signal, onProblem) => {

@@ -1,7 +1,10 @@
 import { warnOfArgument } from "@reefkv/client/internal"
 import type { ArchiveAccess } from "@reefkv/database/internal/api"
 
-/** For an archive that is written. With a variable that is not set, the data would be readable, or would go to another server. */
+/**
+ * Warns about suspicious options of an archive that will be written. If `key` or `s3.endpoint` comes from an unset
+ * environment variable, the backup would be unencrypted, or would go to another server.
+ */
 export const warnOfAccess = (
   where: string,
   access: ArchiveAccess,

@@ -1,14 +1,20 @@
-/** The events of a backup whose writer runs elsewhere: in the leader of the schedulers, in another process, or nowhere. */
+/**
+ * Emits the events of a backup that this process does not write. The writer runs in the leader of the schedulers or in
+ * another process, or no writer runs at all.
+ */
 import { realTimers } from "@reefkv/client/parts"
 import { guarded } from "@reefkv/database/internal"
 import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
 import { BackupAlarm } from "./BackupAlarm.ts"
 
 const checkEveryMs = 2_000
-/** A cluster has no leader for some seconds of an election. A status that stays unreadable is reported once. */
+/**
+ * An unreadable status is reported once, after this many failures in a row. Fewer failures are normal, because a
+ * cluster has no leader for some seconds during an election.
+ */
 const failuresMax = 15
 
-/** Returns the function that stops it. Its timer does not keep the process alive. */
+/** Polls the status, and returns a function that stops the polling. The timer does not keep the process alive. */
 export const watchBackup = async (
   read: () => Promise<BackupStatus | undefined>,
   onEvent: OnEvent
@@ -29,7 +35,7 @@ export const watchBackup = async (
     }
     if (!isStopped) timer = realTimers.setTimeout(check, checkEveryMs).unref()
   }
-  // A short script gets its warning too.
+  // Wait for the first check, so that even a short script gets its warning.
   await check()
   return () => {
     isStopped = true

@@ -1,4 +1,7 @@
-/** Where a method of the adapter runs: in a snapshot or transaction of its own, or in the transaction that better-auth has begun. */
+/**
+ * Decides where a method of the adapter runs: in its own snapshot or transaction, or in the transaction that
+ * better-auth has begun.
+ */
 import type { Database, DatabaseTransaction, TableReader } from "@reefkv/database/internal/api"
 import type { Id, Model, Models, Row } from "./Model.ts"
 import { asViolation } from "./violations.ts"
@@ -14,7 +17,10 @@ export interface Access {
 
 export const accessToDatabase = (db: Database, models: () => Models): Access => {
   let filling: Promise<unknown> | undefined
-  /** A unique index refuses duplicates only after it is filled, so writes wait for that. */
+  /**
+   * Waits until all indexes are filled. Writes need that, because a unique index refuses duplicates only once it is
+   * filled.
+   */
   const indexed = (): Promise<unknown> => {
     filling ??= Promise.all([...models().values()].map(({ rows }) => db.indexed(rows))).catch((error: unknown) => {
       filling = undefined
@@ -31,7 +37,10 @@ export const accessToDatabase = (db: Database, models: () => Models): Access => 
   }
 }
 
-/** A method reads and then writes. Methods run one at a time, or two concurrent increments in one transaction would lose one. */
+/**
+ * Runs the methods in `tx`, one at a time. A method reads and then writes, so two concurrent increments in one
+ * transaction would otherwise lose an update.
+ */
 export const accessInTransaction = (tx: DatabaseTransaction): Access => {
   let last: Promise<unknown> = Promise.resolve()
   const serialized = <A>(body: (tx: DatabaseTransaction) => Promise<A>): Promise<A> => {

@@ -1,4 +1,7 @@
-/** better-auth's schema as collections, with their indexes and the references between them. Names are the stored ones. */
+/**
+ * Maps better-auth's schema to collections, with their indexes and the references between them. Models and fields have
+ * their stored names here, not better-auth's logical names.
+ */
 
 import { type Collection, collection } from "@reefkv/database/internal/api"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
@@ -29,7 +32,7 @@ export interface Model {
   readonly rows: Collection<[Id], Row, Row, string, string, Fields>
   readonly idType: "string" | "number"
   readonly fields: ReadonlyMap<string, DBFieldAttribute>
-  /** The values that rows get which were written before their field was added. */
+  /** The default values for rows that were written before a field was added. */
   readonly defaults: Fields
   readonly indexes: ReadonlyArray<Index>
   readonly references: Array<Reference>
@@ -40,18 +43,24 @@ export type Models = ReadonlyMap<string, Model>
 
 type Table = BetterAuthDBSchema[string]
 
-/** better-auth declares no index for these, but searches by them in each social sign-in, and to delete expired verifications. */
+/**
+ * Extra indexes, by model. better-auth does not declare them, but it searches by these fields in each social sign-in,
+ * and when it deletes expired verifications.
+ */
 const undeclaredIndexes: Readonly<Record<string, string>> = { account: "accountId", verification: "expiresAt" }
 
 const storedName = (table: Table, field: string): string => table.fields[field]?.fieldName || field
 
 const isScalar = ({ type }: DBFieldAttribute): boolean => type !== "json" && type !== "string[]" && type !== "number[]"
 
-/** The rule by which better-auth's migration gives a new SQL column a default. */
+/** Whether the field gets a default, by the same rule that better-auth's migration uses for a new SQL column. */
 const hasConstantDefault = ({ defaultValue, required, unique }: DBFieldAttribute): boolean =>
   ["string", "number", "boolean"].includes(typeof defaultValue) && !(unique && required === false)
 
-/** The name by which a definition and a search know the index. The compiler cannot check fields that are only known at run time. */
+/**
+ * Returns the index's name for collection definitions and searches: its field, or the array of its fields. The cast is
+ * needed because the fields are only known at run time.
+ */
 export const nameOf = ({ fields }: Index): string => (fields.length === 1 ? fields[0] : fields) as string
 
 const indexesOf = (key: string, table: Table, schema: BetterAuthDBSchema): ReadonlyArray<Index> => {
@@ -73,7 +82,10 @@ const indexesOf = (key: string, table: Table, schema: BetterAuthDBSchema): Reado
 const tableOf = (schema: BetterAuthDBSchema, name: string): Table | undefined =>
   schema[name] ?? Object.values(schema).find(({ modelName }) => modelName === name)
 
-/** Several keys of the schema can have the same `modelName`. They share its rows. */
+/**
+ * Builds the model with this name. Several entries of the schema can have the same `modelName`; they are merged and
+ * share one collection.
+ */
 const modelOf = (name: string, schema: BetterAuthDBSchema, isSerial: boolean): Model => {
   const tables = Object.entries(schema).filter(([, { modelName }]) => modelName === name)
   const fields = new Map(
@@ -88,7 +100,8 @@ const modelOf = (name: string, schema: BetterAuthDBSchema, isSerial: boolean): M
   const defaults = Object.fromEntries(
     [...fields].filter(([, field]) => hasConstantDefault(field)).map(([key, field]) => [key, field.defaultValue])
   )
-  // better-auth validates its input. The schema only declares the defaults, so that reads and indexes have them.
+  // This schema does not validate, because better-auth validates its input. It only fills in the defaults, so that
+  // reads and indexes see them.
   const value: StandardSchemaV1<Record<string, never>> = {
     "~standard": {
       version: 1,

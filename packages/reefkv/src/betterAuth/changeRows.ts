@@ -1,6 +1,7 @@
 /**
- * Writes rows and keeps the references between them, as SQL's foreign keys do. Each function checks before it writes, so a refused
- * call leaves nothing in a transaction that continues. The checks rely on serializable isolation.
+ * Writes rows and enforces the references between them, as SQL's foreign keys do. Each function checks before it
+ * writes, so a refused call leaves no partial writes in the transaction, which may continue. The checks rely on
+ * serializable isolation.
  */
 import { errorIn } from "@reefkv/database/internal"
 import type { DatabaseTransaction } from "@reefkv/database/internal/api"
@@ -60,13 +61,13 @@ export const updateRows = async (
   return updated
 }
 
-/** Also deletes or changes the rows that reference them, by `onDelete`. */
+/** Deletes rows. Rows that reference a deleted row are deleted or changed as their reference's `onDelete` says. */
 export const deleteRows = async (tx: DatabaseTransaction, model: Model, rows: ReadonlyArray<Row>): Promise<void> => {
   const deleted = new Map<Model, Set<Id>>()
   const others: Array<readonly [Reference, Row]> = []
   const cascade = async (parent: Model, found: ReadonlyArray<Row>): Promise<void> => {
     const ids = deleted.get(parent) ?? new Set()
-    // References can form a cycle.
+    // Skip rows that are already marked for deletion, because references can form a cycle.
     const added = found.filter(({ id }) => !ids.has(id))
     if (added.length === 0) return
     for (const { id } of added) ids.add(id)

@@ -11,7 +11,9 @@ export interface Condition {
   readonly ignoresCase: boolean
 }
 
-/** A row matches if it meets each of `all`, and one of `any` unless that is empty. */
+/**
+ * A row matches if it meets every condition in `all`, and at least one condition in `any`. An empty `any` is ignored.
+ */
 export interface Filter {
   readonly all: ReadonlyArray<Condition>
   readonly any: ReadonlyArray<Condition>
@@ -19,7 +21,7 @@ export interface Filter {
 
 export const filterOf = (model: Model, where: ReadonlyArray<CleanedWhere> = []): Filter => {
   const conditionOf = ({ field, mode, operator, value }: CleanedWhere): Condition => {
-    // better-auth converts the text of a date in a write, but not in a condition.
+    // Convert date strings here. better-auth converts them in writes, but not in conditions.
     const isDate = model.fields.get(field)?.type === "date"
     const typed = (one: unknown) => (isDate && typeof one === "string" ? new Date(one) : one)
     const ignoresCase = mode === "insensitive"
@@ -36,13 +38,13 @@ export const oneOf = (field: string, values: ReadonlyArray<unknown>): Filter => 
   any: []
 })
 
-/** A primitive that is equal for equal values, and that sorts as they do. */
+/** Converts a value to a primitive with the same equality and sort order. */
 export const comparable = (value: unknown): unknown => {
   if (value instanceof Date) return value.getTime()
   return typeof value === "object" && value !== null ? JSON.stringify(value) : (value ?? null)
 }
 
-/** Null sorts first. NaN if the values have different types. */
+/** Compares two values; null sorts first. Returns NaN if the values have different types. */
 export const compare = (first: unknown, second: unknown): number => {
   const [a, b] = [comparable(first), comparable(second)] as [number | null, number | null]
   if (a === b) return 0
@@ -51,7 +53,7 @@ export const compare = (first: unknown, second: unknown): number => {
   return a < b ? -1 : a > b ? 1 : Number.NaN
 }
 
-/** The test for a value that is not null. */
+/** Returns the predicate of a condition, for stored values that are not null. */
 const testOf = ({ field, ignoresCase, operator, value }: Condition): ((stored: unknown) => boolean) => {
   const folded = (one: unknown) => (ignoresCase && typeof one === "string" ? one.toLowerCase() : comparable(one))
   const wanted = folded(value)

@@ -11,13 +11,19 @@ export interface Window {
   readonly sortBy?: { readonly field: string; readonly direction: "asc" | "desc" } | undefined
 }
 
-/** A sort keeps the rows up to the end of its window. It drops the others when it has at least this many of them. */
+/**
+ * A sorted read needs only the rows up to `offset + limit`. It discards the surplus rows in batches of at least this
+ * size.
+ */
 const surplusRowsMin = 1_000
 
 const onlySearch = ([first, ...others]: ReadonlyArray<LookUp>): Search | undefined =>
   first !== undefined && others.length === 0 && "search" in first ? first.search : undefined
 
-/** `getMany` refuses all ids if one of them is too long for a key. No row has that id, so it is left out. */
+/**
+ * Reads rows by id, and skips ids that are too long for a key, because no row can have them. `getMany` rejects the
+ * whole list for one such id, so the list is bisected on that error.
+ */
 const rowsWithIds = async (reader: Reader, model: Model, ids: ReadonlyArray<Id>): Promise<Array<Row | undefined>> => {
   try {
     return await reader.in(model.rows).getMany(ids.map((id) => [id]))
@@ -29,7 +35,7 @@ const rowsWithIds = async (reader: Reader, model: Model, ids: ReadonlyArray<Id>)
   }
 }
 
-/** Each row once. */
+/** Yields the rows that the look-ups find and `where` accepts, without duplicates. */
 async function* matching(reader: Reader, model: Model, lookUps: ReadonlyArray<LookUp>, where: (row: Row) => boolean) {
   const table = reader.in(model.rows)
   const seen = new Set<Id>()

@@ -7,18 +7,24 @@ type Table = TableReader<[Id], Row, string>
 export type Search = (table: Table, options: FindOptions<[Id], Row>) => List<[Id], Row>
 export type LookUp = { readonly ids: ReadonlyArray<Id> } | { readonly search: Search }
 
-/** The limit of `byAny`. */
+/** The most values that one call of `byAny` accepts. */
 const valuesMax = 1_000
-/** The limit of a key. No row has a longer id or indexed text. */
+/** The size limit of a key. No row has a longer id or indexed text. */
 const keyBytesMax = 4_092
 
-/** A client chooses tokens and ids freely. One that no row can have must find nothing, and must not fail. */
+/**
+ * Whether any row could have this value in a key or an index. Tokens and ids come from untrusted clients, so a search
+ * for an impossible value must find nothing instead of failing.
+ */
 const isSearchable = (value: unknown): value is Scalar => {
   if (typeof value === "string") return value.isWellFormed() && Buffer.byteLength(value) <= keyBytesMax
   return typeof value === "boolean" || Number.isFinite(value instanceof Date ? value.getTime() : value)
 }
 
-/** Undefined unless the condition names all values that its field can have. */
+/**
+ * Returns the values that the condition allows for its field, or undefined if the condition is not a list of exact
+ * values.
+ */
 const valuesOf = ({ ignoresCase, operator, value }: Condition): ReadonlyArray<Scalar> | undefined => {
   if (ignoresCase) return undefined
   if (operator === "in") return [value].flat().filter(isSearchable)
@@ -35,7 +41,8 @@ const byValues = (model: Model, conditions: ReadonlyArray<Condition>): ReadonlyA
   const ids = known.get("id")
   if (ids !== undefined) return [{ ids: ids.filter((id): id is Id => typeof id === model.idType) }]
 
-  // The best index is a unique one with all fields known, and then the one with the most known fields at its start.
+  // Prefer a unique index whose fields are all known. Otherwise choose the index with the longest prefix of known
+  // fields.
   const [best] = model.indexes
     .filter(({ fields: [first = ""] }) => known.has(first))
     .map((index) => {

@@ -17,7 +17,7 @@ interface Selection extends Window {
   readonly join?: JoinConfig | undefined
 }
 
-/** A field that the row lacks is null, as in SQL. */
+/** Converts a row for better-auth. A field that the row lacks becomes null, as in SQL. */
 const outputOf = (model: Model, row: Row, fields = ["id", ...model.fields.keys()]): Record<string, unknown> =>
   Object.fromEntries(fields.map((field) => [field, row[field] ?? null]))
 
@@ -62,7 +62,10 @@ export const methodsOf = (
       return Promise.all(rows.map(withJoins))
     })
 
-  /** Finds and changes the rows in one transaction. Returns their number, and the first of those that `apply` returns. */
+  /**
+   * Finds and changes the rows in one transaction. Returns the number of rows that `apply` returns, and the first of
+   * them.
+   */
   const change = (
     { limit, model: name, where }: Selection,
     apply: (tx: DatabaseTransaction, model: Model, rows: ReadonlyArray<Row>) => Promise<ReadonlyArray<Row>>
@@ -94,7 +97,8 @@ export const methodsOf = (
       return (await update({ ...call, limit: 1 }, fieldsFor)).first as never
     },
     delete: async (call) => {
-      // As for better-auth's `update`, no condition means no row. `deleteMany` empties a model.
+      // Without a condition, delete nothing, as better-auth's `update` updates nothing. Only `deleteMany` empties a
+      // model.
       if (call.where.length > 0) await remove(call)
     },
     deleteMany: async (call) => (await remove(call)).count,

@@ -1,8 +1,11 @@
-/** The errors of broken constraints. Each has SQL's standard state as its `code`, by which better-auth recognizes a duplicate. */
+/**
+ * The errors for violated constraints. Each has the standard SQLSTATE as its `code`, by which better-auth recognizes a
+ * duplicate.
+ */
 import { CollectionError } from "@reefkv/database/internal/api"
 import type { Reference } from "./Model.ts"
 
-/** Throws the error, as a unique violation if it is one. */
+/** Rethrows the error. A duplicate key or index value is first converted to SQL's unique violation. */
 export const asViolation = (error: unknown): never => {
   if (!(error instanceof CollectionError) || (error.reason !== "taken" && error.reason !== "exists")) throw error
   const message = `unique constraint failed: another row of ${error.collection} has the same ${error.field ?? "id"}`

@@ -1,4 +1,7 @@
-/** The dashboard's page. It is part of the package for npm, in a folder beside the program; in the sources it is an app. */
+/**
+ * Loads the files of the dashboard's page. The npm package has them in a folder beside the program; in the repository,
+ * the page is a separate app.
+ */
 import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { basename, extname } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -11,7 +14,9 @@ const types: Readonly<Record<string, string>> = {
   ".svg": "image/svg+xml"
 }
 
-/** Undefined in the sources. */
+/**
+ * Returns a function that loads the files, or undefined when running from the sources, where the folder does not exist.
+ */
 export const dashboardFiles = () => {
   const folder = new URL("./dashboard/", import.meta.url)
   if (!existsSync(fileURLToPath(folder))) return undefined
