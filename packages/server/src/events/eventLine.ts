@@ -65,7 +65,7 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
     case "StoreStarted":
       return line("info", `store ${event.storeId} started with ${counted(event.regions, "region")}`)
     case "StoreStopping":
-      return line("info", `store ${event.storeId} is stopping while it leads ${counted(event.leaders, "region")}`)
+      return line("info", `store ${event.storeId} is stopping and transfers ${counted(event.leaders, "leader")}`)
     case "DiskFull":
       return line("error", `store ${event.storeId} refuses writes: its disk has ${event.availableBytes} bytes left`)
     case "DiskHasRoom":

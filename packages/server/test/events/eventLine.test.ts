@@ -25,3 +25,9 @@ test("the lines of a split at many long keys are short", () => {
   expect(asked({ type: "client" }, keys).text.length).toBeLessThan(120)
   expect(storeEventLine({ type: "SplitApplied", storeId: 1, regionId: 2, regions }).text.length).toBeLessThan(120)
 })
+
+test("a stopping store logs the words that scripts for earlier releases wait for", () => {
+  const stopping = (leaders: number) => storeEventLine({ type: "StoreStopping", storeId: 1, leaders }).text
+  expect(stopping(2)).toBe("store 1 is stopping and transfers 2 leaders")
+  expect(stopping(1)).toBe("store 1 is stopping and transfers 1 leader")
+})
