@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
-import { join } from "node:path"
+import { join, relative } from "node:path"
 import { Effect, FileSystem, Option } from "effect"
 import { readSharedConfig } from "../../src/local/sharedConfig.ts"
 
@@ -36,4 +36,12 @@ test("only the keys that are set are passed on, and a flag overrides the file", 
 test("the example file is accepted", async () => {
   const example = readFileSync(join(import.meta.dir, "../../../../reefkv.example.toml"), "utf8")
   expect(await read(example)).toMatchObject({ "storage.engine": "sqlite" })
+})
+
+test("a size is passed on with its unit, and an engine's module with its absolute path", async () => {
+  const engine = join(import.meta.dir, "../../../../examples/engine/logEngine.ts")
+  expect(await read(`storage.engine = './${relative(".", engine)}'\nstorage.cache-size = 8388608`)).toEqual({
+    "storage.engine": engine,
+    "storage.cache-size": "8388608B"
+  })
 })

@@ -31,3 +31,10 @@ test("a stopping store logs the words that scripts for earlier releases wait for
   expect(stopping(2)).toBe("store 1 is stopping and transfers 2 leaders")
   expect(stopping(1)).toBe("store 1 is stopping and transfers 1 leader")
 })
+
+test("a shortened line counts the ids and keys that it leaves out", () => {
+  const regions = Array.from({ length: 12 }, (_, id) => ({ id, startKey: Buffer.from(`k${id}`) }))
+  expect(storeEventLine({ type: "SplitApplied", storeId: 1, regionId: 2, regions }).text).toBe(
+    "region 2 split into 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 and 2 more at k1 and 10 more keys"
+  )
+})
