@@ -1,4 +1,7 @@
-/** Scenarios by name, each on the whole simulated cluster. The folders are subjects; a new file is a line in one of the two lists. */
+/**
+ * The list of all scenarios, each of which runs on a whole simulated cluster. The folders group them by subject. To add
+ * a file, add a line to one of the two lists below.
+ */
 import type { Workload } from "../../Workload.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
@@ -124,7 +127,10 @@ const files = [
   rerunLocks,
   largeRerunLocks
 ]
-/** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
+/**
+ * Scenarios for mistakes that similar systems have made. Their names begin with `weak/`, and they run with
+ * `weakOptions`.
+ */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]
 
 export const scenarios: ReadonlyArray<Workload> = [

@@ -1,6 +1,7 @@
 /**
- * Regions that have lost most of their replicas for good, and go on from one that is left: what `ctl unsafe remove-failed-stores`
- * asks of the scheduler and of the stores (docs/decisions/0021-lost-quorum.md).
+ * Scenarios in which a region has permanently lost most of its replicas and continues from a surviving replica. They
+ * send the scheduler and the stores the same requests as `ctl unsafe remove-failed-stores`
+ * (docs/decisions/0021-lost-quorum.md).
  */
 import type { RecoveryAnswer, RecoveryRequest, RegionStatus } from "@reefkv/core"
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -11,7 +12,7 @@ import { bytesOf, peerOn, type Steps } from "../steps.ts"
 
 const recoveryMs = 20_000
 
-/** The stores fail, and the operator gives them up. */
+/** Kills the stores permanently, and force-removes them from the cluster as an administrator would. */
 export const giveUp = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
   for (const store of stores) {
     store.leaving = true
@@ -33,7 +34,10 @@ export const giveUp = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
 const isAhead = (a: RegionStatus, b: RegionStatus): boolean =>
   a.lastTerm !== b.lastTerm ? a.lastTerm > b.lastTerm : a.lastIndex > b.lastIndex
 
-/** The request for the replica that is kept: above all epochs and terms that the scheduler knows of the region and of its keys. */
+/**
+ * Builds the recovery request for the surviving replica. Its epoch and term are based on the highest that the scheduler
+ * knows for the region and for regions that overlap it.
+ */
 const requestFor = (s: Steps, region: metapb.Region): RecoveryRequest => {
   const known = s.known()
   const reported = known.find((one) => one.region?.id === region.id)
@@ -46,7 +50,7 @@ const requestFor = (s: Steps, region: metapb.Region): RecoveryRequest => {
   return { type: "keepAlone", regionId: region.id, epoch: { confVer, version }, next, term: reported?.term ?? 0 }
 }
 
-/** Keeps one replica of each region that has no quorum, as the plan of `ctl` does. */
+/** Recovers each region that has lost its quorum from one surviving replica, as `ctl` does. */
 export const recover = (s: Steps, left: ReadonlyArray<SimStore>): void => {
   const ids = new Set<StoreId>(left.map(({ storeId }) => storeId))
   const isServed = ({ peers }: metapb.Region): boolean =>
@@ -65,7 +69,8 @@ export const recover = (s: Steps, left: ReadonlyArray<SimStore>): void => {
     return [...best.values()]
   }
   const untilMs = s.world.nowMs + recoveryMs
-  // Again and again: a store answers "not yet", and a split in a log adds a region.
+  // Repeat until all regions are recovered. A store may not be ready yet, and applying a split from a log adds another
+  // region.
   for (let open = unserved(); open.length > 0; open = unserved()) {
     s.assert(s.world.nowMs < untilMs, `not recovered: ${open.map(([, { region }]) => formatRegion(region)).join(", ")}`)
     for (const [store, { region }] of open) {
@@ -93,7 +98,9 @@ const comeBack = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
   }
 }
 
-/** A write that is acknowledged and that no history expects, because the stores that have it will be lost. */
+/**
+ * Makes an acknowledged write without recording it in the history, because the stores that have the write will be lost.
+ */
 const writeUnrecorded = (s: Steps, key: string, value: string): void => {
   const { store, region } = s.leader(key)
   const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
@@ -116,7 +123,8 @@ export const lostQuorum: Scenarios = {
       s.holds(survivor, "m", "1")
       const isBehind = s.rng.chance(0.7)
       if (isBehind) {
-        // The others go on without it. What they write now will be lost, and they are in a later term, which the scheduler knows.
+        // Isolate the survivor while the other replicas continue. Their new writes will be lost. They also reach a
+        // later term, which the scheduler learns.
         s.isolate(survivor)
         writeUnrecorded(s, "a-lost", "only the others have it")
         s.transferLeader("a", s.followers("a").find((one) => one !== survivor)!)
@@ -156,7 +164,7 @@ export const lostQuorum: Scenarios = {
       s.holds(asked, "k", "1")
       const { id } = s.region("k")
       s.kill(store)
-      // Without a leader, until the next election.
+      // Keep requesting a recovery while the region has no leader, until the next election ends.
       for (let tries = 0; tries < 40; tries++) {
         const status = s.status(asked, id)
         if (status === undefined || s.leads(id) !== undefined) break

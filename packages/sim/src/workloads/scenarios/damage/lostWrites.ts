@@ -1,4 +1,7 @@
-/** The disk loses a write. No read fails, so only the digests can find it, and it must not reach another replica. */
+/**
+ * Scenarios in which the disk silently loses a write. No read fails, so only the digests (checksums of key ranges) can
+ * detect the loss. The damage must not spread to another replica.
+ */
 import type { StoreConfig } from "@reefkv/core"
 import { type ColumnFamily, WriteBatch } from "@reefkv/engine"
 import { damagedRange, verifyRows } from "@reefkv/engine/internal"
@@ -13,7 +16,7 @@ import { isDamaged, isWholeWithout, victim } from "./replacement.ts"
 
 const { Learner } = metapb.PeerRole
 
-/** The scrub is off unless `store` turns it on. */
+/** Options for a cluster whose disks have digests. The periodic scrub is off unless `store` turns it on. */
 export const withDigests = (store: Partial<StoreConfig> = {}, stores = 3): CalmChange => ({
   stores,
   disk: { hasDigests: true },
@@ -29,7 +32,10 @@ const perform = (s: Steps, store: SimStore, effect: Effect.Effect<unknown, unkno
   s.until("the call has ended", () => isDone)
 }
 
-/** Waits for the end of the check after the start, so that this check does not find the loss. */
+/**
+ * Makes the store's disk lose the last write of a row. First waits until the store's startup verification has ended, so
+ * that the verification does not detect the loss.
+ */
 export const loseRow = (s: Steps, store: SimStore, key: string, cf: ColumnFamily = "default"): void => {
   s.until("the check after the start has ended", () => store.running!.handle.isVerified)
   if (cf === "default") s.holds(store, key, s.get(key))
@@ -386,7 +392,7 @@ export const lostWrites: Scenarios = {
       s.start(store)
       const answer = s.admin(store, s.region("k"), { type: "merge", target: s.region("z") })
       s.assert(answer._tag === "Refused" && answer.message.includes("has lost a write"), `the merge got ${answer._tag}`)
-      // A new log stands for the restore that an operator would make.
+      // Clear the log's damage, which stands in for the restore that an administrator would make.
       s.kill(store, false)
       store.disk.lostWrites = new LostWrites()
       s.start(store)

@@ -1,4 +1,7 @@
-/** The consistency check: the majority decides which replica differs, and the periodic check costs an idle region nothing. */
+/**
+ * Scenarios of the consistency check. The majority of the replicas decides which replica is wrong, and the periodic
+ * check must not disturb an idle region.
+ */
 import { WriteBatch } from "@reefkv/engine"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { metapb, raft_serverpb } from "@reefkv/wire"
@@ -17,7 +20,10 @@ const hasOddRow = (store: SimStore): boolean => store.running?.engine.latest.get
 const isReport = ({ extraMsg }: raft_serverpb.RaftMessage): boolean =>
   extraMsg?.type === raft_serverpb.ExtraMessageType.MsgHashReport
 
-/** Changes one replica with valid checksums, as a bug or bad memory would. Only a comparison can find that. */
+/**
+ * Changes a row on one replica while keeping its checksums valid, as a bug or bad memory would. Only a comparison of
+ * the replicas can detect this.
+ */
 const changeSilently = (s: Steps, store: SimStore, value = "odd"): void => {
   s.cluster.replicas.ignored.add(store)
   let isWritten = false
@@ -43,7 +49,7 @@ const isAsleep = (s: Steps, regionId: number): boolean =>
 
 const underFaults = (stores: number): Scenario => ({
   what: `under load and faults, only the replica that differs is halted, and it is replaced in a cluster of ${stores} stores`,
-  // A snapshot from the changed replica would change others too, so the log is kept.
+  // Keep the log, so that no snapshots are sent. A snapshot from the changed replica would spread the change.
   options: { stores, network: { loss: 0.02, duplication: 0.05 }, store: { ...periodic, ...keepLog } },
   plot: (s, scene) => {
     const store = victim(s, s.rng.pick([scene.store, scene.followers[0]]))
@@ -220,7 +226,7 @@ export const majority: Scenarios = {
     options: { store: manual },
     plot: (s, { region, followers: [store, late] }) => {
       changeSilently(s, victim(s, store))
-      // The other store's next attempt to connect comes only after a pause.
+      // Drop the messages from `late`, as if it were still in the backoff before reconnecting to the restarted store.
       const unconnected = s.wires.lose((_, from, to) => from === late && to === store)
       s.restart(store)
       s.put("k", "1")

@@ -8,7 +8,7 @@ import { victim } from "./replacement.ts"
 const reportedMs = 400
 const raftTickMs = 10
 
-/** Copies the disk of a running store. The result kills the store, and starts it with the copy. */
+/** Copies the disk of a running store. Returns a function that kills the store and restarts it with the copy. */
 const copyOf = (s: Steps, store: SimStore): (() => void) => {
   const copy = store.disk.disk.fork()
   return () => {

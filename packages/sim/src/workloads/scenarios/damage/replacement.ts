@@ -1,9 +1,9 @@
-/** Damaged replicas are replaced, whatever their group is doing. */
+/** Scenarios that check that a damaged replica is replaced in any state of its Raft group. */
 import type { SimStore } from "@reefkv/sim-world/internal"
 import type { Scenario, Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
 
-/** Allows damaged peers on this store only. On any other store they are a failure. */
+/** Allows damaged peers on this store only. A damaged peer on any other store fails the run. */
 export const victim = (s: Steps, store: SimStore): SimStore => {
   s.cluster.regions.mayBeDamaged = (storeId) => storeId === store.storeId
   return store
@@ -69,7 +69,8 @@ export const replacement: Scenarios = {
       s.put("k", "1")
       victim(s, store)
       rotValue(s, store, "k")
-      // Each pass is slow. At its end a read finds the damage, when appends already wait for the next pass.
+      // Make each pass of the store's loop slow. The read then finds the damage at the end of a pass, when appends are
+      // already waiting for the next pass.
       store.disk.stallLogMs = 60
       s.newClient().getAt(store.storeId, "k", () => {})
       for (let i = 0; i < 100 && !isDamaged(s, store, region.id); i++) {
@@ -89,7 +90,7 @@ export const replacement: Scenarios = {
     options: { stores: 4 },
     plot: (s, { followers: [removed] }) => {
       s.put("k", "1")
-      // A store that never had the region, or one with the tombstone of an earlier peer.
+      // Pick either a store that never had the region, or a store that has the tombstone of an earlier peer.
       const store = s.rng.chance(0.5) ? s.spares("k")[0] : removed
       victim(s, store)
       s.removePeer("k", removed)
@@ -120,7 +121,7 @@ export const replacement: Scenarios = {
       s.until("the peer is destroyed", () => s.status(store, id) === undefined)
       s.kill(store)
       store.disk.stallLogMs = 0
-      // In a few runs the log was destroyed before the kill.
+      // `isLeft` is false in the few runs in which the log was destroyed before the kill.
       const isLeft = store.disk.rotState(id)
       s.start(store)
       s.assert(!store.running!.raftLog.groups().includes(id), "the log was not destroyed")
@@ -144,7 +145,8 @@ export const replacement: Scenarios = {
       s.assert(victim.disk.rotValue("default", bytesOf("k")), "nothing to damage")
       const { id } = s.region("k")
       s.until("the damage is found", () => s.status(victim, id)?.role === "damaged")
-      // Several store heartbeats report the damage. One more may arrive late.
+      // Wait until several store heartbeats have reported the damage. In half of the runs, one more such heartbeat is
+      // held back and arrives late.
       const isOnItsWay = s.rng.chance(0.5)
       let isReleased = false
       s.forMs(700)

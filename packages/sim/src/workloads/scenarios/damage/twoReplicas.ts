@@ -1,4 +1,7 @@
-/** Two of three replicas are damaged. Those with a sound log vote again, so that the third can rebuild both. */
+/**
+ * Scenarios in which two of three replicas are damaged. A damaged replica with an intact log resumes voting, so that
+ * the region has a quorum and the third replica can rebuild both.
+ */
 import { damagedRow } from "@reefkv/engine"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { keepLog, type Scenario, type Scenarios } from "../calm.ts"
@@ -28,11 +31,12 @@ const underFaults = (stores: number): Scenario => ({
     for (const key of [wrongKey, otherKey]) s.put(key, "1")
     const damaged = s.rng.shuffle(s.membersOf(region)).slice(0, 2)
     allow(s, damaged)
-    // A read can be wrong until a lost write is found, so the clients start after that.
+    // With a lost write, start the clients only after the loss is detected, because reads can return wrong data until
+    // then.
     const isLostWrite = s.rng.chance(0.5)
     const earlyLoad = isLostWrite ? undefined : s.load(2, { thinkMs: 40 })
     halt(s, damaged[0]!, wrongKey, isLostWrite)
-    // Time for the log to be compacted, so that the first replica needs a snapshot.
+    // Sometimes wait until the log is compacted, so that the first replica needs a snapshot.
     s.forMs(s.rng.pick([0, 600]))
     halt(s, damaged[1]!, otherKey, isLostWrite)
     const load = earlyLoad ?? s.load(2, { thinkMs: 40 })

@@ -1,4 +1,4 @@
-/** The group of schedulers when its leader fails. Most of these failures have happened to PD. */
+/** Scenarios in which the leader of the scheduler group fails. Most of these failures have happened to TiKV's PD. */
 import { type KvError, pdClientOver } from "@reefkv/client/parts"
 import type { GrpcError } from "@reefkv/grpc"
 import type { SimMember } from "@reefkv/sim-world/internal"
@@ -14,7 +14,7 @@ import type { Steps } from "../steps.ts"
 
 const { KV, Lease, PD, Watch } = services
 const options = { members: 3, stores: 3, scheduler: { tsoSaveIntervalMs: 50 } }
-/** Two elections, and the search for the winner. */
+/** The time limit of a failover, which allows for two elections and for the client to find the new leader. */
 const failoverMs = 2_500
 
 const groupOf = (s: Steps) => s.cluster.group!
@@ -45,7 +45,10 @@ const untilReplaced = (s: Steps, old: SimMember): SimMember => {
   return groupOf(s).leader
 }
 
-/** A client that follows the leader must get timestamps again while the fault lasts. It returns the end of the fault. */
+/**
+ * Builds a scenario in which a client that follows the leader must get timestamps again while a fault lasts. `fault`
+ * starts the fault and returns a function that ends it.
+ */
 const timestampsGoOn = (what: string, fault: (s: Steps, leader: SimMember) => () => void): Scenario => ({
   what,
   options,
@@ -56,7 +59,7 @@ const timestampsGoOn = (what: string, fault: (s: Steps, leader: SimMember) => ()
     world.repeat(() => (isOver ? undefined : client.everyMs), client.act)
     run.forMs(200)
     const end = fault(s, groupOf(s).leader)
-    // The rest of the leader's window does not count.
+    // Wait until the old leader's reserved timestamp window has run out, so that timestamps from it are not counted.
     run.forMs(300)
     const { count } = cluster.timestamps
     run.until("timestamps go on", () => (cluster.timestamps.count > count + 5 ? undefined : "too few"), failoverMs)
@@ -76,7 +79,7 @@ export const failover: Scenarios = {
   "group/leader-disk-full": timestampsGoOn(
     "a leader that cannot save its window steps down (tikv/pd#499)",
     (s, leader) => {
-      // Its first successor may be full too.
+      // Also fill the disk of a random member, which may become the first successor.
       const full = [leader, s.rng.pick(groupOf(s).members)]
       for (const { disk } of full) disk.full = true
       return () => {
@@ -118,7 +121,8 @@ export const failover: Scenarios = {
         const { logical, physical } = answer?.timestamp ?? {}
         if (physical !== undefined) cluster.timestamps.onAnswer(world, floor, composeTimestamp(physical, logical!), 1)
       }
-      // The window grows with the age of the term. The successor's clock is ahead, so it need not wait for that window.
+      // Let the leader's timestamp window grow, which it does as the term gets older. Then set the other members'
+      // clocks ahead, so that the successor need not wait for the end of that window.
       run.forMs(1_000)
       for (const host of groupOf(s).hosts) if (host !== old.host) host.wallSkewMs = 10_000
       const stream = channelTo(s, old).bidi(PD.methods.Tso, { message: answered, ended: () => answered(undefined) })
@@ -201,7 +205,7 @@ export const failover: Scenarios = {
         const connection = yield* connectToPd(clients, scheduler, rpc)
         connection.belongTo(scheduler.clusterId!)
         const pd = yield* pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
-        // Its search for the leader is under way when the second call begins.
+        // Start a first call, so that the search for the leader is already in progress when the second call begins.
         yield* Effect.forkScoped(pd.gcSafePoint(Number.POSITIVE_INFINITY), { startImmediately: true })
         const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
         return yield* Effect.flip(pd.gcSafePoint(nowMs + 1e-9))

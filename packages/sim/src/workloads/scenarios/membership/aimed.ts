@@ -24,9 +24,12 @@ const { Learner, Voter } = metapb.PeerRole
 const stalePeerCheckMs = 300
 
 /**
- * 1. The leader does not reach the scheduler. It replaces a voter by a learner.
- * 2. The learner's peer is created, loses its leader before it has any data, and asks the scheduler.
- * 3. The scheduler does not know the learner yet, which must stay.
+ * A round in which the scheduler does not know a new peer:
+ *
+ * 1. The leader cannot reach the scheduler, and replaces a voter by a learner.
+ * 2. The learner's peer is created, loses contact with its leader before it has any data, and asks the scheduler
+ *    whether it is still a member.
+ * 3. The scheduler does not know the learner yet. The learner must not be destroyed.
  */
 const laggingScheduler: Round = (s, { led, others: [out] }) => {
   const { id } = led.region
@@ -66,8 +69,8 @@ const replacing =
   }
 
 /**
- * Directly after a joint state is entered or left, a partition separates the leader and the new voter from the two other old
- * voters. These may not know yet which votes count now.
+ * Directly after a joint state is entered or left, a partition separates the leader and the new voter from the two
+ * other old voters. Those two voters may not know yet which configuration is in effect.
  */
 const jointHalves = replacing((s, plan) => {
   const { led, joint } = plan
@@ -83,9 +86,9 @@ const jointHalves = replacing((s, plan) => {
 })
 
 /**
- * Like `jointHalves`, but the partition begins exactly when the leader applies the conf change. The two old voters have its
- * entry, but do not know that it is committed. In the joint state the new voters alone must not commit, and after it the old
- * voters alone must not elect a leader.
+ * Like `jointHalves`, but the partition begins exactly when the leader applies the conf change. The two old voters have
+ * the change's log entry, but do not know that it is committed. In the joint state, the new voters alone must not
+ * commit entries. After the joint state, the old voters alone must not elect a leader.
  */
 const cutAtTheStep = replacing((s, plan) => {
   const { led, joint, kept, demoted } = plan
@@ -95,7 +98,7 @@ const cutAtTheStep = replacing((s, plan) => {
   if (leaves) someTime(s, 0, 50)
   const before = s.leads(id)
   if (before?.store !== led.store) return
-  // The slow links delay the commit index, so that the partition stops it.
+  // Slow down the links, so that the new commit index is still in flight when the partition begins.
   for (const other of [kept, demoted]) s.cluster.network.slowDown(led.store.host, other.host, 10)
   s.ask(before.store, before.region, leaves ? { type: "leaveJoint" } : joint)
   waitFor(s, electionMs, () => {
@@ -105,7 +108,10 @@ const cutAtTheStep = replacing((s, plan) => {
   apart(s, plan, 20)
 })
 
-/** The leader's side of the partition continues for at least `minMs`. Then both its stores are isolated. */
+/**
+ * Partitions the leader and the new voter from the other two voters for at least `minMs`. Then isolates or kills the
+ * leader, and isolates the new voter.
+ */
 const apart = (s: Steps, { led, to, kept, demoted }: Replacement, minMs: number): void => {
   s.partition([led.store, to], [kept, demoted])
   someTime(s, minMs, 3 * electionMs)
@@ -120,7 +126,10 @@ const apart = (s: Steps, { led, to, kept, demoted }: Replacement, minMs: number)
   dropLearners(s, led.region.id)
 }
 
-/** As many learners as other voters: the leader reaches the learners only, while the voters elect another leader. */
+/**
+ * Adds two learners, and then partitions the cluster so that the leader reaches only the learners. Meanwhile the other
+ * voters elect a new leader.
+ */
 const learnersOnly: Round = (s, { led }) => {
   const { id } = led.region
   for (let i = 0; i < 2; i++) {
@@ -141,7 +150,10 @@ const learnersOnly: Round = (s, { led }) => {
   dropLearners(s, id)
 }
 
-/** Two of three voters are replaced while one of them is cut off. Then these two reach only each other: they must not elect. */
+/**
+ * Replaces two of three voters while one of the two is cut off. The two removed voters then reach only each other, and
+ * must not elect a leader.
+ */
 const ghosts: Round = (s, { led, others: [away, gone] }) => {
   const { id } = led.region
   const [first, second] = s.spares(id)
@@ -180,7 +192,10 @@ const lateReports: Round = (s, { led }) => {
   dropLearners(s, id)
 }
 
-/** Two voters and a learner: the leader reaches the learner only, then it is cut off. */
+/**
+ * Reduces the region to two voters and a learner. The leader may first reach only the learner, and is then cut off
+ * completely.
+ */
 const learnerOnly: Round = (s, { led, others: [out, kept] }) => {
   const { id } = led.region
   const learner = newPeer(s, out, Learner)
@@ -198,7 +213,7 @@ const learnerOnly: Round = (s, { led, others: [out, kept] }) => {
   tryAdmin(s, id, change(addVoter({ ...learner, role: Voter })))
 }
 
-/** A peer is removed and another one replaces it. Messages to and from the first one arrive later. */
+/** Replaces a peer by a new peer. Messages to and from the removed peer arrive later. */
 const lateMessages: Round = (s, { led, others: [out] }) => {
   const { id } = led.region
   const held = s.wires.hold(
@@ -218,8 +233,8 @@ const lateMessages: Round = (s, { led, others: [out] }) => {
 }
 
 /**
- * Peers are removed and added quickly while their stores compact logs, and crash. A store that was paused meanwhile finds
- * that its log is to be compacted and that its peer is replaced, both at once.
+ * Removes and adds peers quickly while their stores compact logs and crash. A store that was paused meanwhile learns at
+ * the same moment that it must compact its log and that its peer has been replaced.
  */
 const churn: Round = (s, { led }) => {
   const { id } = led.region
