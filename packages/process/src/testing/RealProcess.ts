@@ -10,7 +10,7 @@ import { scaled } from "./deadlines.ts"
 
 /** More output lines than this fail the test. */
 const linesMax = 20_000
-/** SIGKILL follows SIGTERM or SIGINT after this time. */
+/** How long `stop` waits after SIGTERM or SIGINT before it sends SIGKILL. */
 export const stopTimeoutMs = 15_000
 /** The default timeout for a line or for the end of the process. */
 const waitTimeoutMs = 60_000
@@ -35,8 +35,8 @@ export interface RealProcess {
   readonly startedMs: number
   readonly lines: ReadonlyArray<Line>
   /**
-   * The first line that matches, already printed or still to come. Rejects with the whole output if the process ends
-   * without such a line.
+   * Resolves with the first output line that matches, whether it is already printed or still to come. Rejects with the
+   * whole output if the process ends or the timeout passes without such a line.
    */
   waitForLine(pattern: RegExp, timeoutMs?: number): Promise<RegExpExecArray>
   readonly ended: Promise<Ended>
@@ -44,7 +44,7 @@ export interface RealProcess {
   /** Closes the pipes of stdout and stderr, so that the process cannot write to them any more. */
   stopListening(): Promise<void>
   signal(signal: NodeJS.Signals): void
-  /** Sends SIGTERM and waits for the end. */
+  /** Sends the signal, SIGTERM by default, and waits for the process to end. */
   stop(signal?: "SIGTERM" | "SIGINT"): Promise<Ended>
   /** Sends SIGKILL and waits for the end. */
   kill(): Promise<Ended>
@@ -152,7 +152,7 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
   }
 }
 
-/** Settings of the test runner must not change the process under test. */
+/** The test runner's environment without `REEFKV_*` and `NODE_ENV`, which must not affect the process under test. */
 const inheritedEnv = (): Record<string, string> => {
   const kept: Record<string, string> = {}
   for (const [name, value] of Object.entries(process.env)) {

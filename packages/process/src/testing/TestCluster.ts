@@ -20,7 +20,7 @@ const mainOf = (app: "scheduler" | "store" | "playground"): string =>
 /** A temporary directory and the processes started for one test. */
 export interface Workplace extends AsyncDisposable {
   readonly directory: string
-  /** Starts one of the programs; `args` contain its data directory. */
+  /** Starts one of the programs. The caller passes the data directory in `args`. */
   start(
     app: "scheduler" | "store" | "playground",
     args: ReadonlyArray<string>,
@@ -40,7 +40,8 @@ export const makeWorkplace = (): Workplace => {
     },
     [Symbol.asyncDispose]: async () => {
       await Promise.all(started.map((process) => (process.isRunning() ? process.kill() : process.ended)))
-      // The hunt removes the directory itself, unless the test has failed.
+      // With TEST_KEEP_FILES the directory stays. The script that sets the variable removes it, unless the test has
+      // failed.
       if (process.env["TEST_KEEP_FILES"] === undefined) rmSync(directory, { recursive: true, force: true })
     }
   }
@@ -84,7 +85,7 @@ export interface TestCluster extends AsyncDisposable {
 
 export interface TestClusterOptions {
   readonly stores: number
-  /** As `storage.engine`. */
+  /** The value of the `storage.engine` setting. */
   readonly engine: string
   readonly storeFlags?: Flags
   readonly schedulerFlags?: Flags
@@ -105,12 +106,16 @@ export const quickStoreFlags: Flags = {
 }
 
 /**
- * For tests that rely on the leader to stay: on a busy machine a process can stall for longer than a quick election timeout.
- * With these an election takes a minute, so leaders change only by transfer.
+ * Store flags for tests that need the leader to stay the same. On a busy machine a process can stall for longer than
+ * the election timeout of `quickStoreFlags`. These flags raise the timeout to a minute, so leaders change only by
+ * transfer.
  */
 export const steadyLeaderFlags: Flags = { "raftstore.election-ticks": "1200" }
 
-/** Answers when every region has its replicas: from then on any one of three stores may die. */
+/**
+ * Starts a cluster and resolves when every region has all its replicas. From then on, a cluster of three stores
+ * survives the loss of one store.
+ */
 export const startCluster = async (options: TestClusterOptions): Promise<TestCluster> => {
   const workplace = makeWorkplace()
   try {

@@ -1,10 +1,16 @@
-/** For a refusal that a client repeats until its deadline, such as a full disk. One long call would wait idly for that. */
+/**
+ * The timeout of each call. It is short because a client retries some refusals, such as a full disk, until its
+ * deadline.
+ */
 import { awaitCondition } from "./awaitCondition.ts"
 import { scaled } from "./deadlines.ts"
 
 const attemptMs = scaled(300)
 
-/** Makes short calls until one fails with `text`; on a busy machine the first ones get no answer at all. Rejects if one succeeds. */
+/**
+ * Repeats `call` with a short timeout until it fails with an error that contains `text`. On a busy machine the first
+ * calls may time out without a response. Rejects if a call succeeds.
+ */
 export const awaitRefusal = async (
   text: string,
   call: (options: { readonly timeoutMs: number }) => Promise<unknown>

@@ -1,10 +1,13 @@
 /**
- * A deadline in a test only ends a wait that would last for ever. `TEST_TIME_SCALE` multiplies all of them, for a
- * machine that is slow or busy. The name has no `REEFKV_`, because the programs under test read such variables as their
- * settings.
+ * Scales the timeouts of tests. Such a timeout exists only to end a wait that would otherwise last forever.
+ * `TEST_TIME_SCALE` multiplies all timeouts, for a machine that is slow or busy. The name has no `REEFKV_` prefix,
+ * because the programs under test read such variables as their settings.
  */
 
-/** Keeps the longest deadline below the limit of a JavaScript timer, which would ring at once. */
+/**
+ * The largest scale. It keeps the longest timeout below the maximum delay of a JavaScript timer, above which a timer
+ * fires at once.
+ */
 const scaleMax = 100
 
 export const parseTimeScale = (text: string | undefined): number => {
@@ -16,5 +19,8 @@ export const parseTimeScale = (text: string | undefined): number => {
 
 export const timeScale: number = parseTimeScale(process.env["TEST_TIME_SCALE"])
 
-/** The helpers of this folder and the timeouts of tests apply it themselves, so give them plain milliseconds. */
+/**
+ * Multiplies `ms` by the time scale. The helpers of this folder and the timeouts of tests do this themselves, so pass
+ * them unscaled milliseconds.
+ */
 export const scaled = (ms: number): number => Math.ceil(ms * timeScale)

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 
-/** From each path below `directory` to size and hash of the file; `/` for a directory. */
+/** Maps each path below `directory` to the size and hash of the file, or to `/` for a directory. */
 export const directoryBytes = (directory: string): Readonly<Record<string, string>> => {
   const found: Record<string, string> = {}
   if (!existsSync(directory)) return found

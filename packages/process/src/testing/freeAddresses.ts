@@ -1,14 +1,15 @@
 /**
- * Addresses for programs that bind them later, or again after a restart. In that time the system could give one of its own choice
- * to another socket. So these ports are below those that systems choose (from 32768 on Linux, from 49152 elsewhere). A process
- * hands out the ports of one block in turn, and claims the block by listening on its first port.
+ * Finds free addresses for programs that bind them later, or again after a restart. While a port is unbound, the
+ * operating system could assign it to another socket. These ports are therefore below the ephemeral range (from 32768
+ * on Linux, from 49152 elsewhere). Each test process claims a block of ports by listening on the block's first port,
+ * and hands out the rest in order.
  */
 const host = "127.0.0.1"
 const firstPort = 22_000
 const blockPorts = 250
 const blocks = 40
 
-/** Listens on the first free one of `count` ports. */
+/** Tries `count` ports and listens on the first that is free. */
 const listenOnFirst = (count: number, portAt: (i: number) => number) => {
   for (let i = 0; i < count; i++) {
     try {
@@ -24,7 +25,8 @@ let claim: ReturnType<typeof listenOnFirst> | undefined
 let tried = 0
 
 export const freePort = (): number => {
-  // Processes begin at different blocks, so that one rarely gets the ports of another that has just ended.
+  // Each process starts its search at a different block, so that it rarely reuses the ports of a process that has just
+  // ended.
   claim ??= listenOnFirst(blocks, (i) => firstPort + ((process.pid + i) % blocks) * blockPorts)
   claim.unref()
   const first = claim.port + 1

@@ -9,7 +9,7 @@ interface ObservedStore {
   readonly process: { readonly isRunning: () => boolean }
 }
 
-/** Waits for a leader of the region, and returns the store that reports itself as such. */
+/** Waits until a store reports that it leads the region, and returns that store. */
 export const leaderOf = <Store extends ObservedStore>(stores: ReadonlyArray<Store>, regionId: number): Promise<Store> =>
   awaitCondition(`a leader of region ${regionId}`, async () => {
     for (const store of stores) {
@@ -23,8 +23,9 @@ export const leaderOf = <Store extends ObservedStore>(stores: ReadonlyArray<Stor
 const voterRole = 0
 
 /**
- * Waits until every region has a leader and the replicas that the scheduler makes on this number of stores, and each
- * replica has applied what any of them had applied by then. Under a load their indexes are equal only by chance.
+ * Waits until every region has a leader and as many replicas as the scheduler creates on this number of stores. Each
+ * replica must also reach the highest applied index seen when the region was first complete. That target is fixed,
+ * because under load the applied indexes are equal only by chance.
  */
 export const awaitReplicated = async (stores: ReadonlyArray<ObservedStore>): Promise<void> => {
   const goals = new Map<number, number>()
