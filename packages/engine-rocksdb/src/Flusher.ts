@@ -27,7 +27,7 @@ export class Flusher {
     this.threaded = threaded
   }
 
-  /** Covers every write that returned before the flush was requested. */
+  /** Flushes every write that returned before this flush was requested. */
   readonly flush: Result = Effect.suspend(() => {
     if (this.threaded) {
       return Effect.callback<void, EngineError>((resume) => {

@@ -1,11 +1,11 @@
 /**
- * Key ranges in which RocksDB's latest state has no row. RocksDB keeps a marker for each deleted row until a merge
- * drops it, and a seek skips these markers one by one. A table whose first rows were deleted would pay for that in
- * every scan. So a slow seek is remembered, and the next scan starts after it. The time only decides which gaps are
- * kept; results never depend on it.
+ * Caches key ranges (gaps) in which RocksDB's latest state has no row. RocksDB keeps a tombstone for each deleted row
+ * until a compaction drops it, and a seek skips these tombstones one by one. Every scan of a table whose first rows
+ * were deleted would pay that cost. The range that a slow seek has skipped is therefore cached, and the next scan
+ * starts after it. Timing only decides which gaps are cached; results never depend on it.
  *
- * Invariant: a row in a gap is also in a memtable, which readers see first. `onCommitted` shortens the gaps before a
- * memtable is dropped.
+ * Invariant: any row that lies in a gap is also in a memtable, which readers consult first. `onCommitted` shortens the
+ * gaps before a memtable is dropped.
  */
 import { allFamilies, type ColumnFamily, type KeyRange, type ScanOptions } from "@reefkv/engine"
 import { restOfScan } from "@reefkv/engine/internal"
@@ -15,7 +15,7 @@ import { compareBytes, successor } from "@reefkv/engine/tree"
 /** The maximum number of gaps per family. The least recently used gap is forgotten. */
 const gapsMax = 16
 
-/** An empty end is +∞. */
+/** True if `key` is below `end`. An empty `end` is +∞. */
 const isBelow = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0 || compareBytes(key, end) < 0
 
 const beginsIn = ({ end, reverse, start }: ScanOptions, gap: KeyRange): boolean =>
@@ -25,14 +25,17 @@ const beginsIn = ({ end, reverse, start }: ScanOptions, gap: KeyRange): boolean 
 
 export class Gaps {
   private readonly slowSeekMs: number
-  /** The most recently used gap comes first. */
+  /** The gaps of each family, most recently used first. */
   private readonly families = new Map<ColumnFamily, Array<KeyRange>>(allFamilies.map((cf) => [cf, []]))
 
   constructor(slowSeekMs: number) {
     this.slowSeekMs = slowSeekMs
   }
 
-  /** If the scan begins in a gap, returns the scan without that gap. Undefined if nothing is left. */
+  /**
+   * Returns the scan's options, narrowed to skip the gap in which the scan begins, if any. Returns undefined if nothing
+   * is left to scan.
+   */
   narrow(cf: ColumnFamily, options: ScanOptions): ScanOptions | undefined {
     const gaps = this.families.get(cf)!
     const at = gaps.findIndex((gap) => beginsIn(options, gap))
@@ -46,11 +49,14 @@ export class Gaps {
     return seekMs >= this.slowSeekMs
   }
 
-  /** `first` is the first key that RocksDB has for this scan, or undefined if it has none. */
+  /**
+   * Caches the gap between the start of a scan and `first`, the first key that RocksDB returned for it. `first` is
+   * undefined if the scan found no key.
+   */
   add(cf: ColumnFamily, { end, reverse, start }: ScanOptions, first: Uint8Array | undefined): void {
     const from = first !== undefined && reverse === true ? successor(first) : start
     const to = first !== undefined && reverse !== true ? first : end
-    // As an end, the empty key would mean +∞.
+    // Ignore an empty gap. That includes a gap before the empty key, which as an end would wrongly mean +∞.
     if ((to === first && to.length === 0) || !isBelow(from, to)) return
     const gaps = this.families.get(cf)!
     if (gaps.unshift({ start: new Uint8Array(from), end: new Uint8Array(to) }) > gapsMax) gaps.pop()

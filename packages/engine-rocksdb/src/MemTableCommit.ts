@@ -1,6 +1,11 @@
 /**
- * Writes a memtable to RocksDB as one transaction, so that a crash keeps all of its batches or none. The transaction is filled
- * a few rows at a time: first the sweep, which could delete a new row, then the deleted ranges, and then the rows in key order.
+ * Writes a memtable to RocksDB as one transaction, so that a crash keeps all of its batches or none. The transaction is
+ * filled a few rows at a time, in this order:
+ *
+ * 1. The sweep, which deletes rows under old range tombstones. It comes first because it could otherwise delete a new
+ *    row.
+ * 2. The memtable's deleted ranges.
+ * 3. The memtable's rows, in key order.
  */
 
 import { codeOf } from "@reefkv/disk"
@@ -20,8 +25,8 @@ import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
  */
 const rowsPerYield = 512
 /**
- * A commit can collide with a checkpoint that changes RocksDB's own memtables; then it is retried. This is the maximum
- * number of attempts.
+ * The maximum number of attempts at a commit. A commit is retried if it conflicts with a checkpoint that changes
+ * RocksDB's own memtables.
  */
 const commitsMax = 5
 
@@ -35,28 +40,31 @@ export interface MemTableCommitOptions {
   /** The number of the memtable's last batch in the journal. */
   readonly lastBatch: number
   readonly tombstones: Tombstones
-  /** Sweeps as much as a write with this many operations. */
+  /** How much to sweep in this commit, measured as the share of a write with this many operations. */
   readonly sweepOps: number
   readonly swept: Swept
   /** If false, `start` runs the whole commit on the calling thread. */
   readonly threaded: boolean
   /** Called before RocksDB's state changes. Throws EngineError. */
   readonly beforeCommit: () => void
-  /** One of these is called, once. */
+  /** Exactly one of `onCommitted` and `onFailed` is called, once. */
   readonly onCommitted: (tombstones: Tombstones) => void
   readonly onFailed: (cause: unknown) => void
 }
 
 interface Attempt {
   readonly stage: Stage
-  /** Yields the rows of each step, and returns the range tombstones after the memtable. */
+  /**
+   * Fills the transaction. Yields the number of rows that each step has staged, and returns the range tombstones as
+   * they will be after the commit.
+   */
   readonly steps: Generator<number, Tombstones>
 }
 
 export class MemTableCommit {
   private readonly options: MemTableCommitOptions
   private commits = 0
-  /** Undefined while RocksDB commits, and afterwards. */
+  /** The transaction that is being filled. Undefined while RocksDB commits it, and afterwards. */
   private attempt: Attempt | undefined
   private staged = 0
   private isScheduled = false
@@ -138,7 +146,8 @@ function* fill(
   { tombstones: before, filter, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
 ): Attempt["steps"] {
   let tombstones = before
-  // This comes first, because clearing the filter later would lose the keys that are only staged.
+  // Clear a stale filter before staging anything. Clearing it later would lose the keys that are staged but not yet
+  // committed.
   filter.clearIfStale()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.

@@ -1,32 +1,32 @@
 /**
- * Range deletes. A range delete does not read or write the rows of its range: it only stores a range tombstone. The
- * library's binding has no range delete that belongs to a batch.
+ * Implements range deletes, because the RocksDB binding has no range delete that can be part of a batch. A range delete
+ * does not read or write the rows of its range: it only stores a range tombstone.
  *
- * Each row has a stamp: the number of range deletes before it was written. A row is dead if a range tombstone covers
- * its key and has a higher number than the row. Reads skip dead rows, which are deleted a few at a time (Sweeper.ts),
- * until the range is clean and its record is deleted.
+ * Each row has a stamp, which is the number of range deletes before the row was written. A row is dead if a range
+ * tombstone covers its key and has a higher number than the row's stamp. Reads skip dead rows. The sweeper (Sweeper.ts)
+ * deletes them a few at a time, and finally deletes the tombstone.
  *
- *    1. put a, put b     stamps 0, 0
- *    2. delete [a, c)    tombstone [a, c), number 1
- *    3. put b            stamp 1: b is alive, a is dead
+ *     1. put a, put b     stamps 0, 0
+ *     2. delete [a, c)    tombstone [a, c), number 1
+ *     3. put b            stamp 1: b is alive, a is dead
  *
- * The range tombstones of a family do not overlap, because a new one has the highest number and replaces what it
- * covers. The list is never changed, only replaced, so that a snapshot keeps that of its own time.
+ * The range tombstones of a family do not overlap, because a new tombstone has the highest number and replaces what it
+ * covers. The list of tombstones is immutable, so that each snapshot can keep its own version.
  */
 import { successor } from "@reefkv/engine/tree"
 
 export interface RangeTombstone {
   readonly start: Uint8Array
-  /** Empty: to the end of the family. */
+  /** The exclusive end. An empty key means the end of the family. */
   readonly end: Uint8Array
   readonly number: number
   readonly refilled: Refilled
 }
 
 /**
- * The lowest and highest key that were put into the range of a tombstone after its delete. All rows outside of them are
- * dead, so a scan jumps over them. Snapshots and the parts of a split range share these bounds, so they may be wider
- * than necessary.
+ * The lowest and highest key that were put into a tombstone's range after the range delete. All rows of the range
+ * outside these bounds are dead, so a scan can skip them. The bounds may be wider than necessary, because they are
+ * shared with snapshots and between the parts of a split range.
  */
 export interface Refilled {
   low: Uint8Array | undefined
@@ -57,7 +57,7 @@ export class RangeTombstones {
     return range !== undefined && compare(range.start, key) <= 0 ? range : undefined
   }
 
-  /** True if a range tombstone has keys between `start` and `end`. */
+  /** True if a range tombstone overlaps `[start, end)`. */
   touches(start: Uint8Array, end: Uint8Array): boolean {
     const range = this.list[this.firstEndingAfter(start)]
     return range !== undefined && isBelow(range.start, end)
@@ -70,7 +70,10 @@ export class RangeTombstones {
     return this.replace(start, end, [added])
   }
 
-  /** The list after the rows of `range` before `from` were swept; `undefined` says that all were. */
+  /**
+   * Returns the list after the rows of `range` before `from` have been swept. If `from` is undefined, the whole range
+   * has been swept.
+   */
   swept(range: RangeTombstone, from: Uint8Array | undefined): RangeTombstones {
     return this.replace(range.start, range.end, from === undefined ? [] : [{ ...range, start: from }])
   }
@@ -112,8 +115,8 @@ export const notePut = ({ refilled }: RangeTombstone, key: Uint8Array): void => 
 }
 
 /**
- * The bound from which a scan can continue after a dead row with this key: no row between them is alive. The bound is
- * the next start of a forward scan, or the next exclusive end of a reverse scan. Undefined if the scan must continue
+ * Returns the bound to which a scan can skip from the dead row `key` without missing a live row. The bound is the next
+ * start of a forward scan, or the next exclusive end of a reverse scan. Returns undefined if the scan must continue
  * with the next row.
  */
 export const jumpOver = (range: RangeTombstone, key: Uint8Array, reverse: boolean): Uint8Array | undefined => {

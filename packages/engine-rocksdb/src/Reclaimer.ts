@@ -1,12 +1,12 @@
 /**
- * Decides the steps by which the engine reclaims disk space. RocksDB merges files only when more are written, so
- * deleted rows would keep their space in a store that writes little.
+ * Chooses the steps by which the engine reclaims disk space. RocksDB compacts its files only when more files are
+ * written, so deleted rows would keep their space in a store that writes little.
  *
  * 1. The rows under range tombstones are deleted (Sweeper.ts).
- * 2. When a large part of the rows is deleted or replaced, a pass merges the files, one file of the lowest level at a
- *    time.
- * 3. Long values are in blob files, which stay until none of their values is needed. When much of them is garbage, a
- *    pass moves the rest, if the disk has room for that.
+ * 2. When a large part of the rows is deleted or replaced, a compaction pass merges the files, one file of the lowest
+ *    level at a time.
+ * 3. Long values are in blob files, which stay until none of their values is needed. When the blob files contain much
+ *    garbage, a pass relocates their live values, if the disk has enough free space.
  */
 import { statfsSync } from "node:fs"
 import type { EngineError, Reclaim } from "@reefkv/engine"
@@ -19,14 +19,14 @@ import { toEngineError } from "./rocksdbError.ts"
 /** Reclaiming less than this is not worth a pass. */
 const worthBytes = 4 * 1024 * 1024
 /**
- * Both are in idle steps: the interval for counting the deletions in the files, and the time without writes after which
- * a store counts as quiet.
+ * Two intervals, both in idle steps. The deletions in the files are counted every `lookSteps`. A store counts as quiet
+ * after `quietSteps` with hardly any writes.
  */
 const lookSteps = 60
 const quietSteps = 30
 /**
- * Sweeping yields to a pass after this many steps. If it is still not finished, it is not keeping up, and writes must
- * help.
+ * After this many consecutive sweep steps, a compaction pass may run. The sweep then also counts as falling behind, so
+ * writes must help with it.
  */
 const sweepStepsMax = 4096
 
@@ -41,11 +41,11 @@ const hasDeletions = (rows: Rows, share: number): boolean => {
 
 export interface ReclaimerParts {
   readonly rows: Rows
-  /** Undefined without range tombstones. */
+  /** Returns one step of the sweep, or undefined if there are no range tombstones. */
   readonly sweep: () => Effect.Effect<void, EngineError> | undefined
-  /** Makes RocksDB write all batches until now to its files. */
+  /** Makes RocksDB flush all batches written so far to its files. */
   readonly flush: Effect.Effect<void, EngineError>
-  /** The journal keeps deleted rows too, until that flush. */
+  /** Returns the size of the journal, which also keeps deleted rows until the next `flush`. */
   readonly journalBytes: () => number
 }
 
@@ -56,9 +56,9 @@ export class Reclaimer {
   private lastFileBytes: number
   /** The writes since the last pass. Locks do not count, and the bytes are estimated. */
   readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
-  /** False while writes have to sweep. */
+  /** True if the background sweep keeps up. While it is false, writes must help to sweep. */
   keepsUp = false
-  /** The last pass has left many deletions in the lowest level, because a snapshot still needed their rows. */
+  /** True if the last pass has left many deletions in the lowest level, because a snapshot still needed their rows. */
   private hasLeftDeletions = false
   private sweepSteps = 0
   private idleSteps = 0
@@ -75,7 +75,10 @@ export class Reclaimer {
     return this.freedBytes
   }
 
-  /** Counts every shrinking of the files, because RocksDB may merge them on its own before a pass does. */
+  /**
+   * Adds any decrease in the size of the files to `freedBytes`. This also covers RocksDB's automatic compactions, which
+   * may come before a pass.
+   */
   private countFreedBytes(): void {
     const fileBytes = this.parts.rows.fileBytes()
     this.freedBytes += Math.max(0, this.lastFileBytes - fileBytes)
@@ -87,9 +90,10 @@ export class Reclaimer {
     return Math.min(rows.fileBytes(), Math.round(this.since.deletedBytes) + blobsOf(rows).garbageBytes)
   }
 
-  /** Must not run twice at a time. */
+  /** Runs one step of reclaiming space. Two steps must not overlap. */
   readonly step: Reclaim = Effect.suspend(() => {
-    // Without writes, the reader would keep the files that RocksDB has merged on its own, and count as a snapshot.
+    // Release the shared reader. In a store without writes it would stay open, keep the files that RocksDB has
+    // compacted from being deleted, and count as a snapshot.
     this.parts.rows.dropReader()
     this.countFreedBytes()
     const work = this.pass === undefined ? (this.sweepStep() ?? this.startPass()) : this.mergeNext(this.pass)
@@ -107,11 +111,12 @@ export class Reclaimer {
     const { flush, rows } = this.parts
     const { bavail, bsize } = statfsSync(rows.path)
     const availableBytes = bavail * bsize
-    // A pass rewrites much, so it waits for more garbage on a disk that has room.
+    // A pass rewrites much data, so require more garbage for it unless the disk is nearly full.
     const share = availableBytes < 2 * this.reserveBytes ? 1 / 32 : usualShare
     const { garbageBytes, liveBytes } = blobsOf(rows)
     const hasDeadRows = this.hasDeadRows(share)
-    // Only a pass that moves blobs rewrites a file of the lowest level by itself, and so drops the deletions in it.
+    // To drop the deletions that the last pass has left, use a pass that moves blobs. Only such a pass rewrites a file
+    // of the lowest level on its own.
     const dropsLeft = hasDeadRows && this.hasLeftDeletions && rows.property("rocksdb.num-snapshots") === 0
     const movesBlobs =
       (dropsLeft || garbageBytes > Math.max(worthBytes, 2 * share * liveBytes)) &&
@@ -133,7 +138,8 @@ export class Reclaimer {
     if (deletedBytes > Math.max(worthBytes, fileBytes * share)) return true
     const replacing = this.quiet.steps > quietSteps ? writes : deletes
     if (replacing > 0 && replacing > (rows.property("rocksdb.estimate-num-keys") + replacing) * share) return true
-    // Deletions of an earlier process, and those that a snapshot has kept during the last pass.
+    // Occasionally count the deletions in the files. This finds deletions made by an earlier process, and deletions
+    // that a snapshot kept alive during the last pass.
     return looks && hasDeletions(rows, share)
   }
 

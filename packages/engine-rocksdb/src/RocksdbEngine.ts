@@ -1,20 +1,21 @@
 /**
- * The Engine on RocksDB, a log-structured store: writes go to a memtable, and background
- * threads write sorted files and merge them. So a write costs the same however large the store is.
+ * Implements the Engine on RocksDB, a log-structured store: writes go to a memtable, and background threads write and
+ * compact sorted files. A write therefore costs the same however large the store is.
  *
- * Where it differs from what RocksDB offers:
+ * The engine differs from plain RocksDB in these ways:
  *
- * - One family of RocksDB holds all column families (Rows.ts), so that a crash leaves them at the same batch.
- * - Range deletes are records, and the rows are deleted later (RangeTombstones.ts, Sweeper.ts).
- * - Writes are collected in memtables of our own, which RocksDB gets as a whole on one of its threads (RocksdbMemTables.ts). So the calling
- *   thread is never blocked while RocksDB delays writes.
- * - A journal of our own makes writes durable, instead of RocksDB's write-ahead log (RocksdbJournal.ts).
- * - A filter of our own answers most searches for keys without versions (VersionFilter.ts).
- * - Scans remember where they have passed many deleted rows (Gaps.ts).
- * - A snapshot is taken by the next commit (Snapshots.ts).
- * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
- *   cause if that remains. RocksDB continues after a full disk; other I/O errors need a restart. Each step of
- *   the reclaimer looks for a failed read of that kind, and reports it.
+ * - One RocksDB column family holds all our column families (Rows.ts), so that a crash leaves them at the same batch.
+ * - A range delete only stores a tombstone, and the rows are deleted later (RangeTombstones.ts, Sweeper.ts).
+ * - Writes are collected in our own memtables, each of which is committed to RocksDB as a whole on one of its threads
+ *   (RocksdbMemTables.ts). RocksDB's write stalls therefore never block the calling thread.
+ * - Our own journal makes writes durable, instead of RocksDB's write-ahead log (RocksdbJournal.ts).
+ * - Our own Bloom filter answers most lookups of keys without versions (VersionFilter.ts).
+ * - Scans remember where they have skipped many deleted rows (Gaps.ts).
+ * - RocksDB's snapshot is taken lazily, just before the next commit (Snapshots.ts).
+ *
+ * After a failure on a background thread, RocksDB refuses writes. Each write then tries once to resume RocksDB, and
+ * fails with the cause if it persists. RocksDB can resume after a full disk; other I/O errors need a restart. Each step
+ * of the reclaimer checks for a background read error, and reports it.
  */
 
 import { mkdirSync, statfsSync } from "node:fs"
@@ -69,13 +70,20 @@ export interface RocksdbEngineHandle extends EngineService, Syncing {
 }
 
 /**
- * A file of the journal is full when RocksDB's own memtable has this share of its size, shortly before RocksDB flushes it anyway.
- * After every four files RocksDB merges them with up to 256 MiB of older ones, however small they are.
+ * A journal file is full at this fraction of the size of RocksDB's own memtable, shortly before RocksDB would flush
+ * anyway. Flushing earlier would be costly: after every four flushed files, however small, RocksDB compacts them with
+ * up to 256 MiB of older files.
  */
 const journalShare = 7 / 8
-/** While RocksDB's files are small, so are their merges. Then an earlier flush keeps the journal small too. */
+/**
+ * The smallest size at which a journal file is full. While RocksDB's files are small, compactions are cheap, so the
+ * journal is flushed early to keep it small too.
+ */
 const journalBytesMin = 4 * 1024 * 1024
-/** A separate sweep step does as much as a write with this many operations: about 10 ms. */
+/**
+ * The size of a background sweep step, which takes about 10 ms. It sweeps as much as a write with this many operations
+ * would.
+ */
 const sweepOps = 1024
 /** Above this number of range tombstones, writes help to sweep, because each read and write searches them. */
 const rangesMax = 2048
@@ -99,7 +107,10 @@ class RocksdbEngineState {
   private readonly reclaimer: Reclaimer
   /** Held by a step of the reclaimer, and by the close. */
   private readonly mutex = Semaphore.makeUnsafe(1)
-  /** Held by a checkpoint, and by the close of the files. The binding does not close RocksDB while it copies. */
+  /**
+   * Held during a checkpoint, and while the files are closed. The binding does not close RocksDB while a copy is
+   * running.
+   */
   private readonly copying = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
@@ -107,7 +118,7 @@ class RocksdbEngineState {
   private lastBatch: number
   private readonly threaded: boolean
   private closeFailure: EngineError | undefined
-  /** Undefined after it has been called. */
+  /** The listener for a fatal read error. It is reset to undefined after it has been called. */
   private onFatalRead: ((error: EngineError) => void) | undefined
   private closed = false
   private hasClosedFiles = false
@@ -138,7 +149,8 @@ class RocksdbEngineState {
         tableBytes,
         pool,
         first,
-        // As large as RocksDB's own memtable, which is replayed after a crash. So the store's first read does not wait for RocksDB.
+        // In an existing store, let the first memtable grow as large as RocksDB's own memtable. It holds what was
+        // replayed after a crash, and the store's first read should not have to wait for RocksDB.
         firstBytes: this.rows.isEmpty() ? tableBytes : (tableBytes * (1 - memtableShare)) / memtableShare,
         commitOf: (memtable, sweeps, onEnd) => this.commitOf(memtable, sweeps, onEnd),
         latest: () => this.latest,
@@ -222,7 +234,10 @@ class RocksdbEngineState {
     return Effect.uninterruptible(this.mutex.withPermits(1)(Effect.suspend(work)))
   }
 
-  /** RocksDB also merges files by itself, so a step that has succeeded proves nothing. */
+  /**
+   * Reports a read error on RocksDB's background threads to the listener. It runs after successful steps too, because
+   * RocksDB's automatic compactions can also fail.
+   */
   private readonly reportFatalRead: Effect.Effect<void> = Effect.sync(() => {
     const { onFatalRead, rows } = this
     if (onFatalRead === undefined) return
@@ -245,7 +260,7 @@ class RocksdbEngineState {
     if (this.latest.scanning > 0 || this.cached.scanning > 0)
       throw new Error("Engine.write inside a scan of the latest state")
     const ops = batch.takeOps()
-    // A memtable cannot undo part of a batch.
+    // Validate all operations first, because a memtable cannot undo part of a batch.
     if (!ops.every(hasBytes)) throw new TypeError("keys and values are bytes")
     try {
       if (this.rows.failure !== undefined) this.rows.resume()
@@ -298,7 +313,7 @@ class RocksdbEngineState {
     const { since } = this.reclaimer
     const deletedBefore = this.sizes.deletedBytes
     this.sizes.note(ops)
-    // Ranges count when they are swept, with their true size.
+    // Do not count range deletes here. They are counted with their true size when they are swept.
     if (!ops.some(isRangeDelete)) since.deletedBytes += this.sizes.deletedBytes - deletedBefore
     this.cached.onWrite(ops)
     for (const op of ops) {
@@ -319,7 +334,7 @@ class RocksdbEngineState {
 
   private readonly flush: Effect.Effect<void, EngineError> = Effect.suspend(() => this.afterCommits(this.flusher.flush))
 
-  /** Runs `work` when RocksDB has all writes that have returned. */
+  /** Runs `work` once all completed writes have been committed to RocksDB. */
   private afterCommits(work: Effect.Effect<void, EngineError>): Effect.Effect<void, EngineError> {
     return Effect.flatMap(this.memtables.flush(), () =>
       this.hasClosedFiles ? Effect.fail(closedError("engine", this.rows.path)) : work

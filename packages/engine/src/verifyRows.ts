@@ -7,11 +7,11 @@ import type { EngineService, KeyRange, VerifiedStep } from "./Engine.ts"
 import type { EngineError } from "./EngineError.ts"
 
 export interface VerifyOptions {
-  /** Default: all families. */
+  /** The families to check. Default: all families. */
   readonly families?: ReadonlyArray<ColumnFamily>
-  /** Default: all keys. */
+  /** The range to check. Default: all keys. */
   readonly range?: KeyRange
-  /** Pauses between steps, for a check that no caller waits for. */
+  /** If true, the check pauses between steps. Use it for a check that no caller waits for. */
   readonly inBackground?: boolean
   /** Called as soon as a step has found damage, since a check in the background can take minutes. */
   readonly onFound?: (error: EngineError) => void
@@ -23,12 +23,21 @@ export interface VerifyOptions {
 
 /** A check in the background takes this share of a core and of the disk's time. */
 const timeShare = 1 / 32
-/** Shorter pauses are accumulated, so that the check of a small store ends at once. */
+/**
+ * The shortest pause. Shorter pauses are added up instead of taken, so that the check of a small store ends without
+ * any.
+ */
 const pauseMsMin = 500
-/** A step can seem to take very long if the process is suspended meanwhile. */
+/**
+ * The longest pause. The limit is needed because a step can seem to take very long if the process is suspended during
+ * it.
+ */
 const pauseMsMax = 2_000
 
-/** A step in the background that cannot open its file is repeated for ten minutes. Then the check fails. */
+/**
+ * A background step that fails for lack of resources, such as file descriptors, is retried for ten minutes. Then the
+ * check fails.
+ */
 const shortagePauseMs = 5_000
 const shortageRetriesMax = 120
 
@@ -37,7 +46,7 @@ const allKeys: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 const outlastingShortage = (step: Effect.Effect<VerifiedStep, EngineError>): Effect.Effect<VerifiedStep, EngineError> =>
   Effect.retry(step, { while: isShortage, schedule: Schedule.spaced(shortagePauseMs), times: shortageRetriesMax })
 
-/** Returns everything that the steps have found. An engine without digests has nothing to report. */
+/** Verifies the rows, and returns all problems found. For an engine without digests, the result is empty. */
 export const verifyRows = Effect.fnUntraced(function* (
   { digests }: Pick<EngineService, "digests">,
   { beforePause, families = allFamilies, inBackground = false, onFound, onStep, range = allKeys }: VerifyOptions = {}

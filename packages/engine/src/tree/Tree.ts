@@ -1,14 +1,15 @@
 /**
- * An ordered map of byte strings: a B+tree that copies a node before a write only if a clone may still use it.
+ * An ordered map of byte strings, implemented as a copy-on-write B+tree.
  *
- * Each node has the `edit` of the tree that made it. A tree changes nodes of its own edit in place, and copies other nodes
- * on the path of the write. So a write without clones only allocates its entry. `clone` is O(1): both trees share the root
- * and get new edits. Each node has the number and bytes of the entries below it, so sizes and split keys of a range need no
- * scan.
+ * Each node carries the ownership token (`edit`) of the tree that created it. A tree changes the nodes that it owns in
+ * place, and copies any other node on the path of a write. Without clones, a write therefore allocates only its entry.
+ * `clone` is O(1): both trees share the root and get new tokens. Each node stores the count and bytes of the entries
+ * below it, so the size and the split keys of a range need no scan.
  *
  * In an inner node `keys[i]` is a lower bound of all keys below `children[i]`; `keys[0]` is not used.
  *
- * A delete may leave an empty or a small child. `joinSmall` removes an empty child and joins a small one with a neighbour.
+ * A delete may leave an empty or a small child. `joinSmall` removes an empty child, and merges a small child with a
+ * neighbour.
  */
 import { assertNodes } from "./assertNodes.ts"
 import {
@@ -45,8 +46,8 @@ export interface TreeSums {
 }
 
 /**
- * Results of a change of a child, for its parent: the change of `count` and `bytes`, and a new node if the child was split.
- * Returned through one record per tree, because an object per call would be allocated on every write.
+ * What a changed child reports to its parent: the differences in `count` and `bytes`, and the new node if the child was
+ * split. Each tree reuses one such record, to avoid allocating an object on every write.
  */
 interface Change {
   count: number
@@ -98,7 +99,8 @@ export class Tree {
   /** The first entry with a key at or after `start`. */
   firstFrom(start: Uint8Array): TreeEntry | undefined {
     let node = this.root
-    // The subtree after the path to `start`. It has the entry if the leaf of `start` ends before it.
+    // The nearest subtree to the right of the search path. It contains the result if all keys in the leaf are below
+    // `start`.
     let after: Node | undefined
     let shared = 0
     while (!node.leaf) {
@@ -117,7 +119,7 @@ export class Tree {
     return { key: node.keys[at]!, value: node.values[at]! }
   }
 
-  /** Keeps both arrays without copying them: do not change them afterwards. */
+  /** Inserts or replaces an entry. Both arrays are kept without a copy, so do not change them afterwards. */
   put(key: Uint8Array, value: Uint8Array): void {
     const change = this.change
     const root = this.putBelow(this.root, key, value, 0)
@@ -220,7 +222,10 @@ export class Tree {
     }
   }
 
-  /** Adds number and bytes of the entries with keys below `key` to `into`; of all entries if `key` is undefined. */
+  /**
+   * Adds to `into` the count and bytes of the entries whose keys are below `key`, or of all entries if `key` is
+   * undefined.
+   */
   addBelow(key: Uint8Array | undefined, into: TreeSums): void {
     let node = this.root
     if (key === undefined) {
@@ -264,7 +269,10 @@ export class Tree {
     return right
   }
 
-  /** `shared` as in `sharedBelow`. */
+  /**
+   * Puts an entry into the subtree of `node`. `shared` is the prefix length that needs no comparison (see
+   * `sharedBelow`).
+   */
   private putBelow(node: Node, key: Uint8Array, value: Uint8Array, shared: number): Node {
     return node.leaf ? this.putLeaf(node, key, value, shared) : this.putInner(node, key, value, shared)
   }
@@ -287,8 +295,8 @@ export class Tree {
     node.count++
     node.bytes += change.bytes
     if (node.count > this.nodeSize) {
-      // A key at the end is probably one of many ascending ones: cut there, so that they leave full leaves, not half full
-      // ones.
+      // If the new key is the last one, keys are probably arriving in ascending order. Split near the end then, so that
+      // the leaves stay full instead of half full.
       const cut = at === node.count - 1 ? this.nodeSize - 1 : node.count >>> 1
       const keys = node.keys.splice(cut)
       const values = node.values.splice(cut)
@@ -328,7 +336,9 @@ export class Tree {
     return node
   }
 
-  /** The key must exist. May return an empty node, which the parent removes in `joinSmall`. */
+  /**
+   * Deletes `key`, which must exist, from a subtree. May return an empty node, which the parent removes in `joinSmall`.
+   */
   private deleteBelow(shared: Node, key: Uint8Array): Node {
     const change = this.change
     if (shared.leaf) {

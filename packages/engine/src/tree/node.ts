@@ -1,9 +1,10 @@
 /**
- * The nodes of the tree and the search in them. Nodes are plain records; a tree changes those of its own edit in place.
+ * The nodes of the tree, and the search within a node. Nodes are plain records, and a tree changes the nodes that it
+ * owns in place.
  *
- * For each key a node also has its head: the six bytes after the common prefix of all keys, as one number. A search
- * compares heads, and whole keys only where heads are equal. Reading every compared key instead takes three times as long
- * once the tree is larger than the processor's caches.
+ * For each key, a node also stores its head: the six bytes after the common prefix of the node's keys, as one number. A
+ * search compares heads, and compares whole keys only if the heads are equal. Reading every compared key would take
+ * three times as long once the tree is larger than the CPU caches.
  */
 
 /**
@@ -60,8 +61,8 @@ export const equalBytes = (a: Uint8Array, b: Uint8Array): boolean => {
 }
 
 /**
- * The six bytes from `skip` on as a number, padded with zeros. A smaller head means a smaller key; equal heads decide
- * nothing.
+ * Returns the six bytes from `skip` on as a number, padded with zeros. A smaller head means a smaller key. If two heads
+ * are equal, the whole keys must be compared.
  */
 export const headOf = (key: Uint8Array, skip: number): number => {
   if (key.length >= skip + 6) {
@@ -85,7 +86,10 @@ const comparePrefix = (key: Uint8Array, other: Uint8Array, skip: number): number
   return 0
 }
 
-/** Position of the first key from `first` on that is ≥ `key` (`orEqual`), or > `key`. `shared` as in `sharedBelow`. */
+/**
+ * Returns the position of the first key from position `first` on that is > `key`, or ≥ `key` with `orEqual`. `shared`
+ * is the prefix length that needs no comparison (see `sharedBelow`).
+ */
 const search = (node: Node, key: Uint8Array, first: number, orEqual: boolean, shared: number): number => {
   const { heads, keys, skip } = node
   const end = heads.length
@@ -101,8 +105,8 @@ const search = (node: Node, key: Uint8Array, first: number, orEqual: boolean, sh
     else high = middle
   }
   if (low === end || heads[low] !== head) return low
-  // Compare whole keys where heads are equal; usually that is one key. A new version of a transactional key comes
-  // before all others.
+  // Compare whole keys where the heads are equal, and try the first such key before the binary search. Usually it is
+  // the only one, and a new version of a transactional key sorts before all its older versions.
   const order = compareFrom(keys[low]!, key, skip)
   if (order > 0 || (order === 0 && orEqual)) return low
   high = ++low
@@ -123,9 +127,9 @@ export const lowerBound = (leaf: Leaf, key: Uint8Array, shared = 0): number => s
 export const childIndex = (node: Inner, key: Uint8Array, shared = 0): number => search(node, key, 1, false, shared) - 1
 
 /**
- * Number of bytes in which all keys between the bounds of a child agree. A search for a key between them need not compare these
- * bytes again in the child, which would read one of its keys: that is the slowest part of a search in a large tree. `shared` is the
- * number for `node` itself.
+ * Returns the length of the prefix that all keys between the bounds of child `index` have in common. `shared` is the
+ * same length for the parent. A search in the child can skip these bytes, and so need not read one of the child's keys,
+ * which is the slowest part of a search in a large tree.
  */
 export const sharedBelow = ({ heads, skip }: Inner, index: number, shared: number): number => {
   if (index === 0 || index + 1 === heads.length) return shared
@@ -147,7 +151,8 @@ export const rehead = (node: Node): void => {
     const high = keys[keys.length - 1]!
     const length = Math.min(low.length, high.length)
     while (skip < length && low[skip] === high[skip]) skip++
-    // A single key would be all prefix. Leave its last six bytes out, so that the next key can often keep the prefix.
+    // A single key would be its own common prefix. Shorten the prefix by six bytes, so that it often stays valid when
+    // the next key is added.
     if (keys.length === first + 1) skip = Math.max(0, skip - 6)
   }
   node.skip = skip
@@ -156,7 +161,10 @@ export const rehead = (node: Node): void => {
   node.heads = heads
 }
 
-/** Inserts a key at its position. The caller inserts the value or child. `shared` as in `sharedBelow`. */
+/**
+ * Inserts a key at position `at`. The caller inserts the value or child. `shared` is the prefix length that needs no
+ * comparison (see `sharedBelow`).
+ */
 export const insertKey = (node: Node, at: number, key: Uint8Array, shared = 0): void => {
   const first = node.leaf ? 0 : 1
   const other = node.keys[first]
