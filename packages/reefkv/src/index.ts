@@ -1,4 +1,7 @@
-/** A program that emits declarations must be able to name the types in the signatures of our methods, so those are exported too. */
+/**
+ * The main entry point. It also exports every type that appears in the signatures of our methods, because a program
+ * that emits declarations must be able to name them.
+ */
 export type {
   ByteStore,
   Bytes,

@@ -52,11 +52,15 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
   let keyvs = 0
   let recorded: { readonly namespace: string; readonly writing: Promise<void> } | undefined
 
-  /** The keys of `a` and `a:b` both begin with `a:`, so the namespaces that have written are stored. */
+  /**
+   * Records the current namespace in the database. `clear` needs the list of namespaces, because the keys of both `a`
+   * and `a:b` begin with `a:`.
+   */
   const record = (): Promise<void> | undefined => {
     if (namespace === undefined) return undefined
     if (namespace === recorded?.namespace) return recorded.writing
-    // It does not read first, because `close` would refuse a write that begins after the call.
+    // Write without reading first. After a read, the write would begin later than this call, and a `close` in between
+    // would refuse it.
     const writing = namespaces.put([namespace], true).catch((error: unknown) => {
       recorded = undefined
       throw error
@@ -66,7 +70,8 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
   }
   const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
     const inner = (await namespaces.list({ startsWith: prefixOf(own) }).keys()).map(([one]) => prefixOf(one))
-    // Keyv 6 does not name its namespace when it writes.
+    // Keyv 6 does not pass its namespace to the store, so its namespaces are not recorded. Recognize their keys by `::`
+    // instead.
     return (key) => !inner.some((prefix) => key.startsWith(prefix)) && (own !== undefined || key.indexOf("::") < 1)
   }
 
@@ -95,7 +100,7 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
     has: async (key: string) => (await table.get(key)) !== undefined,
     delete: (key: string) => table.delete(key),
     clear: async () => {
-      // A single Keyv may change its namespace.
+      // Refuse if several Keyv instances have set different namespaces. A single instance may change its namespace.
       if (previous !== undefined && keyvs !== 1) {
         const both = `${shown(previous.namespace)} and ${shown(namespace)}`
         throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
@@ -114,6 +119,9 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
 /** Keyv 5 writes one colon after the namespace, Keyv 6 two. */
 const prefixOf = (namespace: string | undefined): string => (namespace === undefined ? "" : `${namespace}:`)
 
-/** Programs write `Infinity` for an entry that does not expire. */
+/**
+ * Converts Keyv's TTL. A value above `msMax` means no expiry, because programs pass `Infinity` for an entry that does
+ * not expire.
+ */
 const ttlOf = (ttlMs: number | undefined): PutOptions =>
   ttlMs === undefined || ttlMs <= 0 || ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` }

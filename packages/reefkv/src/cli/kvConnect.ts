@@ -31,7 +31,7 @@ const flags = {
 
 const tokenVariable = "REEFKV_KV_CONNECT_TOKEN"
 
-/** Errors of starting are for the user, without a stack trace. */
+/** Runs a startup step, and turns its failure into a StartError, which is shown without a stack trace. */
 const attempt = <A>(start: () => Promise<A>) =>
   Effect.tryPromise({ try: start, catch: (error) => new StartError({ message: String((error as Error).message) }) })
 

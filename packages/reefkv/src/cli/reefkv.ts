@@ -16,13 +16,14 @@ import { kvConnect } from "./kvConnect.ts"
 import { start } from "./start.ts"
 
 const tooOld = whyNodeIsTooOld()
-// An installation from git is built by `--version`, also where only Bun will run it.
+// Allow `--version` on an old Node, because an installation from git runs it to build the package, even if only Bun
+// will use the package.
 if (tooOld !== undefined && process.argv[2] !== "--version") {
   console.error(`error: ${tooOld}`)
   process.exit(1)
 }
 
-// It is no command for users, so the help does not list it.
+// Handle this internal command separately, so that the help does not list it.
 if (process.argv[2] === furtherStoreCommand.name)
   runProcess(Command.make("reefkv").pipe(Command.withSubcommands([furtherStoreCommand])))
 else

@@ -5,10 +5,13 @@ import { StartError } from "@reefkv/process"
 import { spawn } from "cross-spawn"
 import { Effect, Schema } from "effect"
 
-/** A program in any language finds the cluster here, and so does `reefkv ctl`. */
+/**
+ * The environment variable with the cluster's address. A program in any language can read it, and `reefkv ctl` does
+ * too.
+ */
 const addressVariable = "REEFKV_PD"
 
-/** The command has said itself what is wrong. */
+/** The command has exited with a failure. The message is empty, because the command has printed its own error. */
 class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", {
   message: Schema.String,
   exitCode: Schema.Number
@@ -17,10 +20,11 @@ class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed",
 const isRunning = (child: ChildProcess) =>
   child.pid !== undefined && child.exitCode === null && child.signalCode === null
 
-/** Fails with the exit code of the command if that is not 0. If it is interrupted, the command is stopped first. */
+/** Runs the command, and fails with its exit code unless that is 0. An interruption first stops the command. */
 export const runWithCluster = Effect.fnUntraced(function* (command: ReadonlyArray<string>, address: string) {
   const [program = "", ...args] = command
-  // On Windows `npm` is a batch file, which only cmd.exe runs. The library refuses an argument that cmd.exe would change.
+  // This `spawn` also runs batch files such as `npm` on Windows, through cmd.exe. It throws for an argument that
+  // cmd.exe would alter.
   const child = yield* Effect.try({
     try: () => spawn(program, args, { stdio: "inherit", env: { ...process.env, [addressVariable]: address } }),
     catch: (cause) => new StartError({ message: `${program} cannot be started: ${String(cause)}` })

@@ -106,7 +106,7 @@ const flags = {
   )
 }
 
-/** For an engine with files, without `--data`. */
+/** A temporary data directory, for an engine that needs files when `--data` is not given. */
 const temporaryDirectory = Effect.acquireRelease(
   Effect.try({
     try: () => mkdtempSync(join(tmpdir(), "reefkv-")),

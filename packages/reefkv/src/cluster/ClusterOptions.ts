@@ -6,18 +6,19 @@ export interface ClusterOptions {
    */
   readonly host: string | undefined
   /**
-   * The address on which the node listens, such as `0.0.0.0`, if that is not `host`. Others still connect to `host`.
+   * The address on which the node listens, such as `0.0.0.0`, if that is not `host`. Other nodes and clients still
+   * connect to `host`.
    */
   readonly listen?: string | undefined
   /**
    * The `host:port` for the probes of an orchestrator: `GET /live` and `GET /ready`, in plain HTTP without a client
-   * certificate. The answers tell nothing but health.
+   * certificate. The responses reveal nothing but the node's health.
    */
   readonly probeAddr?: string | undefined
   /**
-   * The addresses of the initial nodes, usually three, as an array or separated by commas. Further instances use
-   * the same list. They hold no data while these nodes can, so they can be stopped at any time. An instance that adds
-   * its own address takes a share of the data, and must stay.
+   * The addresses of the initial nodes, usually three, as an array or separated by commas. Further instances use the
+   * same list. Such an instance holds no data as long as the listed nodes can hold it, so it can be stopped at any
+   * time. An instance that adds its own address to the list takes a share of the data, and must stay.
    */
   readonly peers: string | ReadonlyArray<string> | undefined
   /**

@@ -1,7 +1,7 @@
 /**
- * The thread of a node, as the application's thread sees it.
+ * Starts and stops the worker thread of a node, from the application's thread.
  *
- *   starting ─▶ serves ─▶ replicated;   each of them ─▶ ended, by `stop` or by a failure
+ * States: starting → serves → replicated. `stop` or a failure leads from any state to ended.
  */
 
 import { existsSync } from "node:fs"
@@ -16,7 +16,10 @@ import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
 /** Where the thread's entry is in the package, and in the sources. */
 const programs = ["./nodeWorker.js", "../nodeWorker.ts"]
-/** A stop may take this much longer than the store has for handing over its leaders. Then the thread is ended as by a crash. */
+/**
+ * How much longer than the store's graceful-shutdown timeout a stop may take. After that the thread is terminated, as
+ * in a crash.
+ */
 const stopMarginMs = 60_000
 export const timerMsMax = 2 ** 31 - 1
 
@@ -30,11 +33,14 @@ const findProgram = (): URL => {
 
 interface ThreadOptions {
   readonly listeners: Iterable<{ readonly onEvent: OnEvent }>
-  /** True: the thread keeps the process alive, as a server does. */
+  /** Whether the thread keeps the process alive, as a listening server does. */
   readonly keepsProcess: boolean
 }
 
-/** A small node's young generation has a share of this. It is collected more often, and reaching its limit ends nothing. */
+/**
+ * The usual size of the garbage collector's young generation. A node with little memory gets a fraction of it. That
+ * only makes collections more frequent; reaching this limit does not end the thread.
+ */
 const usualYoungMb = 96
 const limitsOf = ({ plan }: NodeStart) =>
   plan.batchShare < 1 ? { maxYoungGenerationSizeMb: batchSize(plan, usualYoungMb) } : {}
@@ -45,9 +51,9 @@ export class NodeThread {
   readonly replicated: Promise<void>
   /** Resolves when the thread has exited, with its failure if it had one. */
   readonly ended: Promise<KvError | undefined>
-  /** The last thing that the start has waited for. */
+  /** What the node's start is waiting for, as last reported. */
   waitsFor = "the node is starting"
-  /** It has ended, or is about to. */
+  /** True if the thread has ended or is about to end. */
   isEnding = false
   private readonly worker: Worker
   private gracefulShutdownMs = 0
@@ -77,7 +83,7 @@ export class NodeThread {
     const end = (): void => {
       hasExited = true
       this.isEnding = true
-      // Idle connections would keep the thread.
+      // Terminate the thread, because idle connections would keep it alive.
       this.worker.terminate().then(onExit, onExit)
     }
     this.worker.on("message", (message: FromNode) => {
@@ -108,7 +114,7 @@ export class NodeThread {
     if (!keepsProcess) this.worker.unref()
   }
 
-  /** The node hands over what it leads, and closes its files. */
+  /** Stops the node gracefully: it transfers its leaderships and closes its files. */
   stop(): Promise<KvError | undefined> {
     if (!this.isEnding) {
       this.isEnding = true

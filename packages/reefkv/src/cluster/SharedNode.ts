@@ -1,8 +1,10 @@
 /**
- * The node of a directory, which one of the processes on that directory runs (decision 33). All of them are clients of the cluster,
- * so a process that takes the node over changes nothing in its database.
+ * The node of a directory that several processes may have open. One process, the owner, runs the node; the other
+ * processes are guests (decision 33). All of them use the cluster as clients, so a guest's database keeps working
+ * unchanged when that guest takes over the node.
  *
- *   guest ── the claim is free (claimNode.ts) ─▶ owner, with a NodeThread;   each of them ─▶ ended, by `stop` or by a failure
+ * A guest becomes the owner, with a NodeThread, when it gets the claim (claimNode.ts). `stop` or a failure ends either
+ * state.
  */
 import { createHash } from "node:crypto"
 import { warnOfArgument } from "@reefkv/client/internal"
@@ -12,11 +14,17 @@ import { loadClaimNode, type NodeClaim, type NodeRecord, readRecord } from "./cl
 import type { NodeStart } from "./messages.ts"
 import { NodeThread } from "./NodeThread.ts"
 
-/** A guest tries the lock so often, and an owner updates its record so often during the start. */
+/** The interval at which a guest tries to take the lock, and at which an owner updates its record during the start. */
 const lookEveryMs = 100
-/** A new cluster has its replicas within this time. A large database takes longer, and serves meanwhile. */
+/**
+ * How long `open` waits for the replicas. A new cluster creates them within this time. A large database takes longer,
+ * and serves requests meanwhile.
+ */
 export const replicasWaitMs = 60_000
-/** A refused start of another process may remove the new directory during an attempt. */
+/**
+ * How often a failed claim is attempted. A claim can fail because another process, whose start was refused, removes the
+ * new directory at that moment.
+ */
 const claimAttemptsMax = 3
 
 export const flagsText = ({ flags }: NodeStart): string => JSON.stringify(Object.entries(flags).sort())
@@ -27,11 +35,11 @@ export class SharedNode {
   thread: NodeThread | undefined
   private readonly onServes = Promise.withResolvers<ReadonlyArray<string>>()
   private readonly onReplicated = Promise.withResolvers<void>()
-  /** These three are as in NodeThread. */
+  /** `serves`, `replicated` and `ended` have the same meaning as in NodeThread. */
   readonly serves = this.onServes.promise
   readonly replicated = this.onReplicated.promise
   readonly ended: Promise<KvError | undefined>
-  /** `open` has returned, or can, with the node of another process. */
+  /** True once this process has found the node of another process ready, so that `open` can return. */
   hasServedAsGuest = false
   private readonly start: NodeStart
   private readonly directory: string
@@ -76,7 +84,8 @@ export class SharedNode {
         failures = 0
       } catch (error) {
         if (this.hasServedAsGuest) throw error
-        // Usually the directory is unusable, and the node's start says best why. Its engines have locks of their own.
+        // Start the node without a claim. The directory is usually unusable, and the node's start gives the best error
+        // message. This is safe, because the engines have their own locks.
         if (++failures === claimAttemptsMax) return this.own(undefined)
         continue
       }
@@ -90,7 +99,10 @@ export class SharedNode {
     return undefined
   }
 
-  /** A record counts when it was read twice: a new owner replaces that of a killed one only a moment after it has the lock. */
+  /**
+   * Reads the owner's record, and resolves `serves` once the owner is ready. A record is trusted only after two reads
+   * agree, because a new owner replaces a killed owner's record only a moment after it takes the lock.
+   */
   private follow(before: NodeRecord | undefined): NodeRecord | undefined {
     const record = readRecord(this.directory)
     if (record === undefined || record.flags !== before?.flags) return record
@@ -129,14 +141,16 @@ export class SharedNode {
     }
     const clearTimers = (): void => timers.splice(0).forEach(clearTimeout)
     try {
-      // Whether a program ends by itself must not depend on the moment at which another one has ended.
+      // A former guest's node does not keep the process alive. Otherwise, whether the program exits by itself would
+      // depend on when the previous owner ended.
       const thread = new NodeThread(this.start, { listeners: this.listeners, keepsProcess: !this.hasServedAsGuest })
       this.thread = thread
       publish()
       timers.push(setInterval(publish, lookEveryMs).unref())
       void thread.serves.then((found) => {
         hasServed = true
-        // Before `open` returns, because the program may then wait synchronously for a script that opens the directory.
+        // Publish the endpoints before `open` returns, because the program may then wait synchronously for a script
+        // that opens the same directory.
         const onReady = (): void => {
           clearTimers()
           endpoints = found

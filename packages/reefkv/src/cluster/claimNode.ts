@@ -1,6 +1,7 @@
 /**
- * Which process runs the node of a directory: the one that holds the lock of `.node.lock`. It tells the others through the file
- * `.node.json` how far the node's start is. The engines' own locks cannot decide it, because a node takes several, and its ports.
+ * Decides which process runs the node of a directory: the process that holds the lock on `.node.lock`. That process
+ * reports the progress of the node's start to the other processes in the file `.node.json`. The engines' own locks
+ * cannot make this decision, because a node needs several locks, and its ports as well.
  */
 import { existsSync, readFileSync, rmdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -10,17 +11,17 @@ import { runtimeProblem } from "@reefkv/engine"
 
 export interface NodeRecord {
   readonly host: string
-  /** A hash of all flags, which may contain a private key. */
+  /** A hash of all flags. The flags themselves are not stored, because they may contain a private key. */
   readonly flags: string
   readonly waitsFor: string
-  /** Set when `open` can return. */
+  /** The addresses of the schedulers. Set once `open` can return. */
   readonly endpoints?: ReadonlyArray<string> | undefined
 }
 
 export interface NodeClaim {
   /** Throws if the file cannot be written. */
   readonly publish: (record: NodeRecord) => void
-  /** `hasServed` false: a refused start leaves the directory as it was. */
+  /** Releases the claim. If `hasServed` is false, the start was refused, and the directory is left as it was before. */
   readonly release: (hasServed: boolean) => void
 }
 
@@ -32,7 +33,7 @@ type TakeLock = (path: string) => Lock | undefined
 
 const recordPath = (directory: string): string => join(directory, ".node.json")
 
-/** Undefined before the first record, and after the last. */
+/** Reads the owner's record. Returns undefined if no owner has published one, or if the owner has removed it. */
 export const readRecord = (directory: string): NodeRecord | undefined => {
   try {
     const found: Partial<NodeRecord> | null = JSON.parse(readFileSync(recordPath(directory), "utf8"))
@@ -45,7 +46,10 @@ export const readRecord = (directory: string): NodeRecord | undefined => {
   }
 }
 
-/** For a node with another engine, which needs no better-sqlite3. */
+/**
+ * Takes a lock on a file descriptor. This is the fallback without better-sqlite3, which a node with another engine does
+ * not need.
+ */
 const takeDescriptorLock: TakeLock = (path) => {
   ensureFile(path)
   const lock = lockDescriptor(path, "exclusive")
@@ -56,7 +60,7 @@ const takeDescriptorLock: TakeLock = (path) => {
 const loadLock = (): Promise<TakeLock> =>
   import("@reefkv/process/internal/lock").then(
     ({ takeLock }): TakeLock => {
-      // This lock is SQLite's, which would crash an old runtime.
+      // Check the runtime first, because this lock uses SQLite, which would crash an old runtime.
       const problem = runtimeProblem()
       if (problem !== undefined) throw errorIn("open", problem, "refused")
       return (path) => {
@@ -71,7 +75,10 @@ const loadLock = (): Promise<TakeLock> =>
     () => takeDescriptorLock
   )
 
-/** Returns the function that tries once. Its result is undefined while another process or thread has the claim. */
+/**
+ * Returns a function that tries once to take the claim. That function returns undefined while another process or thread
+ * has the claim.
+ */
 export const loadClaimNode = async (directory: string): Promise<() => NodeClaim | undefined> => {
   const takeLock = await loadLock()
   const withdraw = () => rmSync(recordPath(directory), { force: true })

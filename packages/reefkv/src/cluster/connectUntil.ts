@@ -1,9 +1,15 @@
-/** The last step of `open`. The cluster has served, but it may have lost its leader since, or the node may be moving to another process. */
+/**
+ * The last step of `open`: connects to the cluster, and retries until a deadline. The cluster was ready before, but it
+ * may have lost its leader since, or another process may be taking over the node.
+ */
 import { errorIn } from "@reefkv/database/internal"
 import { KvError, type OnEvent } from "@reefkv/database/internal/api"
 import type { SharedNode } from "./SharedNode.ts"
 
-/** An attempt cannot be cancelled, so it is short enough to notice the end of the node. */
+/**
+ * The timeout of one attempt. An attempt cannot be cancelled, so it is kept short, in order to notice soon if the node
+ * has ended.
+ */
 const attemptMs = 10_000
 const pauseMs = 100
 
@@ -16,7 +22,8 @@ export const connectUntil = async <Store>(
 ): Promise<Store> => {
   const leftMs = () => Math.ceil(deadlineMs - performance.now())
   const nextAttemptMs = () => Math.max(pauseMs, Math.min(attemptMs, leftMs()))
-  // The first attempt is never cut short, because the wait for the replicas may have used up the time.
+  // The first attempt gets its full timeout even after the deadline, because the wait for the replicas may have used up
+  // the time.
   for (let timeoutMs = attemptMs; ; timeoutMs = nextAttemptMs()) {
     try {
       return await connect(timeoutMs)

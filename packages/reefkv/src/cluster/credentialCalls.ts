@@ -1,4 +1,7 @@
-/** A function cannot be sent to the node's thread. So that thread asks the application's thread to call `s3.credentials`. */
+/**
+ * Lets the node's thread use the application's `s3.credentials` function. A function cannot be sent to a worker thread,
+ * so the node's thread asks the application's thread to call it.
+ */
 import type { MessagePort } from "node:worker_threads"
 import type { S3Credentials } from "@reefkv/database/internal/errors"
 import type { CredentialsAnswer, FromNode, NodeStart, ToNode } from "./messages.ts"
@@ -13,7 +16,10 @@ export const withoutFunction = (start: NodeStart): NodeStart => {
   }
 }
 
-/** Runs in the application's thread, and never rejects. The archive checks the result, and clears an error of secrets. */
+/**
+ * Calls `s3.credentials` for the node. Runs in the application's thread, and never rejects. The archive later validates
+ * the result, and removes secrets from an error.
+ */
 export const answerFor = async ({ backupSecrets }: NodeStart, call: number): Promise<CredentialsAnswer> => {
   try {
     const result = await backupSecrets.s3?.credentials?.({ forceRefresh: true })
@@ -28,10 +34,13 @@ export const answerFor = async ({ backupSecrets }: NodeStart, call: number): Pro
   }
 }
 
-/** A function that never returns leaves its calls open. The archive has given up the oldest ones long before this number. */
+/**
+ * The most pending calls that are remembered, in case the function never returns. The archive has timed out the oldest
+ * calls long before this number is reached.
+ */
 const openCallsMax = 64
 
-/** Runs in the node's thread. */
+/** Adds a `credentials` function that forwards each call to the application's thread. Runs in the node's thread. */
 export const withFunction = (start: NodeStart, port: MessagePort): NodeStart => {
   if (start.asksForCredentials !== true) return start
   const open = new Map<number, PromiseWithResolvers<S3Credentials>>()

@@ -4,10 +4,13 @@ import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database
 import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 
-/** Keys of `reefkv node`, as flags. */
+/** Settings of `reefkv node`, by the names of their flags. */
 export type NodeFlags = Readonly<Record<string, string>>
 
-/** The `workerData` of the node's thread. The keys and credentials of the backup are no flags, which errors may quote. */
+/**
+ * The `workerData` of the node's thread. The backup's keys and credentials are kept out of `flags`, because error
+ * messages may quote flags.
+ */
 export interface NodeStart {
   readonly flags: NodeFlags
   readonly backupSecrets: CheckedBackup["secrets"]
@@ -24,15 +27,18 @@ export type ToNode = "stop" | CredentialsAnswer
 
 export type FromNode =
   | { readonly type: "log"; readonly level: "debug" | "info" | "warning" | "error"; readonly message: string }
-  /** `server.graceful-shutdown-timeout`, which only the node's thread decodes. */
+  /** Reports the value of `server.graceful-shutdown-timeout`, which only the node's thread decodes. */
   | { readonly type: "configured"; readonly gracefulShutdownMs: number }
-  /** What the start waits for has changed. */
+  /** The start now waits for something else, described by `reason`. */
   | { readonly type: "waits"; readonly reason: string }
   /** The node runs, and its cluster has a scheduler and a store. */
   | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
-  /** The node has caught up. At its first start, all replicas that the peers allow exist too. */
+  /**
+   * The node has caught up. At its first start, this also means that all replicas have been created, as far as the
+   * number of peers allows.
+   */
   | { readonly type: "replicated" }
-  /** An event for the application, as it is. */
+  /** An event that is passed to the application unchanged. */
   | { readonly type: "backup-incomplete"; readonly message: string }
   | { readonly type: "credentials"; readonly call: number }
   /** The last message: files and ports are closed. */

@@ -11,7 +11,10 @@ const where = "open: cluster"
 const invalid = (problem: string) => errorIn(where, problem)
 const isText = (value: unknown): value is string => typeof value === "string" && value.trim() !== ""
 
-/** Other names may resolve to any address. */
+/**
+ * Whether a host is certainly a loopback address. Names other than `localhost` do not count, because they may resolve
+ * to any address.
+ */
 const isLoopback = (host: string): boolean =>
   /^((localhost|127(\.(25[0-5]|(2[0-4]|1\d|[1-9])?\d)){3}|\[::1\])(:\d+)?|::1)$/.test(host)
 
@@ -21,7 +24,7 @@ const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
   if (given.length > 1 && wrong >= 0)
     throw invalid(`peers must name the first nodes, but peers[${wrong}] is ${shown(given[wrong])}`)
   const all = given.every(isText) ? given.flatMap((text) => text.split(",")).filter(isText) : []
-  // With a variable that is not set, each machine would found a cluster of its own.
+  // Reject an empty list. If it came from an unset environment variable, each machine would found its own cluster.
   if (all.length === 0)
     throw invalid(`peers must name the first nodes, like "10.0.0.1,10.0.0.2,10.0.0.3", got ${shown(peers)}`)
   return all.map((peer) => peer.trim())
@@ -90,7 +93,7 @@ export const withEngine = (flags: NodeFlags, engine: unknown): NodeFlags => {
   return { ...flags, "storage.engine": engine.startsWith(".") ? resolve(engine) : engine }
 }
 
-/** Throws KvError. */
+/** Converts the options to flags. Throws KvError for invalid options. */
 export const nodeFlags = (
   directory: string | undefined,
   cluster: ClusterOptions,

@@ -1,4 +1,7 @@
-/** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
+/**
+ * Implements `open` with the option `cluster`: starts a node in its own thread, and connects a client to the node's
+ * cluster in the calling thread.
+ */
 
 import type { ByteStore, NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
@@ -26,7 +29,7 @@ interface NodeOptions {
   readonly directory?: string
   readonly engine?: unknown
   readonly historyMs?: number
-  /** As it was given, and what follows from it. */
+  /** The option `memory` as it was given. `plan` is computed from it. */
   readonly memory?: string | number | undefined
   readonly plan: MemoryPlan
   readonly timeoutMs?: number
@@ -91,8 +94,9 @@ export const openNode = async (
 }
 
 /**
- * Waits for the node's replicas too. A write before a new cluster has them would depend on one machine, and a rolling deploy stops the
- * next instance as soon as this one serves.
+ * Waits until the cluster serves and the node has its replicas. The replicas matter for two reasons: without them, a
+ * write to a new cluster would depend on one machine; and a rolling deploy stops the next instance as soon as this
+ * instance serves.
  */
 const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEvent) => {
   const tell = (message: string) => onEvent({ type: "node-waits", message })

@@ -1,4 +1,7 @@
-/** One node for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
+/**
+ * Shares one node per directory within a process, and stops it when its last user releases it. A module that is
+ * hot-reloaded can therefore open its node again.
+ */
 import { errorIn } from "@reefkv/database/internal"
 import type { KvError, OnEvent } from "@reefkv/database/internal/api"
 import type { NodeStart } from "./messages.ts"
@@ -9,7 +12,7 @@ interface Running {
   readonly flags: string
 }
 
-/** On `globalThis`, to outlive this module. */
+/** The running nodes are kept on `globalThis`, so that they survive a reload of this module. */
 const key: unique symbol = Symbol.for("reefkv.nodes")
 const holder: typeof globalThis & { [key]?: Map<string, Running> } = globalThis
 holder[key] ??= new Map()
@@ -17,7 +20,9 @@ const running = holder[key]
 
 export interface NodeUse {
   readonly thread: SharedNode
-  /** Resolves with the failure of the node's stop, if this was the last user. */
+  /**
+   * Releases the node, and stops it if this was the last user. Resolves with the node's failure, if that stop had one.
+   */
   readonly release: () => Promise<KvError | undefined>
 }
 
@@ -37,7 +42,7 @@ export const useNode = async (given: NodeStart, onEvent: OnEvent): Promise<NodeU
   const listener = { onEvent }
   thread.listeners.add(listener)
   const release = async () => {
-    // The last user gets the log of the stop.
+    // Keep the last user's listener, so that it gets the log messages of the stop.
     if (thread.listeners.size === 1 && !thread.isEnding) return thread.stop()
     return void thread.listeners.delete(listener)
   }

@@ -16,7 +16,7 @@ type InJson<T> = unknown extends T
           ? Array<InJson<E>>
           : { [K in keyof T]: InJson<T[K]> }
 
-/** In a column of the type `any`, which returns what SQLite holds. */
+/** The type of a value in a column of the type `any`, which returns the value as SQLite stores it. */
 type InCell<T> = unknown extends T
   ? string | number | bigint | Uint8Array
   : T extends string | number | Uint8Array
@@ -29,7 +29,7 @@ type InCell<T> = unknown extends T
 
 type Narrowed<T, Base> = [T] extends [Base] ? T : Base
 
-/** The values of a field of the type `T`, by the entry of the option `columns`. */
+/** Maps each type name of the option `columns` to the type that queries return for a field of the type `T`. */
 interface DataByType<T> {
   string: Narrowed<T, string>
   number: Narrowed<T, number>
@@ -62,7 +62,7 @@ type FieldOf<Row, Name> = unknown extends Row
       : undefined
     : never
 
-/** The column `value` has the whole value, if that has no fields. */
+/** The columns for a row's value: one per field, or a single column `value` if the value has no fields. */
 type Fields<Row, Named> = [NamesOf<Row> | Exclude<Named, "value">] extends [never]
   ? { value: Row }
   : { [Name in (NamesOf<Row> | Named) & string]: FieldOf<Row, Name> }
@@ -71,7 +71,10 @@ type KeyColumns<Key> = Key extends readonly [infer Only]
   ? { _key: Only }
   : { [I in keyof Key & `${number}` as `_key${I}`]: Key[I] }
 
-/** Only a collection with `keyFields` has a type of new rows. Its key is among the fields. */
+/**
+ * The key columns of a collection. A collection with `keyFields` needs none, because its key is among its fields. Such
+ * a collection is recognized by having a type for new rows.
+ */
 type Keys<Of> = Of extends { readonly "~key"?: unknown; "~new"?(value: never): void }
   ? [NewRowOf<Of>] extends [never]
     ? KeyColumns<RowKeyOf<Of>>

@@ -44,7 +44,8 @@ export const drizzleOf = <Schema extends Record<string, unknown> = Record<string
   if (typeof sql !== "function" || typeof sql.batch !== "function")
     throw errorIn("drizzleOf", "the first argument must be the result of openSql")
   checkOptions("drizzleOf", options, ["schema", "logger"])
-  // Drizzle 1.0 takes an object of executors instead of two callbacks. Its relational queries and types differ too.
+  // Detect Drizzle 1.0, which takes an object of executors instead of two callbacks. Its relational queries and types
+  // differ too.
   if (drizzle.length < 3)
     throw errorIn("drizzleOf", "drizzle-orm 1.0 is not supported: npm install drizzle-orm@0.45", "refused")
   const batch = async (queries: ReadonlyArray<Query>): Promise<Array<Answer>> => {

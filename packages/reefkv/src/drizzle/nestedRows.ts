@@ -13,7 +13,10 @@ type Part = string | Array<Part>
 
 const token = /(?:"[^"]*")+|'[^']*'|`[^`]*`|\[[^\]]*\]|--.*|\/\*[\s\S]*?\*\/|[\w ]+|[\s\S]/g
 
-/** Undefined if the parentheses do not match, which SQLite will report. */
+/**
+ * Parses SQL into tokens that are nested by parentheses. Returns undefined if the parentheses do not match, which
+ * SQLite will report.
+ */
 const parse = (sql: string): Array<Part> | undefined => {
   const open: Array<Array<Part>> = []
   let parts: Array<Part> = []
@@ -34,11 +37,11 @@ const parse = (sql: string): Array<Part> | undefined => {
 const textOf = (parts: ReadonlyArray<Part>): string =>
   parts.map((part) => (typeof part === "string" ? part : `(${textOf(part)})`)).join("")
 
-/** The arguments of the call with which the part begins, if `start` is the text before them. */
+/** If `part` begins with the text `start` followed by parentheses, returns the contents of those parentheses. */
 const argumentsOf = (part: Part | undefined, start: string): Array<Part> | undefined =>
   Array.isArray(part) && part[0] === start && Array.isArray(part[1]) ? part[1] : undefined
 
-/** The COLUMNS of a subquery that has one of the two forms. */
+/** Returns the COLUMNS of a subquery that has one of the two forms in the header comment. */
 const columnsOf = (part: Part | undefined): Array<Part> | undefined =>
   part?.[3] === '"data"'
     ? (argumentsOf(part, "select json_array") ??
@@ -52,7 +55,7 @@ const exactColumn = (parts: ReadonlyArray<Part>): string => {
   const nested = parts.length <= 2 ? columnsOf(parts.at(-1)) : undefined
   if (nested !== undefined) makeExact(nested)
   const text = textOf(parts)
-  // Otherwise SQLite may embed the result of a subquery as a string.
+  // Wrap a nested subquery in `json()`, or SQLite may embed its result as a string.
   if (nested !== undefined) return `json(${text})`
   if (!columnName.test(text)) return text
   return `case typeof(${text}) when 'blob' then json_object('${bytesKey}', hex(${text})) else ${text} end`
@@ -80,7 +83,8 @@ export const exactQuery = (sql: string): ExactQuery => {
   for (const [at, part] of parts.entries()) {
     const [columns, alias] = [columnsOf(part), parts[at + 2]]
     if (columns === undefined || parts[at + 1] !== " as " || typeof alias !== "string") continue
-    // The alias of the table tells a relation from a program's own subquery.
+    // Skip the program's own subqueries. In Drizzle's subqueries, the table's alias ends with `_` and the name of the
+    // relation.
     if (!textOf([part]).includes(`_${alias.slice(1)}`)) continue
     makeExact(columns)
     relations.push(alias.slice(1, -1).replaceAll('""', '"'))
@@ -91,11 +95,14 @@ export const exactQuery = (sql: string): ExactQuery => {
 const revive = (_: string, value: unknown, context?: { readonly source?: string }): unknown => {
   if (typeof value === "object" && value !== null && bytesKey in value)
     return new Uint8Array(Buffer.from(String(value[bytesKey]), "hex"))
-  // SQLite writes each REAL with a decimal point.
+  // A number without a decimal point is an INTEGER, because SQLite writes each REAL with a decimal point.
   const source = context?.source ?? ""
   return /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value
 }
 
-/** Returns the values as a plain query does. A reviver is slow, so only a text that may need it gets one. */
+/**
+ * Parses the JSON of related rows into the same values that a plain query returns. A reviver is slow, so it is used
+ * only if the text may contain bytes or large integers.
+ */
 export const parseNested = (json: string): unknown =>
   /[[,:-]\d{16}/.test(json) || json.includes(bytesKey) ? JSON.parse(json, revive) : JSON.parse(json)

@@ -17,7 +17,10 @@ const asNumber: Decoder = (cell, column) => {
   return BigInt(Number(cell)) === cell ? Number(cell) : refuseRounding(cell, column)
 }
 
-/** Drizzle calls no decoder for NULL. With `mapWith`, one also gets computed values, such as a sum. */
+/**
+ * The decoder for each column type. Drizzle never calls a decoder for NULL. With `mapWith`, a decoder also gets
+ * computed values, such as a sum.
+ */
 const decoders: Readonly<Record<ColumnType, Decoder>> = {
   string: (cell) => cell,
   any: (cell) => cell,
@@ -35,7 +38,7 @@ const columnOf = (table: string, { name, type }: Column): SQLiteColumnBuilderBas
   return customType<{ data: unknown; driverData: unknown }>({
     dataType: () => type,
     fromDriver: (cell) => decoders[type](cell as Cell, label),
-    // The query checks and converts all other parameters, and refuses `undefined`.
+    // Convert only JSON values here. `reefkv/sql` checks and converts all other parameters, and refuses `undefined`.
     toDriver: (value) => (type === "json" && value !== undefined ? cellOf(value, type) : value)
   })(name)
 }
@@ -43,7 +46,7 @@ const columnOf = (table: string, { name, type }: Column): SQLiteColumnBuilderBas
 const tableOf = (given: SqlCollection | SqlTable): SQLiteTable => {
   const { fields, keys, name } = layoutOf(given).layout
   const declared = ("collection" in given && given.columns) || {}
-  // The compiler could promise a Date where the query returns text.
+  // Refuse a field without a known column type. Its TypeScript type could promise a Date where the query returns text.
   const unstated = fields.find((field) => field.type === "any" && !Object.hasOwn(declared, field.name))
   if (unstated !== undefined) {
     const advice = "Pass { collection, columns } with the types of such fields to both tablesOf and openSql"
@@ -53,13 +56,14 @@ const tableOf = (given: SqlCollection | SqlTable): SQLiteTable => {
 }
 
 /**
- * Returns a Drizzle table for each property: `tablesOf({ users, orders })`. The values are those that `openSql` got.
+ * Returns a Drizzle table for each property: `tablesOf({ users, orders })`. Pass the same collections as to `openSql`.
  * A field whose schema states no single type needs an entry in the option `columns`.
  */
 export const tablesOf = <const All extends Record<string, SqlCollection | SqlTable>>(
   all: All
 ): { [Name in keyof All & string]: DrizzleTable<Name, All[Name]> } => {
-  // The types of joins need each table's name as a literal, which a collection's type lacks.
+  // The argument must be an object, because the types of joins need each table's name as a literal type. A collection's
+  // type lacks its name, so the property names supply it.
   if (typeof all !== "object" || all === null || Array.isArray(all) || Array.isArray(all["keyTypes"]))
     throw errorIn("tablesOf", "pass an object of collections, as in tablesOf({ users, orders })")
   return Object.fromEntries(Object.entries(all).map(([name, given]) => [name, tableOf(given)])) as never

@@ -1,4 +1,4 @@
-/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves. */
+/** Internal exports for the workloads of `@reefkv/sim`, which run each seed once and report the results themselves. */
 
 export { splitAt } from "../simulation/clusterFaults.ts"
 export { Driver } from "../simulation/Driver.ts"

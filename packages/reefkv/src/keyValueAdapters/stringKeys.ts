@@ -1,4 +1,4 @@
-/** Collections whose keys are one string, by the beginning of that string. */
+/** Deletes rows by key prefix, in collections whose key is a single string. */
 
 import { afterDeletes, compoundWriteOf, pageBytesMax, textsWith } from "@reefkv/database/internal"
 import type { Collection, Database } from "@reefkv/database/internal/api"
@@ -9,7 +9,11 @@ const deletedAtOnce = 256
 
 type IsWanted = (key: string) => boolean
 
-/** Not atomic if there are many rows. `choose` runs after the earlier writes of these rows, and before the later ones. */
+/**
+ * Deletes the rows whose key starts with `prefix`. With many rows this takes several transactions, and is not atomic.
+ * `choose` may return a filter for the keys; it runs after earlier writes to these rows have ended, and before later
+ * writes begin.
+ */
 export const deletePrefix = <Value>(
   db: Database,
   definition: Collection<[string], Value, Value, never>,
@@ -43,7 +47,7 @@ const deleteRows = async <Value>(
   try {
     for await (const [[key], value] of rows) {
       page.push(key)
-      // A deletion reads its row.
+      // Count the value's size too, because deleting a row reads it.
       bytes += key.length + encodeValue(value).length
       if (page.length < deletedAtOnce && bytes < pageBytesMax) continue
       await deletePage(page)

@@ -1,6 +1,6 @@
 /**
- * The unstorage drivers that have the default collection. A driver does not learn where it is mounted, so two of them on one database may
- * be meant as two storages, although they have the same items.
+ * Tracks the unstorage drivers that use the default collection. A driver does not learn where it is mounted. Two such
+ * drivers on one database share the same items, although the program may mean them as two separate storages.
  */
 import { statSync } from "node:fs"
 import { resolve } from "node:path"
@@ -14,7 +14,9 @@ export interface MountTarget {
   readonly cluster?: string | undefined
 }
 
-/** On the global object, because a bundler can give each mount its own copy of this module. */
+/**
+ * The set of mounts is kept on the global object, because a bundler can give each mount its own copy of this module.
+ */
 const key = Symbol.for("reefkv/unstorage/1")
 const mounts = (): Set<WeakRef<MountTarget>> => {
   const holder: typeof globalThis & { [key]?: Set<WeakRef<MountTarget>> } = globalThis
@@ -22,7 +24,10 @@ const mounts = (): Set<WeakRef<MountTarget>> => {
   return holder[key]
 }
 
-/** The same for all links to a directory and spellings of its path. Undefined if it does not exist or cannot be reached. */
+/**
+ * Identifies a directory, regardless of links and of how its path is spelt. Returns undefined if it does not exist or
+ * cannot be accessed.
+ */
 const identityOf = (directory: string): string | undefined => {
   try {
     const { dev, ino } = statSync(directory, { bigint: true })
@@ -40,7 +45,10 @@ const isSame = (a: MountTarget, b: MountTarget): boolean => {
   return identity !== undefined && identity === identityOf(b.directory)
 }
 
-/** Its row tells other processes, which may mount only one of the storages, that the directory has several. */
+/**
+ * A collection with one marker row, which records that the directory has several such mounts. Other processes need it,
+ * because they may mount only one of the storages.
+ */
 const marks = collection("unstorage mounts", { key: [String], value: unchecked<true>() })
 const mark = "several"
 
@@ -60,7 +68,10 @@ export class UnnamedMount {
     mounts().add(this.reference)
   }
 
-  /** Mounts are made before a program serves, so only the first write looks for others. */
+  /**
+   * Warns, and stores the marker, if another mount has the same items. Only the first write checks this, because a
+   * program creates its mounts before it starts serving.
+   */
   async onWrite(db: Database): Promise<void> {
     if (this.hasWritten) return
     if (this.target.directory !== undefined && this.hasNeighbour() && (await db.in(marks).get(mark)) === undefined) {
@@ -76,7 +87,7 @@ export class UnnamedMount {
   /** True if `clear` could delete the items of another mount. */
   async isShared(db: Database): Promise<boolean> {
     if (this.hasNeighbour()) return true
-    // The program has unmounted the others itself.
+    // Ignore the marker if the program has unmounted the other mounts itself, or if there is no directory.
     if (this.hadNeighbour || this.target.directory === undefined) return false
     return (await db.in(marks).get(mark)) !== undefined
   }
