@@ -1,6 +1,6 @@
 /**
- * Joint consensus, and those of etcd/raft's `confchange` tests that apply to a whole cluster. In most plots, one joint conf
- * change promotes a learner on a spare store and demotes a follower.
+ * Scenarios of joint consensus, including the `confchange` tests of etcd/raft that apply to a whole cluster. In most
+ * scenarios, one joint conf change promotes a learner on a spare store and demotes a follower.
  */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -95,7 +95,7 @@ export const confChanges: Scenarios = {
       s.mustGet("k", "in joint")
       const { leader, incoming, outgoing, staying } = joint
       if (s.leader("k").store === leader) {
-        // Two of the three new voters, and one of the three old ones.
+        // The leader's side of this partition has two of the three new voters, but only one of the three old voters.
         s.partition([leader, incoming], [outgoing, staying])
         const outcome = s.tryPut("k", "lone")
         const before = s.status(leader, joint.region.id)
@@ -135,7 +135,7 @@ export const confChanges: Scenarios = {
       s.put("k", "without the leader")
       if (s.rng.chance(0.5)) leave(s, joint)
       else {
-        // The scheduler leaves the joint state too, also if the demoted voter was elected.
+        // Let the scheduler leave the joint state instead. This must work even if the demoted voter was elected.
         s.haltScheduling(false)
         s.until("the scheduler ends the joint state", () => !isJoint(s.region("k")))
       }
@@ -208,17 +208,24 @@ export const confChanges: Scenarios = {
     }
   },
   /**
-   * PD replaces a leader's own peer in four steps: add a learner, enter a joint configuration in which the learner becomes a
-   * voter and the leader a demoting voter, transfer leadership to the new voter, leave the joint configuration. Then it
-   * removes the old peer. Like PD, the plot chooses the next step by what the region is now, and repeats it until it is done.
-   * The leader is killed during one of the steps; the seed chooses which.
+   * PD replaces a leader's own peer in these steps:
+   *
+   * 1. Add a learner.
+   * 2. Enter a joint configuration in which the learner becomes a voter and the leader a demoting voter.
+   * 3. Transfer the leadership to the new voter.
+   * 4. Leave the joint configuration.
+   * 5. Remove the old peer.
+   *
+   * Like PD, the scenario chooses the next step from the region's current state, and repeats a step until it is done.
+   * The seed chooses a step during which the leader is killed.
    */
   joint_leader_demoting: {
     what: "a leader that a joint state demotes transfers its leadership before the joint state is left, as PD asks for it",
     options: { stores: 4, swaps: true },
     plot: (s, { store: old, region, spares: [spare] }) => {
       s.put("k", "1")
-      // PD does this when no other old voter may lead, above all when there is none.
+      // Sometimes remove the other voters first. PD uses this procedure when no other old voter may lead, in particular
+      // when there is no other voter.
       if (s.rng.chance(0.5)) for (const store of s.followers("k")) s.removePeer("k", store)
       const learner = metapb.Peer.create({ id: s.newId(), storeId: spare.storeId, role: PeerRole.Learner })
       const nextStep = ({

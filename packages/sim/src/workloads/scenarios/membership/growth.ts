@@ -1,7 +1,7 @@
 /**
- * A region grows from one voter to three while stores fail. Until it has three voters, it needs only the first voter's store.
- * Afterwards it tolerates the failure of any one store. Unlike other scenarios, these begin with empty disks, and the scheduler
- * plans operators from the start.
+ * Scenarios in which a region grows from one voter to three while stores fail. Until the region has three voters, it
+ * must depend only on the first voter's store. Afterwards it must tolerate the failure of any one store. Unlike other
+ * scenarios, these begin with empty disks, and the scheduler plans operators from the start.
  */
 import { defaultStoreConfig } from "@reefkv/core"
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -11,7 +11,10 @@ import { calmOptions, electionMs, type Scenario } from "../calm.ts"
 import { peerOn, Steps } from "../steps.ts"
 
 const key = "k000"
-/** The scheduler replaces a learner after `storeDisconnectedMs`, one second in a calm cluster. */
+/**
+ * The time limit for a repair. The scheduler replaces a learner after `storeDisconnectedMs`, which is one second in a
+ * calm cluster.
+ */
 const repairMs = 10_000
 
 const join = (store: SimStore): void => {
@@ -20,26 +23,31 @@ const join = (store: SimStore): void => {
 }
 const votersOf = (region: metapb.Region): number => region.peers.filter(isVoter).length
 const isGrown = (region: metapb.Region): boolean => votersOf(region) === 3 && !isInJointState(region)
-/** The store has its replica of the region, with data. */
+/** Returns true if the store has a replica of the region that has received its data. */
 const hasData = (s: Steps, store: SimStore): boolean =>
   (s.status(store, s.cluster.knownRegions()[0]?.id ?? 0)?.appliedIndex ?? 0) > 0
 const untilGrown = (s: Steps, boundMs = repairMs): void =>
   s.until("the region has three voters", () => isGrown(s.region(key)), boundMs)
 
-/** True if a remaining peer knows that the region has three voters: then a quorum does not need the failed store. */
+/**
+ * Returns true if one of the remaining peers knows that the region has three voters. In that case a quorum does not
+ * need the failed store.
+ */
 const isGrownFor = (left: ReadonlyArray<SimStore>): boolean =>
   left.some((store) => {
     const region = store.running?.router.regions()[0]?.region
     return region !== undefined && isGrown(region)
   })
 
-/** Number of conf changes from one voter to three: two learners are added, the joint state is entered and left. */
+/**
+ * The number of conf changes from one voter to three: adding two learners, entering the joint state, and leaving it.
+ */
 const growthSteps = 4
 
 /** Longest time from the third store's start to three voters, in an idle cluster with default intervals. */
 const promptMs = 700
 
-/** `first` is the only store that runs when the plot begins; it holds the only voter. */
+/** A scenario of growth. When its plot begins, `first` is the only running store and holds the only voter. */
 interface Growing extends Omit<Scenario, "plot"> {
   readonly plot: (s: Steps, first: SimStore, others: ReadonlyArray<SimStore>) => void
 }
@@ -141,7 +149,8 @@ const plots: Readonly<Record<string, Growing>> = {
         s.until("its operator has ended", () => s.scheduler("operators", (service) => service.operators).length === 0)
       }
       for (const store of others) s.kill(store)
-      // Long enough for the leader to miss them, and too short for the scheduler.
+      // Wait long enough for the leader to notice that the learners are silent, but not long enough for the scheduler
+      // to notice.
       s.forMs(3 * electionMs)
       const { started } = s.cluster.operators
       s.haltScheduling(false)

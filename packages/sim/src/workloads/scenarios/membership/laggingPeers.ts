@@ -1,4 +1,4 @@
-/** Conf changes, and peers that do not learn of them in time. The names are TiKV's. */
+/** Scenarios of conf changes that some peers do not learn of in time. They are named after TiKV's tests. */
 
 import { isAppend } from "@reefkv/sim-world/internal"
 import { epochOf, metapb } from "@reefkv/wire"
@@ -67,7 +67,7 @@ export const membership: Scenarios = {
       s.put("k", "2")
       s.assert(s.local(removed, "k") === "1", "the peer was destroyed although no message could reach it")
       s.heal()
-      // It would ask the scheduler much later.
+      // The peer must learn of its removal from the other peers, because it would only ask the scheduler much later.
       s.until("the removed peer is destroyed", () => s.status(removed, id) === undefined, 5_000)
       s.until("its data is deleted", () => s.entries(removed) === 0)
     }
@@ -79,7 +79,7 @@ export const membership: Scenarios = {
       s.put("k", "1")
       for (const spare of spares) s.addPeer("k", spare)
       s.partition([store, ...spares], old)
-      // They do not know the new members yet.
+      // Remove the two old followers, which do not know the new members yet.
       for (const one of old) s.removePeer("k", one)
       s.put("k", "2")
       for (let i = 0; i < 50; i++) {

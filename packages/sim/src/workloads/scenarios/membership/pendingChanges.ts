@@ -6,7 +6,10 @@ import { addVoter, change, peerOn, remove, type Steps } from "../steps.ts"
 const { Voter } = metapb.PeerRole
 const { MsgAppendResponse } = eraftpb.MessageType
 
-/** A region of three voters, and the two stores that will get its fourth and fifth voter. */
+/**
+ * Returns the leader and the followers of a region with three voters, and the two spare stores that will get its fourth
+ * and fifth voter.
+ */
 const grown = (s: Steps) => {
   const led = s.leader("k")
   const old = s.followers("k")
@@ -16,9 +19,13 @@ const grown = (s: Steps) => {
 
 export const pendingChanges: Scenarios = {
   /**
-   * 1. Leader A of voters A, B and C proposes to add D. The entry is in the logs of A and B when A loses its leadership.
-   * 2. B is elected. It has the entry, and is asked at once to remove A.
-   * 3. If both changes were applied, B and D would be a quorum of B, C and D, and A and C a quorum of A, B and C.
+   * Two leaders each propose a conf change:
+   *
+   * 1. Leader A of voters A, B and C proposes to add D. The entry is in the logs of A and B when A loses its
+   *    leadership.
+   * 2. B is elected. It has the entry, and is immediately asked to remove A.
+   * 3. If both changes were applied, B and D would be a quorum of B, C and D, while A and C would be a quorum of A, B
+   *    and C.
    */
   "safeguard/two-leaders-change-members": {
     what: "two leaders that each propose a conf change never produce two quorums without a common voter",
@@ -63,8 +70,9 @@ export const pendingChanges: Scenarios = {
     }
   },
   /**
-   * Two of three old voters lose power after they have applied two conf changes that add voters. Their data can be from before
-   * these changes. They must take the commit index from their logs: they are two of three, but not a quorum of five.
+   * Two of three old voters lose power after they have applied two conf changes that add voters. After the restart
+   * their applied state can be from before these changes, so they must recover the commit index from their logs.
+   * Otherwise the two would believe that they are a quorum of three voters, although the region has five.
    */
   "safeguard/two-memberships-behind": {
     what: "two of three old voters that lost power do not elect a leader after the region has grown to five",
@@ -90,8 +98,8 @@ export const pendingChanges: Scenarios = {
     }
   },
   /**
-   * Two of three old voters apply entries slowly. They know that the conf changes which add two voters are committed, but have
-   * not applied them. They must not start an election before that.
+   * Two of three old voters apply entries slowly. They know that the conf changes which add two voters are committed,
+   * but have not applied the changes yet. They must not start an election until they have.
    */
   "safeguard/change-committed-and-not-applied": {
     what: "two of three old voters that have not yet applied two conf changes do not elect a leader",

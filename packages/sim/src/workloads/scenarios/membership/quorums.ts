@@ -67,7 +67,7 @@ export const quorums: Scenarios = {
         if (event.type === "LeaderElected" && at === next) elected = event.term
       })
       const losing = s.wires.lose((m, _, to) => elected > 0 && to === next && m.regionId === region.id)
-      // Repeated, because a transfer fails if the leader does not know yet that the target has all entries.
+      // Repeat the request, because a transfer fails if the leader does not know yet that the target has all entries.
       let askedMs = Number.NEGATIVE_INFINITY
       s.until("it leads", () => {
         const led = s.leads("k000")

@@ -12,9 +12,12 @@ const keys = 12
 interface Pair {
   readonly sourceId: number
   readonly targetId: number
-  /** Has a replica of both, and does not lead the source. */
+  /** A store that has a replica of both regions and does not lead the source. */
   readonly victim: SimStore
-  /** Sends the order, and waits for an event of the merge, on the store if one is given. */
+  /**
+   * Requests the merge and waits for an event of the given type, on `store` if that is given. Returns false on a
+   * timeout.
+   */
   readonly orderUntil: (type: StoreEvent["type"], store?: SimStore) => boolean
 }
 
@@ -24,7 +27,10 @@ const splitAnywhere = (s: Steps): void => {
   if (led !== undefined) tryAdmin(s, led.region.id, splitAt(key))
 }
 
-/** A round for which the region has a neighbour on the same stores. Otherwise a region is split. */
+/**
+ * Builds a round that needs an adjacent region on the same stores. If the region has no such neighbour, the round
+ * splits a random region instead.
+ */
 const merging =
   (round: (s: Steps, pair: Pair) => void): Round =>
   (s, { led, others: [victim] }) => {
@@ -49,7 +55,7 @@ const compact = (s: Steps, regionId: number): void => {
   tryAdmin(s, regionId, { type: "compactLog", index: (s.leads(regionId)?.status.appliedIndex ?? 1) - 1 })
 }
 
-/** Some stores lose power or their links directly after a step. */
+/** Some stores lose power or are isolated directly after a step of the merge. */
 const faultAfterStep = merging((s, { orderUntil }) => {
   if (!orderUntil(s.rng.pick(["MergePrepared", "MergeFrozen", "MergeCommitted"] as const))) return
   someTime(s, 0, 4)
@@ -59,7 +65,10 @@ const faultAfterStep = merging((s, { orderUntil }) => {
   someTime(s, 10, 6 * electionMs)
 })
 
-/** A store confirms, and then misses what happens to the target: the merge, splits, compaction, the replacement of its peer. */
+/**
+ * A store freezes its replica of the source, and then misses what happens to the target: the merge, splits, log
+ * compaction, or the replacement of its own peer.
+ */
 const targetLags = merging((s, { orderUntil, targetId, victim }) => {
   if (!orderUntil("MergeFrozen", victim)) return
   const lagging = s.wires.lose(isRaftOf(targetId, victim))
@@ -77,7 +86,7 @@ const targetLags = merging((s, { orderUntil, targetId, victim }) => {
   someTime(s, electionMs, 4 * electionMs)
 })
 
-/** The target splits, gets a member or loses its leader at about the time at which it is asked for the commit. */
+/** The target splits, gains a member or loses its leader at about the time when it is asked to commit the merge. */
 const targetChanges = merging((s, { orderUntil, targetId }) => {
   const decisions = s.wires.hold(isOfType(Type.MsgCommitMerge, Type.MsgMergeFrozenResponse))
   if (!orderUntil("MergeFrozen")) return

@@ -1,4 +1,7 @@
-/** Stores that miss the end of a merge: their target lags or is removed, or their source is damaged or was removed before. */
+/**
+ * Scenarios in which a store misses the end of a merge, because its replica of the target lags or is removed, or
+ * because its replica of the source is damaged or was removed earlier.
+ */
 import { metapb } from "@reefkv/wire"
 import { waitFor } from "../aimed.ts"
 import { electionMs, keepLog, type Scenarios } from "../calm.ts"

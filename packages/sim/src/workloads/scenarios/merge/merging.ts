@@ -7,7 +7,10 @@ import { electionMs } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 
 export const Type = raft_serverpb.ExtraMessageType
-/** Longer than a source's leader waits for confirmations. */
+/**
+ * A time that is longer than the source's leader waits for its replicas to confirm the freeze, before it aborts the
+ * merge.
+ */
 export const abortMs = 5 * electionMs
 
 export const isOfType =
@@ -15,7 +18,10 @@ export const isOfType =
   ({ extraMsg }) =>
     extraMsg !== undefined && types.includes(extraMsg.type)
 
-/** Raft's own messages of a region, to and from one store. */
+/**
+ * Matches the ordinary Raft messages of a region to and from one store. Extra messages, such as those of merges, do not
+ * match.
+ */
 export const isRaftOf =
   (regionId: number, store: SimStore): MessageTest =>
   (message, from, to) =>
@@ -24,7 +30,7 @@ export const isRaftOf =
 const votingFollowers = (s: Steps, regionId: number): ReadonlyArray<SimStore> =>
   s.followers(regionId).filter((store) => isVoter(peerOn(s.region(regionId), store)!))
 
-/** The merge of the region with the key `from` into the one with the key `into`. */
+/** Drives the merge of the region that contains the key `from` into the region that contains the key `into`. */
 export class Merging {
   readonly from: string
   readonly into: string
@@ -40,7 +46,10 @@ export class Merging {
     this.targetId = s.region(into).id
   }
 
-  /** Two regions with the values `a` = `a` and `z` = `z`, led by different stores. The seed decides which is the source. */
+  /**
+   * Sets up two regions that are led by different stores, and writes the key `a` into one and `z` into the other. Each
+   * value equals its key. The seed decides which region is the source.
+   */
   static ofTwo(s: Steps, keys: ReadonlyArray<string> = s.rng.shuffle(["a", "z"])): Merging {
     s.splitInto("m")
     for (const key of keys) s.put(key, key)
@@ -68,13 +77,13 @@ export class Merging {
     )
   }
 
-  /** Sends the order once, if both regions have a leader. */
+  /** Sends the merge command once, if both regions have a leader. */
   order(): void {
     const { s } = this
     const [source, target] = [s.leads(this.sourceId), s.leads(this.targetId)]
     if (source && target) s.ask(source.store, source.region, { type: "merge", target: target.region })
   }
-  /** Repeats the order, as the scheduler does, until `holds`. */
+  /** Repeats the merge command, as the scheduler does, until `holds` returns true. */
   orderUntil(what: string, holds: () => boolean): void {
     for (let orders = 0; !holds(); orders++) {
       this.s.assert(orders < 200, `after ${orders} orders not yet: ${what}`)
@@ -86,7 +95,10 @@ export class Merging {
     this.orderUntil("the source is gone", () => this.storesWithSource.length === 0)
   }
 
-  /** Freezes all replicas of the source. No store is asked for a decision until the result is released or dropped. */
+  /**
+   * Freezes all replicas of the source. The messages that would commit or abort the merge are held until the caller
+   * releases or drops the returned `Holding`.
+   */
   freeze(): Holding {
     const { s } = this
     s.assert(s.leader(this.sourceId).store !== s.leader(this.targetId).store, "one store leads both regions")
@@ -98,7 +110,10 @@ export class Merging {
     )
     return decisions
   }
-  /** The merge is committed while `store` receives nothing of the target. The result ends that. */
+  /**
+   * Commits the merge while `store` receives no Raft messages of the target. Calling `end` on the result lets the
+   * messages through again.
+   */
   commitWithout(store: SimStore): { end(): void } {
     const { s } = this
     const decisions = this.freeze()
@@ -117,7 +132,7 @@ export class Merging {
   untilGone(boundMs?: number): void {
     this.s.until("no store has the source", () => this.storesWithSource.length === 0, boundMs)
   }
-  /** The source serves again, and the merge has not happened. */
+  /** Checks that the merge is rolled back and that the source serves requests again. */
   mustRollBack(): void {
     const { s } = this
     s.until("the merge is rolled back", () => this.count("MergeRolledBack") > 0)
@@ -129,7 +144,7 @@ export class Merging {
   }
 }
 
-/** The leader's log no longer has the entries that a lagging replica needs. */
+/** Compacts the leader's log, so that it no longer has the entries that a lagging replica needs. */
 export const compactLog = (s: Steps, regionId: number): void => {
   for (let i = 0; i < 2; i++) s.admin(s.leader(regionId).store, s.region(regionId), { type: "consistencyCheck" })
   const { region, status, store } = s.leader(regionId)

@@ -1,4 +1,4 @@
-/** Merges without faults, and orders that are refused. */
+/** Scenarios of merges without faults, and of merge commands that are refused. */
 import { epochOf, formatEpoch, metapb } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { bytesOf, type Steps, show } from "../steps.ts"
@@ -151,7 +151,7 @@ export const mergeOrders: Scenarios = {
       const m = Merging.ofTwo(s)
       const old = s.wires.record((message) => message.mergeTarget !== undefined)
       const first = m.freeze()
-      // The target leaves its epoch.
+      // Split the target, so that its epoch changes and the merge must roll back.
       s.split(`${m.into}5`)
       first.drop()
       m.mustRollBack()

@@ -1,4 +1,7 @@
-/** A merge ends in one way, whatever else changes its target, and whichever store fails at whichever step. */
+/**
+ * Scenarios that check that all replicas agree on whether a merge commits or rolls back, despite concurrent changes of
+ * the target and store failures at any step.
+ */
 import type { StoreEvent } from "@reefkv/core"
 import { isVote } from "@reefkv/sim-world/internal"
 import { metapb } from "@reefkv/wire"
@@ -14,7 +17,8 @@ export const mergeRaces: Scenarios = {
       const m = Merging.ofTwo(s)
       const decisions = m.freeze()
       const { region, store } = s.leader(m.targetId)
-      // The next leader of the target has the split in its log, and is asked for the commit before it has applied that.
+      // The target's next leader has the split in its log, and is asked to commit the merge before it has applied the
+      // split.
       const heir = m.bystander
       const acknowledgements = s.wires.lose(
         (message, _, to) => message.regionId === region.id && to === store && message.message?.reject === false
@@ -98,12 +102,13 @@ export const mergeRaces: Scenarios = {
       const decisions = m.freeze()
       const { region, status, store } = s.leader(m.targetId)
       const { store: sourceLeader, region: frozen } = s.leader(m.sourceId)
-      // The followers get CommitMerge, but do not learn that it is committed. The source hears nothing of that store either.
+      // The target's followers receive CommitMerge, but do not learn that it is committed. The source receives no
+      // messages from the target leader's store either.
       s.wires.lose(
         ({ message, regionId }, from) =>
           from === store && (regionId !== region.id || (message?.commit ?? 0) > status.commitIndex)
       )
-      // No follower can commit it as the next leader.
+      // Drop vote requests, so that no follower can become the next leader and commit the entry.
       s.wires.lose((message, from, to) => message.regionId === region.id && isVote(message, from, to))
       decisions.release()
       s.until("one store has committed", () => m.count("MergeCommitted") === 1)
@@ -123,7 +128,8 @@ export const mergeRaces: Scenarios = {
       const m = Merging.ofTwo(s)
       m.freeze().drop()
       const silence = s.wires.lose((message) => message.mergeTarget !== undefined)
-      // The leader needs no message to ask its own store.
+      // Make the source lose its leader, because a leader could ask the target's peer on its own store without sending
+      // a message.
       const { store: leader } = s.leader(m.sourceId)
       const votes = s.wires.lose((message) => message.regionId === m.sourceId)
       s.until("the source has no leader", () => s.leads(m.sourceId) === undefined)
@@ -184,7 +190,8 @@ export const mergeRaces: Scenarios = {
       s.start(victim)
       m.untilGone()
       s.untilReplicated(m.targetId)
-      // And a target that has taken over does not need its source again, whose log is deleted by now.
+      // Restart once more. A target that has applied the merge must not need its source again, whose log is deleted by
+      // now.
       s.restart(victim)
       s.untilReplicated(m.targetId)
       s.holds(victim, m.from, m.from)

@@ -1,11 +1,14 @@
-/** Transactions, lock waits and watches go on across a merge. The source and the target are led by different stores. */
+/**
+ * Scenarios in which transactions, lock waits and watches continue across a merge. The source and the target are led by
+ * different stores.
+ */
 import { Effect, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 import { Transacting, textOfValue, writeAll } from "../transactions/transacting.ts"
 import { Merging } from "./merging.ts"
 
-/** The region of `z` merges into that of `a`. */
+/** Prepares the merge of the region that contains `z` into the region that contains `a`. */
 const setUp = (s: Steps) => {
   const t = new Transacting(s)
   const [left] = t.splitOverStores("m")
