@@ -40,7 +40,8 @@ export const crashAtBootstrap: Workload = {
     for (const store of cluster.stores) crashAtWrites(run, store, rng.between(0, 4), [undefined, "sync"])
     const questions = ["AllocID", "IsBootstrapped", "Bootstrap", "PutStore"]
     let losses = rng.between(0, 6)
-    // After the loss of this answer, only the scheduler knows which store has bootstrapped the cluster.
+    // The number of answers to Bootstrap that are dropped. After such a loss, only the scheduler knows which store has
+    // bootstrapped the cluster.
     let verdicts = rng.between(0, 2)
     cluster.network.hand = ({ label }) => {
       const [name = "", answer] = label.split(" ")
@@ -133,7 +134,7 @@ export const crashes: Scenarios = {
       s.hand(undefined)
       network.release()
       s.forMs(s.rng.between(0, 200))
-      // The held heartbeats arrive now, and must not replace newer ones.
+      // The held heartbeats arrive now, and must not overwrite newer heartbeats.
       const now = s.region("k000")
       s.untilReported(now.id, hasEpochOf(now))
       s.splitInto("k001")
@@ -165,7 +166,7 @@ export const crashes: Scenarios = {
         s.assert(found !== undefined && hasEpochOf(region)({ region: found }), `region ${region.id}: ${show(found)}`)
       }
       s.assert(s.routeTo("k0035")?.id === pieces[3]!.id, "a key's region is not found")
-      // A peer is removed. It is not replaced before most regions have sent a heartbeat.
+      // Remove a peer. The scheduler must not replace it before most regions have sent a heartbeat.
       s.removePeer("k0035", s.followers("k0035")[0])
       s.forMs(1_500)
       const status = s.scheduler("its status", (service) => service.status)
@@ -256,7 +257,7 @@ export const crashes: Scenarios = {
       s.world.repeat(
         () => (asking ? s.rng.between(1, 8) : undefined),
         () => {
-          // Several in one millisecond, so that its counter becomes full.
+          // Send several requests in one millisecond, so that the logical counter of that millisecond overflows.
           for (let i = 0; i < 3; i++) admin.askTimestamp()
           const count = s.rng.between(1, 7)
           scheduler.ask((service) =>
@@ -278,7 +279,8 @@ export const crashes: Scenarios = {
         else scheduler.kill(s.rng.chance(0.7))
         s.forMs(s.rng.between(0, 50))
         scheduler.disk.disarm()
-        // With a clock that is set back during the stop, the next timestamp is exactly at the limit.
+        // Sometimes set the clock back while the scheduler is down. Its next timestamp then lies exactly at the saved
+        // limit.
         if (s.rng.chance(0.5)) scheduler.host.wallSkewMs = -3_700_000 * (round + 1)
         scheduler.start()
         s.until("it is up", () => scheduler.service !== undefined)
@@ -298,7 +300,8 @@ export const crashes: Scenarios = {
       const { scheduler, timestamps } = s.cluster
       const admin = new Admin(s.cluster)
       for (let pauseMs = 18; pauseMs <= 22; pauseMs += 0.5) {
-        // The first request saves a limit. Without requests in between, the second one arrives near that limit.
+        // The first request makes the scheduler save a timestamp limit. The second request is timed to arrive near that
+        // limit.
         s.forMs(500)
         admin.askTimestamp()
         s.forMs(pauseMs)
@@ -307,7 +310,8 @@ export const crashes: Scenarios = {
         s.forMs(5)
         scheduler.kill(true)
         scheduler.disk.disarm()
-        // After so small a step back, the scheduler waits for the limit, and has no new lead to save first.
+        // Set the clock back only slightly. The scheduler then waits until the clock reaches the saved limit, and does
+        // not first save a new offset from its clock.
         scheduler.host.wallSkewMs -= 100
         scheduler.start()
         s.until("it is up", () => scheduler.service !== undefined)

@@ -1,9 +1,12 @@
-/** A dead store costs one election: no leader moves to it, and the attempt delays no request. */
+/**
+ * Scenarios that check that a dead store causes no more delay than one election. No leader is transferred to the dead
+ * store, and an attempted transfer delays no request.
+ */
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 
-/** The store's connections stay open, as those of a frozen process or of a machine without power. */
+/** Makes the store unresponsive, by isolating it or by cutting its power. */
 const silence = (s: Steps, store: SimStore): void => (s.rng.chance(0.5) ? s.isolate(store) : s.kill(store))
 
 const transfersTo = (s: Steps, store: SimStore, key: string): number => {

@@ -1,4 +1,7 @@
-/** A deploy that also scales in stops a permanent node and the extra ones at the same moment. */
+/**
+ * Scenarios of a deploy that also scales in, and therefore stops a permanent node and the extra nodes at the same
+ * moment.
+ */
 import { metapb } from "@reefkv/wire"
 import type { Scenario, Scenarios } from "../calm.ts"
 
@@ -11,7 +14,7 @@ const stopThreeOfFive = (members: number, what: string): Scenario => ({
     stores: 5,
     members,
     storeRecords: [{}, {}, {}, extra, extra],
-    // As in production, a stopped store counts as alive for longer than an extra one waits for its replicas to move.
+    // As in production, a stopped store counts as alive for longer than an extra store waits for its replicas to move.
     scheduler: { schedulers: ["balance-leader", "balance-region"], storeDisconnectedMs: 5_000, mergeScheduleLimit: 0 }
   },
   plot: (s) => {
@@ -21,7 +24,8 @@ const stopThreeOfFive = (members: number, what: string): Scenario => ({
     const stopped = s.stores.slice(2)
     const events = s.schedulerEvents()
     for (const store of stopped.slice(1)) store.stop(() => {})
-    // A permanent node stops its scheduler before its store, so the first plans still count on that store.
+    // Stop the permanent store only after the hand-over is planned. A real permanent node stops its scheduler before
+    // its store, so the first plans still rely on that store.
     s.run.until(
       "the hand-over is planned",
       () =>

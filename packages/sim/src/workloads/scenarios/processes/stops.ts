@@ -73,7 +73,8 @@ export const stops: Scenarios = {
         const store = s.stores[0]!
         const { answers } = store.running!
         s.stop(store)
-        // Clients can still get an unknown outcome, for requests that arrive after the store has ended.
+        // Check the store's own answers. Clients can still get an unknown outcome for requests that arrive after the
+        // store has stopped.
         s.assert(answers.undetermined === 0, "an accepted write has an unknown outcome")
         s.start(store)
       }

@@ -9,7 +9,7 @@ import { eraftpb, type raft_serverpb } from "@reefkv/wire"
 import { aimed, electionMs, type Round, someTime, waitFor } from "../aimed.ts"
 import { peerOn } from "../steps.ts"
 
-/** One leader after the other is isolated or killed. The one before is available again for the next election. */
+/** Isolates or kills one leader after another. The previous leader is available again for each next election. */
 const storm: Round = (s, { led: first }) => {
   for (let left = s.rng.between(3, 8); left > 0; left--) {
     waitFor(s, 5 * electionMs, () => s.leads(first.region.id) !== undefined)
@@ -35,8 +35,8 @@ const storm: Round = (s, { led: first }) => {
 }
 
 /**
- * Two peers are candidates in the same term. The third peer votes for one of them, loses power, and receives the vote request
- * of the other one after its restart.
+ * Two peers are candidates in the same term. The third peer votes for the first candidate, loses power, and receives
+ * the second candidate's vote request after its restart.
  */
 const twoCandidates: Round = (s, { led, others: [one, other] }) => {
   s.partition([one], [other])
@@ -55,8 +55,8 @@ const twoCandidates: Round = (s, { led, others: [one, other] }) => {
 }
 
 /**
- * One follower receives nothing from the leader, the other one loses power while it appends to its log. Then the leader is
- * isolated, and the two followers elect a new one.
+ * One follower receives nothing from the leader, and the second follower loses power while it appends to its log. Then
+ * the leader is isolated, and the two followers elect a new leader.
  */
 const powerInAppend: Round = (s, { led, others: [victim, behind] }) => {
   s.cut(led.store, behind)

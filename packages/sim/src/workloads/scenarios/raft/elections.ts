@@ -1,6 +1,7 @@
 /**
- * Elections during partitions, with PreVote and CheckQuorum. The names are TiKV's and etcd/raft's. A minority of the five peers
- * must not raise its term: after the partition a higher term would depose the leader.
+ * Scenarios of elections during partitions, with PreVote and CheckQuorum. They are named after the tests of TiKV and
+ * etcd/raft. A minority of the five peers must not raise its term, because a higher term would depose the leader after
+ * the partition.
  */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -129,7 +130,8 @@ export const elections: Scenarios = {
       const led = begin(s)
       const [lone] = s.followers("k")
       for (let i = 0; i < 3; i++) {
-        // Without the leader it still reaches the other follower, whose vote it could get while its log is complete.
+        // If the follower is cut off only from the leader, it still reaches the other follower. It could get that
+        // follower's vote as long as its own log is complete.
         const way = s.rng.pick(["from all", "from and to all", "from and to the leader"] as const)
         for (const other of way === "from and to the leader" ? [led.store] : s.stores.filter((one) => one !== lone)) {
           s.cut(other, lone)
@@ -191,7 +193,7 @@ export const elections: Scenarios = {
     options: five,
     plot: (s) => {
       const led = begin(s)
-      // The followers still receive its messages. Only their responses are lost.
+      // Cut only the links to the leader. The followers still receive its messages, but their responses are lost.
       for (const other of s.stores) if (other !== led.store) s.cut(other, led.store)
       const lone = s.askWrite(led.store, led.region, "k", "lone")
       s.until("the leader steps down", () => s.status(led.store, led.region.id)?.role !== "leader", electionMs * 3)

@@ -1,4 +1,7 @@
-/** Groups without requests hibernate. Some names are TiKV's. */
+/**
+ * Scenarios of hibernation, in which a Raft group without requests stops sending heartbeats. Some are named after
+ * TiKV's tests.
+ */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { isAppend, typeOf } from "@reefkv/sim-world/internal"

@@ -1,6 +1,6 @@
 /**
- * Logs that lag, stall and are overwritten. The names are those of etcd/raft's data-driven tests. The scripts in core's
- * `testdata` test the same with a single Raft group.
+ * Scenarios in which logs lag, stall and are overwritten. They are named after etcd/raft's data-driven tests. The
+ * scripts in core's `testdata` test the same cases on a single Raft group.
  */
 
 import { isAppend, typeOf } from "@reefkv/sim-world/internal"
@@ -27,10 +27,11 @@ export const replication: Scenarios = {
       s.heal()
       for (let i = 0; i < 30; i++) s.put(keyOf(i), "back")
       s.holds(slow, keyOf(29), "back")
-      // The engine has a snapshot's rows before the event, which waits for the sync.
+      // Wait for the event too. The snapshot's rows are visible in the engine earlier, because the event is only
+      // emitted after the sync.
       s.until("a snapshot is applied", () => s.countOf("SnapshotApplied", (_event, store) => store === slow) > 0)
       const applied = s.countOf("SnapshotApplied", (_event, store) => store === slow)
-      // Afterwards it needs no other snapshot.
+      // From now on the follower must not need another snapshot.
       for (let i = 0; i < 10; i++) {
         s.put(keyOf(i), "on")
         s.holds(slow, keyOf(i), "on")
@@ -75,8 +76,9 @@ export const replication: Scenarios = {
   },
   lagging_commit: {
     what: "a follower learns of a commit by the next heartbeat when the append that carries it is lost",
-    // If the append with the commit index overtook its entry, the follower would learn of the commit only by a
-    // heartbeat. The same if a heartbeat was sent before that append, because the leader does not send an index twice.
+    // These options make sure that an append carries the new commit index. With reordering, that append could overtake
+    // its entry. With a commit delay, a heartbeat could carry the index first, and the leader does not send an index
+    // twice. In both cases the follower would learn of the commit only from a heartbeat.
     options: { network: { reorder: false }, store: { commitDelayMs: 0 } },
     plot: (s, { followers: [lagging] }) => {
       s.put("k", "1")
@@ -90,7 +92,7 @@ export const replication: Scenarios = {
       }
       s.assert(empty.count > 0, "no append was lost")
       empty.end()
-      // Without heartbeats, an append contains the commit index.
+      // Now drop the heartbeats. The follower must learn of the commit from an append.
       const quiet = s.wires.lose((message, _from, to) => to === lagging && typeOf(message) === MessageType.MsgHeartbeat)
       s.put("k", "append 1")
       s.holds(lagging, "k", "append 1", electionMs)
@@ -137,12 +139,12 @@ export const replication: Scenarios = {
           s.transferLeader("k", s.followers("k")[0])
           continue
         }
-        // The leader reaches only the victim. No other store receives these entries.
+        // Let the leader reach only the victim, so that no other store receives these entries.
         const others = s.stores.filter((one) => one !== store && one !== victim)
         s.partition([store], others)
         for (let i = 0; i <= round; i++) s.askWrite(store, region, "k", `lone ${round} ${i}`)
         s.forMs(s.rng.double() * 40)
-        // The others elect a leader, which sends the victim other entries for the same indexes.
+        // The other stores elect a leader, which sends the victim different entries for the same indexes.
         s.partition([victim], [store])
         s.until("the others have a leader", () => (s.leads("k")?.store ?? store) !== store)
         s.put("k", `round ${round}`)
@@ -155,7 +157,7 @@ export const replication: Scenarios = {
       for (const one of s.stores) s.holds(one, "k", "last")
     }
   },
-  /** Heartbeats arrive, so the leader stays. But all appends and read index requests are lost. */
+  /** All appends and read index requests are lost. Heartbeats still arrive, so the leader stays in office. */
   answered_in_time: {
     what: "writes, reads and splits that cannot be committed are answered after the store's own time limit",
     plot: (s, { store, region, followers: [follower] }) => {
@@ -185,7 +187,10 @@ export const replication: Scenarios = {
       lost.end()
     }
   },
-  /** A log is compacted twice, and loses power before the next append. That can undo the second compaction, or both. */
+  /**
+   * A store compacts a log twice, and loses power before the next append. The power loss can undo the second
+   * compaction, or both.
+   */
   compactions_undone: {
     what: "a log that loses power after two compactions is consistent, whichever of them it keeps",
     plot: (s) => {
@@ -193,12 +198,13 @@ export const replication: Scenarios = {
       const { store, region, status } = s.leader("k")
       const log = () => store.running!.raftLog.group(region.id)!
       const index = status.appliedIndex
-      // Data is synced before a compaction. The slow disk delays this until the second command is applied too.
+      // A store syncs its data before a compaction. A slow disk delays that sync until the second command is applied
+      // too.
       store.disk.stallDataMs = 60
       const asked = [6, 3].map((back) => s.ask(store, region, { type: "compactLog", index: index - back }))
       s.until("the first compaction is done", () => log().truncated.index >= index - 6)
       s.until("the second compaction is done", () => log().truncated.index === index - 3)
-      // The requests arrive in either order, so the first can still wait for its answer.
+      // Wait for both answers. The requests arrive in either order, so the first request may still be unanswered.
       for (const { _tag } of asked.map((one) => s.answerOf(one)))
         s.assert(_tag === "AdminDone", `a compaction is ${_tag}`)
       s.kill(store)

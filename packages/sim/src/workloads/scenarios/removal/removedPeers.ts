@@ -1,4 +1,7 @@
-/** Removed peers: in a batch of entries, without data, unknown to the scheduler, and before their split is applied. */
+/**
+ * Scenarios of peers that are removed in special situations: within a batch of entries, without data, unknown to the
+ * scheduler, or before their split is applied.
+ */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { equalBytes, metapb } from "@reefkv/wire"
@@ -29,7 +32,8 @@ export const removedPeers: Scenarios = {
     plot: (s, { store, region, followers: [gone] }) => {
       s.put("k000", "before")
       s.holds(gone, "k000", "before")
-      // The peer learns of its removal from its log. If the commit index does not reach it, it needs a tombstone in the end.
+      // Drop tombstone messages for a while, so that the peer learns of its removal from its log. Let them through
+      // later, because the peer needs one if the commit index never reaches it.
       const untilMs = s.world.nowMs + 1_500
       const losing = s.wires.lose((message, _, to) => to === gone && message.isTombstone && s.world.nowMs < untilMs)
       gone.disk.stallLogMs = s.rng.between(20, 60)

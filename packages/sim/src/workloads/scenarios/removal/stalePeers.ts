@@ -1,4 +1,7 @@
-/** Peers that do not learn of their removal, and messages for peers that were destroyed. The names are TiKV's. */
+/**
+ * Scenarios of peers that do not learn of their removal, and of messages for peers that were destroyed. They are named
+ * after TiKV's tests.
+ */
 
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { metapb } from "@reefkv/wire"
@@ -63,7 +66,8 @@ export const stalePeers: Scenarios = {
       s.untilReplicated(region.id)
       const commit = s.status(leader, region.id)!.commitIndex
       s.isolate(removed)
-      // The two others receive the removal, but never learn that it is committed: they count four voters.
+      // The two remaining followers receive the removal but never learn that it is committed, so they still count four
+      // voters.
       const lost = s.wires.lose(({ message }, from) => from === leader && (message?.commit ?? 0) > commit)
       s.ask(leader, region, change(remove(peerOn(region, removed)!)))
       s.untilReported(region.id, (known) => known.region?.peers.length === 3)
@@ -107,12 +111,12 @@ export const stalePeers: Scenarios = {
     plot: (s, { region: { id }, spares: [empty] }) => {
       s.put("k", "1")
       const gate = s.wires.gate((_head, _from, to) => (to === empty ? "break" : undefined))
-      // All messages to the peer arrive, and a second time later.
+      // Record all messages to the peer, to deliver them a second time later.
       const echo = s.wires.record((message, _from, to) => to === empty && message.regionId === id)
       const role = s.rng.pick([PeerRole.Learner, PeerRole.Voter])
       const removed = s.addPeer("k", empty, role)
       s.until("the new peer exists without data", () => s.status(empty, id)?.region.peers.length === 0)
-      // A voter receives vote requests, too.
+      // Force an election, so that a voter also receives vote requests.
       if (role === PeerRole.Voter) s.transferLeader("k", s.followers("k").find((one) => one !== empty)!)
       s.forMs(s.rng.double() * 100)
       s.removePeer("k", empty)
@@ -175,7 +179,7 @@ export const stalePeers: Scenarios = {
       const [store] = s.followers("k")
       s.holds(store, "k4", "v")
       const echo = s.wires.record((message, _from, to) => to === store && message.regionId === id)
-      // Vote requests too, because they create peers.
+      // Force an election, so that the recording includes vote requests, which can create peers.
       s.transferLeader("k", s.followers("k").find((one) => one !== store)!)
       s.put("k5", "v")
       s.forMs(100)

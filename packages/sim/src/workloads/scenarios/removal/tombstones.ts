@@ -9,7 +9,10 @@ import { addVoter, change, peerOn, remove } from "../steps.ts"
 
 const { Learner } = metapb.PeerRole
 
-/** With `writesOfLarge` writes, the counted size of the region is above `inlineDeleteBytesMax`, so a worker deletes its data. */
+/**
+ * A large value. After `writesOfLarge` writes of it, the region's estimated size exceeds `inlineDeleteBytesMax`, so a
+ * background worker deletes the region's data.
+ */
 const largeValue = "x".repeat(120_000)
 
 const writesOfLarge = 10
@@ -55,7 +58,8 @@ export const tombstones: Scenarios = {
         const deaf = s.stores.find((store) => store !== first && store !== leading)!
         s.holds(deaf, "k", "1")
         s.forMs(30)
-        // This follower asks for votes. The first peer rejects them while it receives heartbeats.
+        // Cut this follower off from the leader, so that it asks for votes. The first peer must reject the requests
+        // while it receives heartbeats.
         s.cut(leading, deaf)
         s.forMs(s.rng.between(electionMs, 3 * electionMs))
         const diedMs = s.world.nowMs
@@ -126,7 +130,7 @@ export const tombstones: Scenarios = {
     what: "a hibernating replica is destroyed soon after its removal, although the message about it was lost",
     options: { store: { hibernateAfterTicks: 30 } },
     plot: (s) => {
-      // The stores also share another region, so they continue to send each other keep-alive messages.
+      // Split, so that the stores share a second region and keep sending each other keep-alive messages.
       s.split("m")
       s.put("k", "1")
       const { store: leading, region } = s.leader("k")
