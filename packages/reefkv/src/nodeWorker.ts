@@ -1,4 +1,7 @@
-/** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
+/**
+ * The program of the node's thread. It is an entry point of the package, and shares its bundled chunks with the command
+ * `reefkv`.
+ */
 import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
@@ -14,10 +17,16 @@ const port = parentPort
 const send = (message: FromNode): void => port.postMessage(message)
 
 const askEveryMs = 50
-/** While the node starts, or if replicas take long, the answer only explains the wait. */
+/**
+ * The slower polling interval for the node's status. It is used while the node starts, or once the replicas take long,
+ * when the status mainly serves to explain the wait.
+ */
 const explainEveryMs = 500
 const quickAsks = 40
-/** Messages queue up while the application's thread is busy. Further lines of a second are counted. */
+/**
+ * The most log lines per second that are sent to the application's thread, because messages queue up while that thread
+ * is busy. Further lines are dropped and counted.
+ */
 const linesPerSecondMax = 100
 
 const makeLogSender = () => {
@@ -52,7 +61,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
       for (let asks = 0, isServing = false; ; asks++) {
         const { failure, serves, waitsFor: ofCluster } = yield* status
         if (failure !== undefined && !isServing) {
-          // The other nodes must read the cause too, and this one may be their leader.
+          // Delay the failure, because the other nodes must learn its cause too, and this node may be their leader.
           return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
         }
         if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
@@ -78,7 +87,7 @@ const reasonOf = (error: unknown): KvErrorReason => {
   if (Predicate.isTagged(error, "ConfigProblems") || Predicate.isTagged(error, "StoreConfigError")) {
     return "invalid-argument"
   }
-  // Another process may release the port or the directory.
+  // A port or a directory that is in use counts as `unavailable`, because the other process may release it.
   const reason = Predicate.hasProperty(error, "reason") ? error.reason : undefined
   return reason === "in-use" || reason === "locked" || reason === "unavailable" ? "unavailable" : "refused"
 }

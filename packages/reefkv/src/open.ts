@@ -64,13 +64,16 @@ export interface OpenOptions extends CommonOptions {
    */
   readonly historyMs?: number
   /**
-   * The memory of the whole process, as a size such as `"256MiB"` or in bytes. Caches, memtables and batches are sized for
-   * it. By default they follow the limit of a small container.
+   * The memory of the whole process, as a size such as `"256MiB"` or in bytes. Caches, memtables and batches are sized
+   * to fit it. By default they are sized to fit the container's memory limit, if that limit is small.
    */
   readonly memory?: string | number | undefined
   /** Makes this process a node of a cluster, with its replicas in `directory`. */
   readonly cluster?: ClusterOptions
-  /** Keeps a copy in a folder or in S3 that is seconds old, and from which any moment can be restored. */
+  /**
+   * Keeps a continuous backup in a folder or in S3. The backup is only seconds behind, and any moment in it can be
+   * restored.
+   */
   readonly backup?: BackupOptions | undefined
 }
 
@@ -88,10 +91,11 @@ export interface ConnectOptions extends CommonOptions {
   /** The keyspace to use with API version `V2`. Default `DEFAULT`. */
   readonly keyspace?: string
   /**
-   * TiKV deletes old versions only if a client asks for it. With this option the client does so in the background, and
-   * keeps the versions of this many milliseconds: 60,000 or more. Give it to all processes: any of them may do the work,
-   * and the longest time counts. Backups, TiCDC and a TiDB keep what they need. A failure is the event `failed`. A ReefKV
-   * cluster collects by itself, after its `gc-life-time`.
+   * Turns on garbage collection for a TiKV cluster, which deletes old versions only if a client asks for it. The client
+   * then does so in the background, and keeps the versions of this many milliseconds: 60,000 or more. Give the option
+   * to all processes, because any of them may do the work; the longest time counts. Versions that backups, TiCDC or a
+   * TiDB still need are kept. A failure is reported as the event `failed`. A ReefKV cluster collects garbage by itself,
+   * after its `gc-life-time`.
    */
   readonly tikvHistoryMs?: number | undefined
   /**
@@ -119,7 +123,7 @@ export interface TlsOptions {
   readonly key?: string
 }
 
-/** As in SQLite and Deno KV. */
+/** The name for a database in memory, as in SQLite and Deno KV. */
 export const inMemory = ":memory:"
 
 const backupsOfCluster = (client: NetworkClientOptions, pd?: PdClient) => ({
@@ -146,7 +150,7 @@ const openOptionNames = [
 const optionsOf = (args: OpenArguments): OpenOptions => {
   const [first, second] = args
   if (second === undefined || typeof second === "number") {
-    // `directories.map(open)` passes an index and the array.
+    // A number as the second argument is tolerated, because `directories.map(open)` passes an index and the array.
     if (second !== undefined && args.length === 2)
       warnOfArgument("open", "a number in place of the options is not used")
     const options = typeof first === "string" ? { directory: first } : (first ?? {})
@@ -182,7 +186,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   }
   const { directory, onEvent: listener = makeWarn(), ...others } = options
   const onEvent = guarded(listener)
-  // A node and a restore write files before the store opens.
+  // Check `mustExist` first, because a node and a restore write files before the store opens.
   if (mustExist !== undefined) {
     const { checkMustExist } = await import("@reefkv/client/internal/embedded")
     await runCall(checkMustExist(mustExist, directory))
@@ -207,7 +211,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       `the directory is undefined, so the data is in memory and is lost at the end. If that is meant, open("${inMemory}")`
     )
   }
-  // A store with files in a directory of this name must not be hidden by an empty one.
+  // If a directory named ":memory:" holds a database, open that database instead of hiding it behind an empty one.
   const hasFiles = directory === inMemory ? existsSync(join(inMemory, "store")) : directory !== undefined
   if (hasFiles && directory === inMemory) {
     report(

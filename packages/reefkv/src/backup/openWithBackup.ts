@@ -114,8 +114,8 @@ export const openWithBackup = async (
   }
   const store = await openStore()
   const { gate, startLimitMs, ungatedClients } = gateOf(store.embedded)
-  // Trust the restore only if the time limit is unchanged, because another process may have used the directory between
-  // the restore and this start.
+  // Count the data as freshly restored only if the stored timestamp limit (`Tso.startLimitMs`) is unchanged. Otherwise
+  // another process has used the directory between the restore and this start.
   if (loadedLimitMs !== undefined && loadedLimitMs === startLimitMs) gate.isRestored = true
   const onWritten = (): void => {
     // Only the directory's owner can count the data as freshly restored, because a guest's gate does not see the writes

@@ -81,7 +81,10 @@ export class DenoStore {
     this.store = store
   }
 
-  /** The id by which clients notice that an address has another database now. */
+  /**
+   * Returns the database's id, and creates it on first use. Clients use the id to notice that an address now serves
+   * another database.
+   */
   async id(): Promise<string> {
     const stored = await this.store.snapshot().getString(idKey)
     if (stored !== undefined) return stored
@@ -114,7 +117,7 @@ export class DenoStore {
     })
   }
 
-  /** Changes of any key, until the signal. */
+  /** Returns notifications of changes to any key, until the signal aborts. */
   changes(signal: AbortSignal): Changes {
     return changesUnder(this.store, { prefix: rows }, { clock: realClock, signal })
   }
@@ -146,7 +149,10 @@ export class DenoStore {
     while (await this.transaction(sweepPage)) {}
   }
 
-  /** These transactions lock what they rely on, so they need not take the program's default isolation. */
+  /**
+   * Runs a transaction with snapshot isolation, whatever the program's default is. That is enough, because these
+   * transactions lock the keys that they rely on.
+   */
   private transaction<A>(body: (txn: KvTransaction) => Promise<A>): Promise<A> {
     return this.store.transaction(body, { isolation: "snapshot" })
   }
@@ -154,7 +160,7 @@ export class DenoStore {
 
 const readRange = async (snapshot: KvSnapshot, range: denokv.ReadRange): Promise<Array<denokv.KvEntry>> => {
   const { end, limit, reverse, start } = range
-  // Deno reads one key as the range up to its successor.
+  // Deno reads a single key as the range from that key to its successor. Use a point read for such a range.
   if (end.length === start.length + 1 && end.at(-1) === 0 && compareBytes(end.subarray(0, -1), start) === 0) {
     const row = decodeRow(await snapshot.get(rowOf(start)))
     return row === undefined ? [] : [entryOf(start, row)]
@@ -214,7 +220,7 @@ const calculate = async (
   return denokv.KvValue.create({ data, encoding: ValueEncoding.VE_LE64 })
 }
 
-/** Returns whether more may have expired. */
+/** Deletes one page of expired rows. Returns true if there may be more. */
 const sweepPage = async (txn: KvTransaction): Promise<boolean> => {
   const due = { start: expiries, end: expiryOf(Date.now() + 1), limit: SWEEP_PAGE, keysOnly: true }
   const entries = await txn.scan(due).toArray()
@@ -222,7 +228,7 @@ const sweepPage = async (txn: KvTransaction): Promise<boolean> => {
   for (const [entry] of entries) {
     const row = rowOf(entry.subarray(expiryBytes))
     const stored = await txn.get(row)
-    // The key can have a newer value, with another expiry or none.
+    // Delete the row only if it has really expired. The key may have a newer value, with another expiry or none.
     if (decodeRow(stored) === undefined) txn.delete(row)
     txn.delete(entry)
     bytes += entry.length + (stored?.length ?? 0)

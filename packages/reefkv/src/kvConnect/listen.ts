@@ -1,4 +1,4 @@
-/** HTTP/1.1 and HTTP/2 on one port without TLS. Deno uses HTTP/2 there, and other clients HTTP/1.1. */
+/** Serves HTTP/1.1 and HTTP/2 on one port without TLS. Deno uses HTTP/2, and other clients use HTTP/1.1. */
 import { createServer as createHttp1, type IncomingMessage, type ServerResponse } from "node:http"
 import { createServer as createHttp2, type Http2ServerRequest, type Http2ServerResponse } from "node:http2"
 import { type AddressInfo, createServer, type Socket } from "node:net"
@@ -13,7 +13,10 @@ export interface Listening {
   close(): Promise<void>
 }
 
-/** The first letters of `PRI * HTTP/2.0`, which begins every connection with HTTP/2. No method of HTTP/1.1 has them. */
+/**
+ * Detects HTTP/2 by the first two letters of its preface, `PRI * HTTP/2.0`. No HTTP/1.1 method that this server handles
+ * begins with them.
+ */
 const isHttp2 = (first: Uint8Array): boolean => first[0] === 0x50 && first[1] === 0x52
 
 /** The kernel probes a connection without traffic for this long, and closes it if the client does not respond. */
@@ -33,14 +36,14 @@ export const listen = async (
     sockets.add(socket)
     socket.setKeepAlive(true, tcpKeepaliveMs)
     socket.once("close", () => sockets.delete(socket))
-    // After a reset by the client `close` follows.
+    // Ignore errors such as a reset by the client: the `close` event follows, and does the cleanup.
     socket.on("error", () => {})
     socket.once("data", (first: Uint8Array) => {
       socket.pause()
       socket.unshift(first)
       const chosen = isHttp2(first) ? http2 : http1
       chosen.emit("connection", socket)
-      // Node's servers have begun to read by then; Bun's server for HTTP/2 needs this call.
+      // Bun's HTTP/2 server needs the socket to be resumed. Node's servers have already begun to read by then.
       setImmediate(() => socket.resume())
     })
   })

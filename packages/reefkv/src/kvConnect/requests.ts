@@ -17,7 +17,7 @@ const watchedKeysMax = 10
 
 export const VERSIONSTAMP_BYTES = 10
 
-/** An answer with an HTTP status other than 200. Clients try again after a status of 500 and more. */
+/** An error response with its HTTP status. Clients retry after a status of 500 or above. */
 export class Refusal extends Error {
   readonly status: number
   constructor(status: number, message: string) {

@@ -32,7 +32,7 @@ export interface KvConnectServer extends AsyncDisposable {
 }
 
 const portDefault = 4512
-/** An atomic write of the greatest size with its field names and numbers. */
+/** The largest request body. It fits the largest atomic write, with its protobuf overhead. */
 const bodyBytesMax = 2_000_000
 const metadataLifeMs = 24 * 60 * 60 * 1000
 const sweepEveryMs = 60_000
@@ -101,7 +101,7 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
     respond(request, response).catch((error: unknown) => refuse(response, error))
   })
   const sweeping = setInterval(() => {
-    // What could not be deleted is found again at the next time.
+    // Only log a failure, because the next sweep finds the remaining rows again.
     store
       .sweep()
       .catch((error: unknown) => console.error(terminalLine(`expired values remain for now: ${String(error)}`)))
@@ -115,7 +115,7 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
 }
 
 const makeTokenCheck = (token: string | undefined) => {
-  // Digests have the same length, which the comparison needs.
+  // Compare digests, because `timingSafeEqual` needs inputs of equal length.
   const digest = (text: string) => createHash("sha256").update(text).digest()
   const expected = digest(`bearer ${token}`)
   return (header: string | undefined): boolean =>
@@ -164,7 +164,10 @@ const refuse = (response: Response, error: unknown): void => {
   response.end(error instanceof Error ? error.message : String(error))
 }
 
-/** Clients repeat a request after a status of 500 or more, so a write that may have happened must not get one. */
+/**
+ * Returns the HTTP status for an error. Clients retry after a status of 500 or above, so a write that may have been
+ * applied must get a lower status.
+ */
 const statusOf = (error: unknown): number => {
   if (error instanceof Refusal) return error.status
   if (!(error instanceof KvError)) return 500

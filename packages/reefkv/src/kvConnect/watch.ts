@@ -1,6 +1,6 @@
 /**
- * Sends the values of the watched keys, and again when one has changed. Changes that follow each other quickly are sent as
- * one, which the protocol allows.
+ * Sends the values of the watched keys, and sends them again whenever any of them changes. Changes in quick succession
+ * are combined into one message, which the protocol allows.
  */
 import { once } from "node:events"
 import type { Writable } from "node:stream"
@@ -9,9 +9,12 @@ import { compareBytes, denokv, encode } from "@reefkv/wire"
 import type { DenoStore } from "./DenoStore.ts"
 import type { Response } from "./listen.ts"
 
-/** The least time between two reads of the keys, while other keys change all the time. */
+/**
+ * The shortest time between two reads of the watched keys. Every change in the database triggers a read, so a busy
+ * database needs this limit.
+ */
 const pauseMs = 20
-/** An empty message at least this often shows clients and proxies that the connection lives. */
+/** After this much silence an empty message is sent, to show clients and proxies that the connection is alive. */
 const silenceMsMax = 5_000
 
 export const watchKeys = async (store: DenoStore, request: denokv.Watch, response: Response): Promise<void> => {
@@ -22,7 +25,7 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   const send = async (message: Uint8Array): Promise<void> => {
     const length = Buffer.alloc(4)
     length.writeUInt32LE(message.length)
-    // One slow reader must not collect messages in memory.
+    // Wait for the socket to drain, so that a slow reader does not make messages pile up in memory.
     if (!output.write(Buffer.concat([length, message]))) await once(output, "drain", { signal })
   }
 
@@ -35,11 +38,11 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
       const entries = await store.readKeys(keys)
       if (sent === undefined) {
         response.setHeader("content-type", "application/octet-stream")
-        // Otherwise nginx holds the messages back until its buffer is full.
+        // Turn off nginx's buffering, which would hold the messages back until its buffer is full.
         response.setHeader("x-accel-buffering", "no")
       }
       if (entries.some((entry, i) => sent === undefined || !isSame(entry, sent[i]))) {
-        // Deno shows a key that is marked as unchanged as deleted, so every message has all values.
+        // Send all values in every message, because Deno treats a key that is marked as unchanged as deleted.
         const outputs = entries.map((entry) => denokv.WatchKeyOutput.create({ changed: true, entryIfChanged: entry }))
         const message = denokv.WatchOutput.create({ status: denokv.SnapshotReadStatus.SR_SUCCESS, keys: outputs })
         await send(encode(denokv.WatchOutput, message))

@@ -11,14 +11,15 @@ export interface CommonOptions {
    */
   readonly isolation?: Isolation | undefined
   /**
-   * Receives the events of background work. By default, failures are reported as process warnings. The function may be `async`, but
-   * nothing waits for it. If it throws or rejects, its error becomes a process warning. Only an exception for the events `location`,
-   * `half-restored`, `index-unused`, `transform-skipped` and `value-not-stored` fails the call that has sent the event.
+   * Receives the events of background work. By default, failures are reported as process warnings. The function may be
+   * `async`, but it is not awaited. If it throws or rejects, its error becomes a process warning. The events
+   * `location`, `half-restored`, `index-unused`, `transform-skipped` and `value-not-stored` are exceptions: if the
+   * function throws for one of them, the call that sent the event fails.
    */
   readonly onEvent?: OnEvent
   /**
-   * A call that takes so many milliseconds gives the event `slow-call`, except `consume`, `live`, `load`, `lock` and `watch`,
-   * which last as long as the program wants. By default no call is timed.
+   * A call that takes this many milliseconds emits the event `slow-call`. `consume`, `live`, `load`, `lock` and `watch`
+   * are exempt, because they last as long as the program wants. By default no call is timed.
    */
   readonly slowMs?: number | undefined
 }

@@ -1,6 +1,7 @@
 /**
- * A directory whose restore was interrupted must not look whole. If a user has begun that restore, the directory opens with a
- * warning, so that `db.restore` can continue. If `restoreIfEmpty` has begun it, no user knows of it, so the directory is refused.
+ * Detects a directory whose restore was interrupted, so that it is not mistaken for a complete database. If a user
+ * began that restore, the directory opens with a warning, so that `db.restore` can continue. If `restoreIfEmpty` began
+ * it, no user knows about it, so `open` refuses the directory.
  */
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { runCall } from "@reefkv/client/parts"
@@ -9,7 +10,10 @@ import type { OnEvent } from "@reefkv/database/internal/api"
 import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 
-/** The record of `restoreMark.ts` in the package `backup`, which `open` must not load. */
+/**
+ * The name of the record that marks an unfinished restore. It is copied from `restoreMark.ts` in the package `backup`,
+ * because `open` must not load that package.
+ */
 const markName = "restore"
 const answerMs = 2_000
 const repeatsMax = 2
@@ -19,7 +23,7 @@ interface Mark {
   readonly isAutomatic?: unknown
 }
 
-/** It closes the store if it rejects. */
+/** Warns or rejects if a restore is unfinished. Closes the store before it rejects. */
 export const checkHalfRestored = async (
   store: { readonly embedded: EmbeddedStore; close(): Promise<void> },
   onEvent: OnEvent
@@ -28,7 +32,8 @@ export const checkHalfRestored = async (
   if (read === undefined) return
   const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [markName] })
   const reading = Effect.clockWith((clock) => read(request, Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs))
-  // The owner of a shared directory may be ending, and another process then answers. A failure must not fail `open`.
+  // Retry, because the owner of a shared directory may be exiting, and another process then takes over. If the read
+  // still fails, only report it, so that `open` succeeds.
   const records = await runCall(Effect.retry(reading, { times: repeatsMax })).catch((error: unknown) => {
     onEvent({ type: "failed", work: "the check for an unfinished restore at each open", error })
     return []

@@ -1,4 +1,7 @@
-/** `ctl restore --follow` can run for days. It would overwrite what a program writes meanwhile, so `connect` refuses its target. */
+/**
+ * Makes `connect` refuse a cluster that is the target of `ctl restore --follow`. That command can run for days, and
+ * would overwrite what a program writes meanwhile.
+ */
 import type { Kv } from "@reefkv/client"
 import { hasRestoreMark, schedulers } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
@@ -6,19 +9,21 @@ import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { Effect } from "effect"
 
-/** It closes the store if it rejects. */
+/** Rejects if the cluster follows an archive. Closes the store before it rejects. */
 export const refuseWhileFollowing = async (store: Kv, onEvent: OnEvent, answerMs = 10_000): Promise<void> => {
   const { keyspaceId, pd } = schedulers.get(store.txnClient.watch)!
   const check = Effect.clockWith(
     Effect.fnUntraced(function* (clock) {
       const deadlineMs = Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs
-      // A cluster without stores has no data, and its kind cannot be learned yet.
+      // Skip the check for a cluster without stores. It has no data, and it is not yet known whether it is ReefKV or
+      // TiKV.
       return (
         (yield* pd.allStores(deadlineMs)).length > 0 && (yield* hasRestoreMark(pd, keyspaceId, deadlineMs, "-follows"))
       )
     })
   )
-  // `connect` needs only a scheduler. The program's first call then meets the same failure.
+  // Only report a failed check, because `connect` requires nothing more than a scheduler. The program's first call will
+  // run into the same failure.
   const isFollowing = await runCall(check).catch((error: unknown) => {
     onEvent({ type: "failed", work: "the check for an unfinished restore at each connect", error })
   })

@@ -1,10 +1,13 @@
-/** How `open` and `connect` find the simulation, without loading it. */
+/** Lets `open` and `connect` find a running simulation without importing its code. */
 import type { LocalProcess } from "@reefkv/client/internal"
 import type { Database } from "@reefkv/database/internal/api"
 import type { CommonOptions } from "./CommonOptions.ts"
 
-/** `location` tells databases apart. It is undefined if the call names no directory or address. */
+/**
+ * Opens a simulated database. `location` identifies the database, and is undefined if the call names no directory or
+ * address.
+ */
 export type SimulatedOpen = (call: string, location: string | undefined, options: CommonOptions) => Database
 
-/** Only simulated processes have an entry. */
+/** The `open` of each simulated process. The real process has no entry. */
 export const simulatedOpenOf = new WeakMap<LocalProcess, SimulatedOpen>()

@@ -13,11 +13,13 @@ import { Incarnation, type Owner, passingReasons, type Surroundings } from "./In
 import { narrated } from "./narrated.ts"
 import type { ProcessContext } from "./SimulateOptions.ts"
 
-/** `alone` is for `setup` and `check`, which get no faults. */
+/** The role of a process. `alone` is for `setup` and `check`, which run without injected faults. */
 export type Role = "process" | "worker" | "alone"
 export type Main = (db: Database, context: Omit<ProcessContext, "state">) => unknown
 
-/** A process that crashes more often than this has a cause other than the faults. */
+/**
+ * The most crashes of one process. More crashes than this cannot be due to the injected faults alone, and fail the run.
+ */
 const crashesMax = 50
 const causesMax = 8
 
@@ -53,7 +55,7 @@ export class AppProcess implements Owner {
   get hasReturned(): boolean {
     return this.incarnation?.hasReturned === true
   }
-  /** True if it runs until the end of the run. */
+  /** True if the process keeps running until the end of the run, as a worker or a process with consumers does. */
   get stays(): boolean {
     return this.role === "worker" || (this.incarnation?.consumers.size ?? 0) > 0
   }
@@ -77,7 +79,7 @@ export class AppProcess implements Owner {
     this.incarnation = incarnation
   }
 
-  /** Nothing of the process runs any more. Call it only between steps. */
+  /** Kills the process, so that none of its code runs any more. Call this only between steps. */
   end(): void {
     this.host.kill()
     this.incarnation = undefined
@@ -111,7 +113,7 @@ export class AppProcess implements Owner {
       const when = isPassing ? ` in ${this.crashes} starts` : this.starts > 1 ? ` in its start ${this.starts}` : ""
       driver.fail("failed", `${name} threw${when}: ${errorText(error)}`, error)
     }
-    // Until the step has ended, a function can look stuck although it is about to continue.
+    // Decide after the step, because until then a function can look stuck although it is about to continue.
     driver.afterStep(() => {
       if (hasPassingCause(error) && this.hasStuckBody) driver.fail("stuck", this.whatItWaitsFor(), error)
       else if (!isPassing || ++this.crashes > crashesMax) fail()
@@ -119,7 +121,10 @@ export class AppProcess implements Owner {
     })
   }
 
-  /** True if a function that the database has called still runs, but has nothing simulated to wait for. */
+  /**
+   * True if a callback that the database has called, such as a transaction's function, is still running, but waits for
+   * no simulated timer or call.
+   */
   private get hasStuckBody(): boolean {
     const { incarnation } = this
     if (incarnation === undefined || incarnation.bodies.size === 0) return false
@@ -145,7 +150,10 @@ const causesOf = (error: unknown): ReadonlyArray<unknown> => {
 
 const isPassingError = (error: unknown): boolean => error instanceof KvError && passingReasons.includes(error.reason)
 
-/** `Promise.any` throws an AggregateError. A fault explains it only if it explains each of its errors. */
+/**
+ * True for an AggregateError, as `Promise.any` throws it, in which every error has a transient cause that a fault can
+ * explain.
+ */
 const areAllPassing = (error: unknown): boolean =>
   error instanceof AggregateError &&
   error.errors.length > 0 &&
@@ -154,7 +162,10 @@ const areAllPassing = (error: unknown): boolean =>
 export const hasPassingCause = (error: unknown): boolean =>
   causesOf(error).some((cause) => isPassingError(cause) || areAllPassing(cause))
 
-/** A worker that has passed its signal to a timer or a transaction ends with their error. */
+/**
+ * True if the error results from the abort of `signal`. A worker that has passed its signal to a timer or a transaction
+ * ends with such an error.
+ */
 const isAbortBy = (signal: AbortSignal, error: unknown): boolean =>
   signal.aborted &&
   causesOf(error).some((cause) => cause === signal.reason || (cause instanceof KvError && cause.reason === "closed"))

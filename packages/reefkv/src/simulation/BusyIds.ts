@@ -1,14 +1,15 @@
 /**
- * The fault for a message that is dropped because a running job has its id. It happens once for each queue:
+ * A fault that makes a queue drop a message because a running job has the same id. It is injected once for each queue:
  *
- * 1. A process sends a message with an id. The answer is slow, until the job of that message has done its work. The other processes
- *    are paused for a moment.
- * 2. The job is slow to end, until the processes have returned. So their next changes are too late for it, and send nothing.
+ * 1. A process sends a message with an id. The response is delayed until the job for that message has done its work.
+ *    The other processes are paused for a moment.
+ * 2. The end of that job is delayed until the processes have returned. Their further changes come too late for the job
+ *    to see them, and their sends with the same id are dropped.
  */
 import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody, OpenCall, OpenJob } from "./Incarnation.ts"
 
-/** A sender waits so long for the job, which may have a `delay`. */
+/** The longest time that the sender's response is delayed while it waits for the job, which may have a `delay`. */
 const senderWaitsMsMax = 10_000
 const othersWaitMs = 2_000
 const jobWaitsMsMax = 30_000
@@ -20,7 +21,7 @@ export class BusyIds {
   private readonly queuesWithSlowSender = new Set<string>()
   private readonly queuesWithSlowJob = new Set<string>()
   private readonly withSlowJob = new WeakSet<Incarnation>()
-  /** The first step, while it lasts. */
+  /** The sender of step 1 in the header comment, while that step lasts. */
   private sender:
     | { readonly incarnation: Incarnation; readonly key: string; readonly endMs: number; isSlow: boolean }
     | undefined
@@ -29,7 +30,10 @@ export class BusyIds {
     this.faults = faults
   }
 
-  /** Another fault would make the job run again, and then it would see the change. */
+  /**
+   * Whether the process must be spared other faults. Another fault would make the job run again, and the job would then
+   * see the change that it is meant to miss.
+   */
   protects(incarnation: Incarnation): boolean {
     return this.isAwaitingJob || this.withSlowJob.has(incarnation)
   }
@@ -38,7 +42,7 @@ export class BusyIds {
     const { faults } = this
     const key = keyOf({ queue, id })
     this.sent.add(key)
-    // A job or a lock that waits would run out of time.
+    // Do not delay a sender that runs a job or holds a lock, because its lease would expire.
     if (this.queuesWithSlowSender.has(queue) || incarnation.leaseMs !== undefined || !faults.mayHit(incarnation)) return
     this.queuesWithSlowSender.add(queue)
     for (const other of faults.targets) {
@@ -66,7 +70,8 @@ export class BusyIds {
     this.queuesWithSlowJob.add(job.queue)
     this.withSlowJob.add(incarnation)
     faults.record("pauses", incarnation.name, `${text} is slow to end, and meanwhile a send with its id does nothing`)
-    // The delay must fail no attempt. A transaction that ends the job would also run again after a renewal of the lease.
+    // Limit the delay, so that the job's attempt does not time out. If a transaction ends the job, also stay below the
+    // lease's renewal, which would make that transaction run again.
     const limitMs = Math.min(
       jobWaitsMsMax,
       (job.timeoutMs ?? Infinity) / 2,

@@ -1,6 +1,7 @@
 /**
- * Real asynchronous work that needs nothing outside the process, such as a hash, a signature or compression. It takes no virtual time:
- * the step that starts it lasts until it has ended. So a library may cache a result in its module, and a later run is still the same.
+ * Tracks real asynchronous work that needs nothing outside the process, such as a hash, a signature or compression.
+ * Such work takes no virtual time: the step that starts it lasts until it has ended. A run is therefore the same
+ * whether a library computes a result or has it cached from an earlier run.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import type { Transform } from "node:stream"
@@ -17,13 +18,16 @@ interface Computation {
 }
 
 export class Computations {
-  /** In the order of their starts, in which they also seem to end. */
+  /** The computations in the order in which they started. Their results are delivered in that order too. */
   private readonly started: Array<Computation> = []
-  /** The streams of zlib that have a chunk. */
+  /** The zlib streams that are processing a chunk. */
   private readonly streams = new Set<Transform>()
   private readonly unseen: UnseenWork
   private ownImmediate: unknown
-  /** On Deno even a saved timer function gives a virtual timer to the code of a run (namedImports.ts). */
+  /**
+   * Runs code outside the simulation's async context. This is needed for real timers on Deno, where even a saved timer
+   * function returns a virtual timer inside a run (namedImports.ts).
+   */
   private readonly outsideOfRun = AsyncLocalStorage.snapshot()
 
   constructor(unseen: UnseenWork) {
@@ -85,7 +89,10 @@ export class Computations {
     return true
   }
 
-  /** Call it after `finish`. One result at a time, because the application's reaction must end before the next result. */
+  /**
+   * Delivers the result of the oldest computation. Call this after `finish`. Results are delivered one at a time,
+   * because the application must finish reacting to each result before it gets the next.
+   */
   deliverFirst(): void {
     this.started.shift()?.deliver?.()
   }
@@ -95,7 +102,7 @@ export class Computations {
     if (kind !== undefined) return kind
     for (const stream of this.streams) {
       if (stream.destroyed) this.streams.delete(stream)
-      // A stream whose buffer is full waits for its reader, perhaps until a later step.
+      // A stream with a full buffer does not count as running. It waits for its reader, perhaps until a later step.
       else if (stream.readableLength < stream.readableHighWaterMark) return "thread"
     }
     return this.started.some(({ deliver }) => deliver === undefined) ? "thread" : undefined

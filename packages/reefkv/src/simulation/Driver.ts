@@ -1,9 +1,11 @@
 /**
- * Runs a simulated world that has `async` code on some hosts. The order of microtasks is deterministic, so it is enough to let them
- * finish after each step of such a host. All that runs until then belongs to that host.
+ * Runs a simulated world in which some hosts run `async` code. The order of microtasks is deterministic, so it is
+ * enough to let all microtasks finish after each step of such a host. All code that runs until then belongs to that
+ * host.
  *
- * The driver waits with `process.nextTick`. If a microtask requests it, it runs when there are no more microtasks. The event loop
- * runs only while a step waits for a computation, so only then can code of the test runner come between.
+ * The driver waits for the microtasks with `process.nextTick`: a tick that is requested from a microtask runs once the
+ * microtask queue is empty. The event loop runs only while a step waits for a real computation, so only then can code
+ * of the test runner interleave.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { enterProcess, type LocalProcess } from "@reefkv/client/internal"
@@ -14,7 +16,7 @@ import type { SimulationErrorReason } from "./SimulationError.ts"
 import { Story, type StoryLine } from "./Story.ts"
 import type { Timers } from "./Timers.ts"
 
-/** What the substitutes of global functions need of the process that calls them. */
+/** A simulated process, as the replacements of global functions see it when it calls them. */
 export interface Running {
   readonly name: string
   readonly local: LocalProcess
@@ -41,7 +43,10 @@ export class Failure {
   }
 }
 
-/** The clock stands still during a step. A process that reads it or calls `nextTick` this often waits for it in a loop. */
+/**
+ * Detects busy loops. The clock stands still during a step, so a process that reads it or calls `nextTick` this often
+ * in one step is waiting for time to pass.
+ */
 const spinsMax = 1_000_000
 
 export class Driver {
@@ -51,22 +56,23 @@ export class Driver {
   readonly world: World
   readonly story = new Story()
   /**
-   * Which process has called what and when, without the values. Libraries keep random bytes and counters in their modules, so their
-   * ids differ between the runs of a seed. The world's trace has every byte.
+   * A trace of which process called what and when, without the values. Values are left out because libraries keep
+   * random bytes and counters in their modules, so the ids that they generate differ between runs of one seed. The
+   * world's trace, in contrast, covers every byte.
    */
   readonly course = new Trace(0)
-  /** It is set for the time in which the globals are replaced. */
+  /** The real asynchronous work of the run. Set only while the globals are replaced. */
   computations: Computations | undefined
-  /** It is called when the event loop has turned within a step. */
+  /** Called after the real event loop has run within a step. */
   afterLoopTicks: (() => void) | undefined
   /** The first failure. The run ends after the step in which it occurs. */
   failure: Failure | undefined
-  /** When the first process began. */
+  /** The virtual time at which the first process began. */
   private startMs: number | undefined
   private readonly deferred: Array<() => void> = []
   private readonly stepChecks: Array<(running: Running) => void> = []
   private readonly nextTick = process.nextTick
-  /** Tells the code of the run from that of the test runner, while the event loop runs. */
+  /** Distinguishes the code of the run from the test runner's code, while the event loop runs. */
   private readonly context = new AsyncLocalStorage<true>()
   private stepping: Running | undefined
   private isLoopRunning = false
@@ -86,12 +92,15 @@ export class Driver {
     return this.stepping !== undefined
   }
 
-  /** True in a step of the process. Unlike `current`, it also holds in the callback of an addon, which can lose its context. */
+  /**
+   * True during a step of this process. Unlike `current`, this also works in the callback of a native addon, which can
+   * lose its async context.
+   */
   isInStepOf(local: LocalProcess): boolean {
     return this.stepping?.local === local
   }
 
-  /** All steps must be made inside `run`. */
+  /** Calls `run` in the simulation's async context. All steps must be made inside `run`. */
   async within(run: () => Promise<void>): Promise<void> {
     try {
       await this.context.run(true, run)
@@ -134,7 +143,9 @@ export class Driver {
     this.stepChecks.push(check)
   }
 
-  /** The application has called `process.nextTick`, so its step is not over when the driver's own tick runs. */
+  /**
+   * Called when the application calls `process.nextTick`. Its step is then not over when the driver's own tick runs.
+   */
   onTick(): void {
     this.hasNewTicks = true
     this.onSpin()
@@ -148,7 +159,7 @@ export class Driver {
 
   /** Runs the world until `isDone` returns true. Throws the failure if there is one. */
   async until(isDone: () => boolean): Promise<void> {
-    // The caller may be no microtask, and then the first tick would come too early.
+    // Enter a microtask first. Otherwise the first `nextTick` could run before the pending microtasks.
     await undefined
     while (this.failure === undefined && !isDone()) {
       try {
@@ -190,7 +201,10 @@ export class Driver {
     }
   }
 
-  /** Looks at the condition at intervals, and returns false if it does not hold at the time that `endMs` returns. */
+  /**
+   * Polls `holds` in virtual time until it is true. Returns false if it is still false at the time that `endMs`
+   * returns.
+   */
   async poll(holds: () => boolean, endMs: () => number): Promise<boolean> {
     const startMs = this.world.nowMs
     while (!holds()) {

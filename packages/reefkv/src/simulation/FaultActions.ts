@@ -1,4 +1,4 @@
-/** What a fault of several steps needs of Faults.ts, which describes each member. */
+/** The operations that a multi-step fault needs from Faults.ts, where each member is documented. */
 import type { AppProcess } from "./AppProcess.ts"
 import type { Incarnation } from "./Incarnation.ts"
 import type { FaultKind } from "./Plan.ts"
