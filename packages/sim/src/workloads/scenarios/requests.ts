@@ -1,6 +1,7 @@
 /**
- * The part of `Steps` that sends requests: of clients, which find the leader and retry, and to one store, which may refuse.
- * Every write is in the history that is checked at the end of the run.
+ * The part of `Steps` that sends requests. A request goes either through a client, which finds the leader and retries,
+ * or directly to one store, which may refuse it. Every write is added to the history that is checked at the end of the
+ * run.
  */
 import type { AdminDone, AdminRequest, RegionError, WriteCommand, WriteDone } from "@reefkv/core"
 import type { SimStore } from "@reefkv/sim-world/internal"
@@ -14,7 +15,7 @@ export type Command = AdminRequest["command"]
 
 const gone: RegionError = { _tag: "UndeterminedResult", message: "the store went down" }
 
-/** A request to one store. A plot goes on meanwhile, and looks at the result later. */
+/** A pending request to one store. The scenario continues while the request runs, and reads the result later. */
 export class Asked<Done extends { readonly _tag: string }> {
   readonly what: string
   /** When it was answered, in virtual milliseconds. */
@@ -44,14 +45,17 @@ export interface Read {
 export type AskedWrite = Asked<WriteDone>
 
 interface RequestOptions {
-  /** On the store's monotonic clock; 0: the store's own limit. */
+  /** The deadline on the store's monotonic clock. With 0, the store applies its own timeout. */
   readonly deadlineMs?: number
 }
 
 export class Requests extends Stage {
   private readonly client: KvClient
   private clients = 0
-  /** Adds each write whose outcome is unknown to the history. */
+  /**
+   * One callback per direct write. At the end of the plot, each callback adds its write to the history if the outcome
+   * is still unknown.
+   */
   private readonly unknownWrites: Array<() => void> = []
 
   constructor(run: Run) {
@@ -64,7 +68,10 @@ export class Requests extends Stage {
   newClient(): KvClient {
     return this.run.client(`c${++this.clients}`)
   }
-  /** Clients that do one operation after another, random ones unless `act` says which; `stop` waits for the last ones. */
+  /**
+   * Starts clients that run one operation after another. The operations are random unless `act` defines them. `stop`
+   * waits until the last operations have ended.
+   */
   load(
     clients: number,
     {
@@ -81,14 +88,14 @@ export class Requests extends Stage {
       }
     }
   }
-  /** Writes until it is acknowledged. */
+  /** Writes the key, and retries until the write is acknowledged. */
   put(key: string, value: string): void {
     this.insist(`put ${key}`, () => this.tryPut(key, value).type === "done")
   }
   tryPut(key: string, value: string): Outcome {
     return this.run.wait<Outcome>(`put ${key}`, (done) => this.client.put(key, done, value))
   }
-  /** Deletes until it is acknowledged. */
+  /** Deletes the key, and retries until the delete is acknowledged. */
   delete(key: string): void {
     const what = `delete ${key}`
     this.insist(what, () => this.run.wait<Outcome>(what, (done) => this.client.delete(key, done)).type === "done")
@@ -100,7 +107,7 @@ export class Requests extends Stage {
   getAt(store: SimStore, key: string): string | undefined {
     return this.read(`get ${key} from ${store.host.name}`, (done) => this.client.getAt(store.storeId, key, done))
   }
-  /** The same, while the plot goes on. The outcome is undefined until the read ends. */
+  /** Like `getAt`, but does not wait. The outcome is undefined until the read ends. */
   beginGetAt(store: SimStore, key: string): { readonly outcome: Outcome | undefined } {
     const read: { outcome: Outcome | undefined } = { outcome: undefined }
     this.newClient().getAt(store.storeId, key, (outcome) => {
@@ -176,7 +183,7 @@ export class Requests extends Stage {
   admin(store: SimStore, region: metapb.Region, command: Command): AdminDone | RegionError {
     return this.answerOf(this.ask(store, region, command))
   }
-  /** Sends `command` to the leader of the key's region, again and again, until the region is as `holds` says. */
+  /** Repeatedly sends `command` to the leader of the key's region, until `holds` returns true for the region. */
   mustAdmin(
     what: string,
     key: string,
@@ -191,7 +198,7 @@ export class Requests extends Stage {
     })
     return this.region(key)
   }
-  /** Writes `count` values through the leader, under keys from `prefix`00 on. */
+  /** Writes `count` values through the leader. The keys are `prefix` followed by 00, 01 and so on. */
   fill(prefix: string, count: number, bytes: number, cf?: WriteCommand["cf"]): void {
     const { store, region } = this.leader(`${prefix}00`)
     const options = cf === undefined ? {} : { cf }

@@ -21,8 +21,8 @@ const untilGone = (s: Steps, store: SimStore, regionId: number): void => {
 }
 
 /**
- * Waits until the store has no peer, no data and no log entries of the region. Its log may still contain a vote: see "Known and
- * left" in the README of this package.
+ * Waits until the store has no peer, no data and no log entries of the region. Its log may still contain a vote: see "A known
+ * leak" in the README of this package.
  */
 const untilEmpty = (s: Steps, store: SimStore, regionId: number): void =>
   s.until(`${store.host.name} has no data and entries of region ${regionId}`, () => {

@@ -1,4 +1,4 @@
-/** Leaders and replicas that the scheduler moves by its own plans. */
+/** Scenarios in which the scheduler balances leaders and replicas automatically. */
 import type { Scenarios } from "../calm.ts"
 
 const spread = (counts: ReadonlyArray<number>): number => Math.max(...counts) - Math.min(...counts)

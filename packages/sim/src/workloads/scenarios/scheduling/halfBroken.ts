@@ -1,10 +1,13 @@
-/** Stores that run, but are slow or cut off: the status names them, and their leaders leave. */
+/**
+ * Scenarios with stores that run but are slow or cut off. The status must name these stores, and their leaders must
+ * move away.
+ */
 import { defaultStoreConfig } from "@reefkv/core"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 
-/** The times of production, because the promise is in seconds. */
+/** Uses production timeouts, because the guarantees are stated in real seconds. */
 const options = {
   store: defaultStoreConfig,
   scheduler: { storeDisconnectedMs: 20_000, scheduleIntervalMinMs: 100, patrolIntervalMs: 1_000 }

@@ -1,8 +1,8 @@
-/** Region heartbeats: their content, and when they are sent. The names are TiKV's. */
+/** Scenarios that check the content and the timing of region heartbeats. They are named after TiKV's tests. */
 import type { RegionStatus as KnownRegion } from "@reefkv/scheduler"
 import type { Scenarios } from "../calm.ts"
 
-/** With such a long interval, all heartbeats of a plot are sent because of a change. */
+/** A heartbeat interval so long that every heartbeat in a scenario is triggered by a change. */
 const seldom = { regionHeartbeatIntervalMs: 60_000 }
 
 export const heartbeats: Scenarios = {

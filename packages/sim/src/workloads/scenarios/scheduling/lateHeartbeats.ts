@@ -24,7 +24,8 @@ export const lateHeartbeats: Scenarios = {
       s.hand(undefined)
       network.release()
       s.forMs(s.rng.between(20, 200))
-      // The events also show a change that the new leader's next heartbeat has corrected.
+      // Check the events as well as the final state, because the new leader's next heartbeat would correct a wrong
+      // change.
       const { storeId } = old.store
       s.assert(
         !events.some((event) => event.type === "RegionChanged" && event.leaderStoreId === storeId),
@@ -43,7 +44,7 @@ export const lateHeartbeats: Scenarios = {
       const { network } = s.cluster
       s.hand((frame) => (heartbeatOf(frame) === undefined ? "pass" : "hold"))
       s.until("heartbeats of the whole region", () => network.holding > 0)
-      // The held heartbeats are from before the split. Later ones pass.
+      // The held heartbeats are from before the split. Let all later heartbeats pass.
       s.hand(undefined)
       const halves = s.splitInto("k003")
       for (const { region } of halves) s.untilReported(region.id, hasEpochOf(region))
@@ -71,7 +72,8 @@ export const lateHeartbeats: Scenarios = {
           s.removePeer("k005", s.followers("k005")[0])
         }
       }
-      // Only this region's heartbeats pass first. Those of its children would remove the old, wide region.
+      // At first, let only this region's heartbeats pass. Heartbeats of its children would evict the old, wide region
+      // from the scheduler.
       const now = s.region("k005")
       s.hand((frame) => ([undefined, now.id].includes(heartbeatOf(frame)) ? "pass" : "lose"))
       s.untilReported(now.id, hasEpochOf(now))
@@ -89,7 +91,8 @@ export const lateHeartbeats: Scenarios = {
       s.untilReported(wide!.region.id, () => true)
       s.hand((frame) => (heartbeatOf(frame) === undefined || heartbeatOf(frame) === parent ? "pass" : "hold"))
       s.until("a heartbeat of the wide region is under way", () => network.holding > 0)
-      // Heartbeats of the wide region are held. Of its three parts, only those of the middle one pass.
+      // The heartbeats of the wide region stay held. Split it into three parts, and let only the middle part's
+      // heartbeats pass.
       let stale = network.holding
       const [, middle] = s.splitInto("k002", "k003")
       const heard = [parent, middle!.region.id]

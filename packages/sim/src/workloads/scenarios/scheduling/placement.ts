@@ -1,11 +1,17 @@
-/** The scheduler keeps replicas apart, spreads load, and merges emptied regions by its own plans. */
+/**
+ * Scenarios in which the scheduler automatically keeps replicas in different zones, spreads load, and merges emptied
+ * regions.
+ */
 import { defaultStoreConfig } from "@reefkv/core"
 import { schedulerNames } from "@reefkv/scheduler"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import type { Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 
-/** The times of production, because the promise is in seconds. Its clients are slower, and so regions are hot sooner. */
+/**
+ * Uses production timeouts, because the guarantees are stated in real seconds. The simulated clients are slower than
+ * real clients, so the threshold for hot regions is lower.
+ */
 const { leaseMs, raftTickMs, regionHeartbeatIntervalMs } = defaultStoreConfig
 const underLoad = {
   store: { leaseMs, raftTickMs, regionHeartbeatIntervalMs },
@@ -24,7 +30,7 @@ const startLoad = (s: Steps, keys: ReadonlyArray<string>) =>
 const numbered = (prefix: string, count: number): Array<string> =>
   Array.from({ length: count }, (_, n) => `${prefix}${String(n).padStart(2, "0")}`)
 
-/** Each key that a store leads takes `keyPercent` of its thread. */
+/** Makes each store report a CPU usage of `keyPercent` of its thread for each key that it leads. */
 const reportCpu = (s: Steps, keys: ReadonlyArray<string>, keyPercent: number, sparePercent: number): void => {
   for (const store of s.stores) {
     store.cpu = () => {

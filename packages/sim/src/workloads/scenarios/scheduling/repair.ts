@@ -1,4 +1,7 @@
-/** The scheduler replaces replicas, although it restarts or their store only seems to live. */
+/**
+ * Scenarios in which the scheduler must replace replicas although it restarts, or although their store only seems to be
+ * alive.
+ */
 import { metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
@@ -25,12 +28,12 @@ export const repair: Scenarios = {
     plot: (s, { followers: [dead] }) => {
       s.put("k", "1")
       s.haltScheduling(false)
-      // The scheduler saves the time of its last heartbeat.
+      // Wait until the scheduler has saved the time of the store's last heartbeat.
       s.forMs(1_500)
       s.kill(dead)
       for (let i = 0; i < 10 && peerOn(s.region("k"), dead) !== undefined; i++) {
         restartScheduler(s)
-        // No leader reports the replica as down for this time either.
+        // Also change the leader, so that no leader sees the replica down for long enough to report it.
         s.transferLeader("k", s.followers("k").find(({ host }) => host.isUp)!)
         s.forMs(s.rng.between(2_000, 2_500))
       }
@@ -66,7 +69,8 @@ export const repair: Scenarios = {
       s.put("k", "1")
       const { network, scheduler, storeStates } = s.cluster
       const { storeId } = spare
-      // The store is already a tombstone when the leader receives the first step, and when the scheduler learns of its end.
+      // Cut the leader off from the scheduler, so that the store is already a tombstone when the leader receives the
+      // operator's first step and when the scheduler learns that the step is done.
       network.cut(leading.host, scheduler.host)
       network.cut(scheduler.host, leading.host)
       const heldBack = s.wires.gate((_head, _from, to) => (to === spare ? "hold" : undefined))

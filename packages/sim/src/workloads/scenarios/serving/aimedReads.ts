@@ -1,6 +1,7 @@
 /**
- * Reads by lease, by read index and from followers must not be stale. Meanwhile leaders are replaced without knowing it,
- * transfer their leadership, stall, or were just elected. Clients can reach all stores, and also send reads to old leaders.
+ * Checks that reads by lease, by read index and from followers are never stale. Meanwhile leaders are replaced without
+ * knowing it, transfer their leadership, stall, or have just been elected. Clients can reach all stores, and also send
+ * reads to old leaders.
  */
 
 import { typeOf } from "@reefkv/sim-world/internal"
@@ -9,7 +10,10 @@ import { longestLeaseMs } from "../../options.ts"
 import { aimed, electionMs, type Round, someTime, waitFor } from "../aimed.ts"
 import { peerOn, type Steps } from "../steps.ts"
 
-/** Long enough for a new leader that accepts writes, short enough that the old one may still use its lease. */
+/**
+ * Waits for a random time in which a new leader can begin to accept writes while the old leader may still use its
+ * lease.
+ */
 const deposed = (s: Steps): void => someTime(s, 0.5 * electionMs, 4 * electionMs)
 
 /** The leader is isolated from all stores. */
@@ -18,7 +22,7 @@ const isolated: Round = (s, { led }) => {
   deposed(s)
 }
 
-/** The leader is isolated during its transfer, and does not learn that it has ended. */
+/** The leader is isolated during a leader transfer, and does not learn that the transfer has ended. */
 const cutInTransfer: Round = (s, { led, others: [to] }) => {
   s.ask(led.store, led.region, { type: "transferLeader", peer: peerOn(led.region, to)! })
   someTime(s, 0, 10)
@@ -41,7 +45,9 @@ const takeover: Round = (s, { led, others }) => {
   someTime(s, 2 * electionMs, 4 * electionMs)
 }
 
-/** Like `takeover`, but the first appends of the new leader are lost. So its heartbeats are answered before its first commit. */
+/**
+ * Like `takeover`, but the new leader's first appends are lost, so its heartbeats are answered before its first commit.
+ */
 const takeoverWithoutAppends: Round = (s, { led, others }) => {
   const lateMs = s.rng.between(5, 60)
   for (const other of others) s.cluster.network.slowDown(led.store.host, other.host, lateMs)
@@ -53,8 +59,8 @@ const takeoverWithoutAppends: Round = (s, { led, others }) => {
 }
 
 /**
- * The heartbeat responses of one follower arrive late. The leader is paused, and the others elect a new one. After the resume
- * the old leader receives the response to its last heartbeat.
+ * The heartbeat responses of one follower arrive late. The leader is paused, and the followers elect a new leader.
+ * After it resumes, the old leader receives the response to its last heartbeat.
  */
 const lateAnswers: Round = (s, { led, others: [near, far] }) => {
   const { network } = s.cluster
@@ -107,7 +113,8 @@ const lostAppends: Round = (s) => {
 /** The TimeoutNow message arrives after the leader has ended the transfer and uses its lease again. */
 const lateOrder: Round = (s, { led, load, others: [to] }) => {
   const held = s.wires.hold((message) => typeOf(message) === eraftpb.MessageType.MsgTimeoutNow)
-  // The target's responses to earlier heartbeats arrive after TimeoutNow was sent. Later heartbeats do not reach the target.
+  // In half of the rounds, the target's responses to earlier heartbeats arrive after TimeoutNow was sent, and later
+  // heartbeats do not reach the target.
   const deaf = s.rng.chance(0.5)
   if (deaf) s.cluster.network.slowDown(to.host, led.store.host, s.rng.between(5, 30))
   load.readsOnly = deaf
@@ -122,11 +129,12 @@ const lateOrder: Round = (s, { led, load, others: [to] }) => {
 }
 
 /**
- * One follower receives nothing from the leader and asks for votes. The other one has just confirmed the leader's lease, and
- * restarts. It must keep its vote promise: the leader, which is isolated now, still serves reads by this lease.
+ * One follower receives nothing from the leader and asks for votes. The second follower has just confirmed the leader's
+ * lease, and restarts. After the restart it must still refuse to vote until that lease has ended, because the now
+ * isolated leader still serves reads by the lease.
  */
 const forgetful: Round = (s, { led, load, others: [deaf, forgets] }) => {
-  // With equal logs the first follower can be elected.
+  // Usually stop the writes, so that the logs stay equal and the first follower can be elected.
   load.readsOnly = s.rng.chance(0.9)
   s.forMs(30)
   s.cut(led.store, deaf)
@@ -140,8 +148,9 @@ const forgetful: Round = (s, { led, load, others: [deaf, forgets] }) => {
 }
 
 /**
- * A follower requests a read index and restarts. The response arrives after the restart, when the follower has requested
- * another one. It restarts twice, so that both requests are the first ones after a start.
+ * A follower requests a read index and restarts. The response arrives after the restart, when the follower has
+ * requested another read index. The follower restarts twice, so that each of the two requests is the first request
+ * after a start.
  */
 const lateAllowance: Round = (s, { led, others: [asks] }) => {
   const again = (): boolean => {

@@ -1,8 +1,9 @@
 /**
- * Compare-and-swaps of few keys reach their deadline before their entry is committed, and the clients try again at once. The
- * first entry can still be applied. So the next swap must not read the key before that.
+ * Compare-and-swaps on a few keys reach their deadline before their log entry is committed, and the clients retry
+ * immediately. The timed-out entry can still be applied, so the next swap must not read the key until that entry's
+ * outcome is known.
  *
- * The leader keeps its lease, and applies entries slowly, so that other reads see each state.
+ * The leader keeps its lease and applies entries slowly, so that other reads see each intermediate state.
  */
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { isAppend } from "@reefkv/sim-world/internal"
@@ -10,10 +11,13 @@ import { longestLeaseMs } from "../../options.ts"
 import { aimed, electionMs, type Round, someTime } from "../aimed.ts"
 import type { Steps } from "../steps.ts"
 
-/** Shorter than the lease, so that the next swap can read by the same lease. */
+/** The timeout of a swap. It is shorter than the lease, so that the next swap can read under the same lease. */
 const requestTimeoutMs = 40
 
-/** About one or two deadlines, so that entries of expired and of new swaps are under way together. */
+/**
+ * Waits for about one or two request timeouts, so that entries of timed-out swaps and of new swaps are in flight
+ * together.
+ */
 const aboutDeadline = (s: Steps): void => someTime(s, 0.8 * requestTimeoutMs, 2.5 * requestTimeoutMs)
 
 const appliesSlowly = (s: Steps, store: SimStore): void => {

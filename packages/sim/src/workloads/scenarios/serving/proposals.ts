@@ -43,7 +43,7 @@ export const proposals: Scenarios = {
   },
   "proposals-replaced-by-a-snapshot": {
     what: "writes are answered when a snapshot replaces the log that held them",
-    // The entry that compacts the log must stay under the threshold, or each compaction would cause another one.
+    // The threshold must be high enough that a compaction's own log entry does not trigger the next compaction.
     options: { store: { ...noDeadline, logGcCountLimit: 2, logGcThreshold: 3, logGcIntervalMs: 10 } },
     plot: (s) => {
       const { old, now, writes } = loseLeader(s, ["w0", "w1", "w2"])

@@ -1,6 +1,6 @@
 /**
- * Reads by lease, by read index and from followers are never stale. The history of the run checks their values. The names are
- * TiKV's.
+ * Scenarios that check that reads by lease, by read index and from followers are never stale. The run's history checker
+ * verifies their values. The scenarios are named after TiKV's tests.
  */
 
 import { isAppend, isVote, typeOf } from "@reefkv/sim-world/internal"
@@ -13,7 +13,8 @@ const { MessageType } = eraftpb
 export const reads: Scenarios = {
   lease_read_after_follower_read: {
     what: "a leader that applies slowly returns no older value than a follower returned before",
-    // The leader's loop waits for its disk: the lease must last for longer than the plot.
+    // Use a long lease. The leader's loop is blocked by its slow disk, so the lease must outlast the scenario without a
+    // renewal.
     options: { store: { electionTicks: 40, leaseMs: 350 } },
     plot: (s, { store, followers: [follower] }) => {
       s.put("k", "1")
@@ -33,9 +34,11 @@ export const reads: Scenarios = {
     }
   },
   /**
+   * A read index from an earlier term must not be used:
+   *
    * 1. Leader A confirms a read index to follower B, which has not applied this index yet.
    * 2. A loses its leadership and is elected again. In its new term it does not know that B has a read index.
-   * 3. B receives its entries, and applies more than the read index, and more than A, whose disk is slow.
+   * 3. B receives its entries and applies past the read index. B also gets ahead of A, whose disk is slow.
    * 4. If B answered the read now, a later lease read at A would return an older value.
    */
   read_allowed_in_an_earlier_term: {
@@ -68,7 +71,8 @@ export const reads: Scenarios = {
         return
       }
 
-      // One entry passes, so that the leader sends all others at once. They are held until the next write is committed.
+      // Let one entry pass, so that the leader sends all remaining entries at once. Hold those entries until the next
+      // write is committed.
       let isLate = false
       const rest = s.wires.hold((message, from, to) => {
         if (to !== follower || from !== store || !isAppend(message, from, to)) return false
@@ -83,7 +87,8 @@ export const reads: Scenarios = {
       s.until("the write is committed", () => s.local(other, "k") === "2")
       rest.releaseTogether()
       const result = s.answerOf(read)
-      // In some runs the leader sends the entries again, without the write.
+      // Check only if the follower has returned the new value. In some runs the leader resends the entries without that
+      // write.
       if (result._tag === "Read" && result.value === "2") s.mustGet("k", "2")
       store.disk.stallDataMs = 0
       s.until("the write ends", () => !writer.busy)
@@ -105,7 +110,7 @@ export const reads: Scenarios = {
         s.mustGet("k", "1")
         return byLease() > before
       })
-      // The target's answers to heartbeats from before MsgTimeoutNow arrive late. They do not end the danger.
+      // Delay the target's answers to heartbeats from before MsgTimeoutNow. Those answers must not re-enable the lease.
       const answers = s.wires.hold(
         (message, from) => from === next && typeOf(message) === MessageType.MsgHeartbeatResponse
       )
@@ -116,7 +121,7 @@ export const reads: Scenarios = {
         (_message, from, to) => order.count > 0 && [from, to].every((one) => one === old || one === next)
       )
       s.ask(old, region, { type: "transferLeader", peer: peerOn(region, next)! })
-      // The transfer waits for a response of the target, and those to heartbeats are held.
+      // Send a write. The transfer waits for a response from the target, and its heartbeat responses are held.
       s.askWrite(old, region, "other", "1")
       s.until("MsgTimeoutNow is under way", () => order.count > 0)
       mustNotBeByLease("during a transfer")
@@ -205,7 +210,8 @@ export const reads: Scenarios = {
         (message, _from, to) => to === old && typeOf(message) === MessageType.MsgHeartbeatResponse
       )
       s.until("a round is answered", () => answers.count >= 2)
-      // MsgTimeoutNow is the last message from the old leader that arrives, and it receives none any more.
+      // MsgTimeoutNow is the last message from the old leader that arrives. After that the old leader also receives no
+      // messages.
       let ordered = false
       const deposed = s.wires.lose((message, from, to) => {
         if (ordered) return from === old || to === old
@@ -213,7 +219,7 @@ export const reads: Scenarios = {
         return false
       })
       s.ask(old, region, { type: "transferLeader", peer: peerOn(region, next)! })
-      // The transfer waits for a response of the target, and those to heartbeats are held.
+      // Send a write. The transfer waits for a response from the target, and its heartbeat responses are held.
       s.askWrite(old, region, "other", "1")
       s.until("another one leads", () => [next, other].some((store) => s.status(store, region.id)?.role === "leader"))
       s.assert(s.status(old, region.id)?.role === "leader", "the old leader has learned of the election")
@@ -241,7 +247,7 @@ export const reads: Scenarios = {
       s.removePeer("k", follower)
       s.until("the follower's peer is destroyed", () => s.status(follower, region.id) === undefined)
       s.until("the read that waited there is answered", () => read.result !== undefined, 100)
-      // A write and a split wait at an isolated leader, which the others remove.
+      // A write and a split wait at an isolated leader, which the other peers then remove from the region.
       s.addPeer("k", s.spares("k")[0])
       const now = s.region("k")
       s.until("the leader stays", () => s.leader("k").store === old)

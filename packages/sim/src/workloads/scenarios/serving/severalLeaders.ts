@@ -1,18 +1,24 @@
-/** Stores that lead busy regions and follow others: their rounds of writes, and the commit indexes that they send late. */
+/**
+ * Scenarios with stores that lead some busy regions and follow in others. They check how a store batches writes into
+ * rounds, and how it delays sending commit indexes.
+ */
 import { isAppend } from "@reefkv/sim-world/internal"
 import type { CalmChange, Scenarios } from "../calm.ts"
 import { type AskedWrite, type Led, type Steps, show, splitAt } from "../steps.ts"
 
 const starts = [..."bcdefghijklm"]
 const stepMs = 0.25
-/** A tick ends a round, and a heartbeat carries the commit index, so both are as rare as by default. */
+/**
+ * Ticks and heartbeats are as infrequent as in production, because a tick ends a round of writes and a heartbeat
+ * carries the commit index.
+ */
 const options = {
   store: { raftTickMs: 100, commitDelayMs: 5, logGcIntervalMs: 60_000 },
   network: { latencyMaxMs: 0.3, duplication: 0, reorder: false },
   disk: { syncMaxMs: 2, writeMaxMs: 0 }
 } satisfies CalmChange
 
-/** The stores lead the regions in turn. */
+/** Splits the key space, and assigns the regions' leaders to the stores round-robin. */
 const spreadLeaders = (s: Steps): ReadonlyArray<Led> => {
   s.splitInto(...starts)
   for (const [i, key] of starts.entries()) s.transferLeader(key, s.stores[i % s.stores.length]!)
@@ -39,7 +45,7 @@ const closedLoop = (s: Steps, regions: ReadonlyArray<Led>, callers: number) => {
     s.forMs(stepMs)
   }
   return {
-    /** Runs for so many more writes, and returns by how much each counter has grown per write. */
+    /** Runs for `count` more writes, and returns how much each counter has grown per write. */
     run: (count: number, ...counters: ReadonlyArray<string>): Array<number> => {
       const before = counters.map((name) => s.sumOf(name))
       for (const end = writes + count; writes < end; ) step()

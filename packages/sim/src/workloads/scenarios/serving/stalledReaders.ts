@@ -1,4 +1,7 @@
-/** Clients that read slowly or not at all. ReplyPort checks in every run that the budget holds and that no reader is cut off. */
+/**
+ * Scenarios with clients that read their replies slowly or not at all. In every run, ReplyPort checks that the memory
+ * budget holds and that no client is cut off while it still reads.
+ */
 import { Host, type ReplyPort, type SimStore } from "@reefkv/sim-world/internal"
 import { decode, encode, kvrpcpb, services } from "@reefkv/wire"
 import { STALLED_MS } from "@reefkv/wire/internal/replies"
@@ -8,7 +11,7 @@ import { bytesOf, peerOn, type Steps } from "../steps.ts"
 
 const { RawScan } = services.Tikv.methods
 const valueBytes = 100_000
-/** Together they are larger than the budget. */
+/** The number of values. Together they exceed the memory budget for replies. */
 const values = 12
 const options = { network: { duplication: 0 }, store: { snapshotChunkBytes: 256 * 1024 } }
 
@@ -87,7 +90,7 @@ export const stalledReaders: Scenarios = {
       s.mustGet("k", "written beside stalled readers")
       s.assert(s.world.nowMs - startMs < 500, "small requests have waited for stalled readers")
       const healthy = new Reader(s, store, "healthy")
-      // Each stalled client can be served once before it.
+      // The time limit allows each stalled client to be served once before the healthy client.
       const boundMs = (stalled.length + 1) * (STALLED_MS + 750)
       healthy.mustScan(values, boundMs)
       healthy.mustScan(5, boundMs)
