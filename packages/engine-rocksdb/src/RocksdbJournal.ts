@@ -1,10 +1,11 @@
 /**
- * The journal in front of RocksDB, in the format of the SQLite engine's. A sync only syncs the journal, which takes milliseconds.
- * Without it, RocksDB would have to write all memtables to files, which takes seconds.
+ * The journal in front of RocksDB, in the same format as the SQLite engine's journal. A sync of the engine only syncs
+ * the journal, which takes milliseconds. Without the journal, RocksDB would have to flush all memtables, which takes
+ * seconds.
  *
- * The two files are used in turn. When one is full, the other takes the next batches, and RocksDB flushes in the background. After
- * that flush the full file is emptied. Each commit stores the number of its last batch in RocksDB, so an open replays only the later
- * batches.
+ * The two journal files are used alternately. When one file is full, the other receives the next batches, and RocksDB
+ * flushes in the background. After that flush the full file is emptied. Each commit stores the number of its last batch
+ * in RocksDB, so that an open replays only the later batches.
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -30,7 +31,7 @@ import { dataFolder } from "./storeDirectory.ts"
 const lastBatchKey = Buffer.from("batch")
 const numberBytes = 6
 const idCharacters = 32
-/** What a row takes in RocksDB's memtable besides its key and its value. */
+/** The memory overhead of a row in RocksDB's memtable, in addition to its key and value. */
 const rowBytes = 32
 
 export const stageLastBatch = (stage: Stage, lastBatch: number): void => {
@@ -48,7 +49,7 @@ export interface Recovered {
   /** The number of the last batch that RocksDB has. */
   readonly lastBatch: number
   readonly storeId: string
-  /** The later batches, the newest file first. */
+  /** The journal's batches after `lastBatch`, by file, newest file first. */
   readonly files: ReadonlyArray<JournalMemTable>
 }
 
@@ -67,7 +68,10 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
   return { lastBatch, storeId, files }
 }
 
-/** RocksDB writes a UUID into this file when it opens a database. A new checkpoint has no such file, and no journal either. */
+/**
+ * Returns the store's id, from the UUID that RocksDB writes to the file IDENTITY when it opens a database. A new
+ * checkpoint lacks that file, but it has no journal to match either.
+ */
 const identityOf = (path: string): string => {
   const file = join(path, "IDENTITY")
   const identity = isPresent(file) ? readFileSync(file, "latin1") : ""
@@ -83,7 +87,7 @@ interface Segment extends JournalSegment {
 export interface RocksdbJournalOptions {
   readonly directory: string
   readonly recovered: Recovered
-  /** Makes RocksDB write all batches until now to its files. */
+  /** Makes RocksDB flush all batches written so far to its files. */
   readonly flush: Effect.Effect<void, EngineError>
   /** The size at which a file is full. */
   readonly fullBytes: () => number
@@ -94,7 +98,7 @@ export class RocksdbJournal {
   private readonly path: string
   private readonly journal: Journal
   private current: Segment
-  /** The other file, until RocksDB has flushed its batches. */
+  /** The segment in the other journal file. It is undefined once RocksDB has flushed that segment's batches. */
   private previous: Segment | undefined
   private fullBytes: number
   /** The last batch that this process has recorded as durable. */
@@ -118,7 +122,7 @@ export class RocksdbJournal {
     this.fullBytes = options.fullBytes()
     this.journal = new Journal(this.path, storeId, files)
     try {
-      // The mark says that the files exist, so their names must be durable first.
+      // Sync the directory first, because the mark promises that the journal files exist.
       syncDirectory(options.directory)
       setJournalMark(options.directory, true)
     } catch (cause) {
@@ -153,8 +157,9 @@ export class RocksdbJournal {
   trimIfFull(): void {
     if (this.isTrimming || this.isClosed || this.current.bytes < this.fullBytes) return
     this.isTrimming = true
-    // After a failure the journal keeps its batches, and the next write tries again. That write also reports the cause if it lasts,
-    // because RocksDB refuses writes after a failed flush, and the memtables have no room after a failed commit.
+    // A failure needs no handling here: the journal keeps its batches, and the next write retries. If the cause
+    // persists, that write also reports it, because RocksDB refuses writes after a failed flush, and the memtables
+    // accept no writes after a failed commit.
     Effect.runFork(this.trim).addObserver((exit) => {
       this.isTrimming = false
       if (Exit.isSuccess(exit)) this.trimIfFull()
@@ -196,7 +201,10 @@ export class RocksdbJournal {
     this.journal.close(() => resume(Effect.void))
   })
 
-  /** Call this after the close, if RocksDB's files have all batches. Every release can then open the directory. */
+  /**
+   * Deletes the journal, so that every release can open the directory. Call it after the close, and only if RocksDB's
+   * files contain all batches.
+   */
   remove(): void {
     this.noteDurable(this.current.lastBatch)
     setJournalMark(this.options.directory, false)

@@ -1,8 +1,9 @@
 /**
- * The memtables in front of RocksDB. A row costs several times as much in RocksDB as in a memtable of ours, and less if rows come in
- * key order. So writes are collected, and RocksDB gets only the last write of each key (MemTableCommit.ts).
+ * Our own memtables in front of RocksDB. Writing a row to RocksDB costs several times as much as writing it to such a
+ * memtable, and is cheaper if rows arrive in key order. Writes are therefore collected here, and RocksDB receives only
+ * the last write of each key (MemTableCommit.ts).
  *
- * After a failed commit, no write is accepted until the commit has been repeated with success.
+ * After a failed commit, no write is accepted until a retry of the commit has succeeded.
  */
 import { allFamilies, type EngineError, type ReadView, type WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
@@ -15,13 +16,13 @@ type OnEnd = (failure: FlushFailure | undefined) => void
 export interface RocksdbMemTablesOptions {
   readonly tableBytes: number
   readonly pool: BlockPool
-  /** Has the batches that were replayed from the journal. */
+  /** The first memtable, which contains the batches replayed from the journal. */
   readonly first: MemTable
   /** The size limit that applies until a memtable has exceeded `tableBytes`. */
   readonly firstBytes: number
-  /** Returns a commit that is not started. It calls `onEnd` once. */
+  /** Creates the commit of a memtable without starting it. The commit calls `onEnd` once. */
   readonly commitOf: (memtable: MemTable, sweeps: boolean, onEnd: OnEnd) => MemTableCommit
-  /** The memtables together with the files. */
+  /** Returns a view of the latest state, which includes both the memtables and RocksDB. */
   readonly latest: () => ReadView
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** True while RocksDB delays writes. */
@@ -29,10 +30,14 @@ export interface RocksdbMemTablesOptions {
 }
 
 /**
- * Each operation stages this many rows of the frozen memtable, which is then ready before the next one is half full.
+ * Each written operation advances the frozen memtable's commit by this many rows. The commit is therefore fully staged
+ * before the next memtable is half full.
  */
 const rowsPerOp = 2
-/** RocksDB delays a commit in proportion to its size, and a write would wait for seconds behind a whole memtable. */
+/**
+ * The size of a memtable while RocksDB delays writes, as a fraction of `tableBytes`. RocksDB delays a commit in
+ * proportion to its size, so a write would wait for seconds behind a full-sized memtable.
+ */
 const delayedShare = 1 / 32
 
 export const isRangeDelete = ({ type }: WriteOp): boolean => type === "deleteRange" || type === "deleteFrom"
@@ -63,7 +68,7 @@ export class RocksdbMemTables extends MemTableStack<MemTable> {
   }
 
   protected onWritten(ops: ReadonlyArray<WriteOp>): void {
-    // The rows of a deleted range can be swept only after RocksDB has its tombstone.
+    // Commit a range delete soon, because its rows can be swept only after RocksDB has the tombstone.
     if (ops.some(isRangeDelete)) this.markDue()
     this.options.onWritten(ops)
     this.commit?.advance(rowsPerOp * ops.length)

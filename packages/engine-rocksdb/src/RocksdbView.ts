@@ -1,6 +1,6 @@
 /**
- * Reads of one state of RocksDB: the latest one, or that of a snapshot. RocksDB checks the checksum of each block that it reads, so a
- * changed byte on the disk is an error "corrupt" here, never another answer.
+ * Reads one state of RocksDB: either the latest state or a snapshot. RocksDB verifies the checksum of each block that
+ * it reads, so a changed byte on disk causes a "corrupt" error, never a wrong result.
  */
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
@@ -27,7 +27,7 @@ export interface State {
   readonly pin: Pin | undefined
 }
 
-/** What is known about the latest state. It does not hold for snapshots. */
+/** Caches that speed up reads of the latest state. They are not valid for snapshots. */
 export interface Shortcuts {
   readonly filter: VersionFilter
   readonly gaps: Gaps
@@ -61,7 +61,10 @@ export class RocksdbView implements FileView {
     return values
   }
 
-  /** Uses `Rows.stamp`, so `key` must be the row that was read last. */
+  /**
+   * Returns `value`, or undefined if a range tombstone has deleted the row. Uses `Rows.stamp`, so `key` must be the row
+   * that was read last.
+   */
   private unlessDead(ranges: RangeTombstones, key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
     if (value === undefined || ranges.list.length === 0) return value
     const range = ranges.at(key)
@@ -92,7 +95,10 @@ export class RocksdbView implements FileView {
     while (left !== undefined) left = this.scanPart(state, cf, left, visit)
   }
 
-  /** Returns what is left to scan after a jump over dead rows. */
+  /**
+   * Scans until the end, or until it can jump over dead rows. After a jump, returns the options for the rest of the
+   * scan.
+   */
   private scanPart(state: State, cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): ScanOptions | undefined {
     const gaps = this.shortcuts?.gaps
     const narrowed = gaps === undefined ? options : gaps.narrow(cf, options)
@@ -100,7 +106,7 @@ export class RocksdbView implements FileView {
     const { end, keyOnly = false, reverse = false, start } = narrowed
     const ranges = state.tombstones.families[cf]
     const mayBeDead = ranges.touches(start, end)
-    // The stamp is in the value.
+    // Read the values even for a key-only scan if rows may be dead, because each row's stamp is stored in its value.
     const bounds = { start, end, reverse, values: !keyOnly || mayBeDead }
     const startMs = performance.now()
     const cursor: Cursor = this.rows.scan(spaceOf[cf], bounds, state.pin)

@@ -1,18 +1,19 @@
 /**
- * The only file that calls RocksDB's native objects. It stores rows of all column families in ONE family of RocksDB, so that
- * one memtable holds them, and a crash leaves all families at the same batch.
+ * The only file that calls RocksDB's native objects. It stores the rows of all our column families in ONE RocksDB
+ * column family, so that a single memtable holds them, and a crash leaves all families at the same batch.
  *
- * RocksDB's write-ahead log is off. Its memtables are written to files in their order, so a crash loses the last writes as a
- * whole. With the log on and without a sync for each write it could lose some in the middle: docs/decisions/0016.
+ * RocksDB's write-ahead log is off. Its memtables are flushed in order, so a crash loses only a suffix of the writes.
+ * With the log on, and without a sync for each write, a crash could lose writes in the middle: see docs/decisions/0016.
  *
- *    key:    space (1 byte), then the key of the engine's user
- *    value:  stamp (6 bytes), then the value; see RangeTombstones.ts for the stamp
+ *     key:    space (1 byte, see spaces.ts), then the key of the engine's user
+ *     value:  stamp (6 bytes, see RangeTombstones.ts), then the value
  *
- * Keys and values pass through two buffers that RocksDB shares with this object, because creating a Buffer in native code
- * costs more than reading a row. Each result is copied out of them before the next call.
+ * Keys and values pass through two buffers that RocksDB shares with this object, because creating a Buffer in native
+ * code costs more than reading a row. Each result is copied out of these buffers before the next call.
  *
- * The binding has no seek, but it reuses the iterators of a transaction. So scans of the latest state run in a read-only transaction,
- * the reader, which is replaced after each commit. A reused iterator also keeps the block that it has read last from each file.
+ * The binding has no seek, but it reuses the iterators of a transaction. Scans of the latest state therefore share a
+ * read-only transaction, called the reader, which is replaced after each commit. A reused iterator also keeps the block
+ * that it has read last from each file.
  */
 import { RowCursor } from "@reefkv/engine/internal"
 import { abortTransaction, resumeWrites } from "./afterFailure.ts"
@@ -42,22 +43,25 @@ const stampBytes = 6
 /** The initial size of the key buffer. It is replaced if a key or a scan's two bounds do not fit. */
 const keyBufferBytes = 16 * 1024
 const valueBufferBytes = 256 * 1024
-/** RocksDB divides a longer MultiGet into batches of this size anyway. */
+/** The number of keys per MultiGet call. RocksDB would divide a longer call into batches of this size anyway. */
 const keysPerCall = 32
 
-/** A state of the data that later writes do not change. */
+/** A RocksDB snapshot: a state of the data that later writes do not change. */
 export interface Pin {
   readonly id: number
   readonly release: () => void
 }
 
-/** A reader is released when it has been replaced and its last cursor is closed. */
+/**
+ * The read-only transaction that scans of the latest state share. It is released when it has been replaced and its last
+ * cursor is closed.
+ */
 interface Reader {
   readonly pin: Pin
   users: number
 }
 
-/** Changes that are applied together, or not at all. */
+/** A transaction: its changes are applied together, or not at all. */
 export interface Stage {
   put(space: number, key: Uint8Array, value: Uint8Array): void
   delete(space: number, key: Uint8Array): void
@@ -92,7 +96,7 @@ export interface RowsOptions {
 }
 
 const noValue = new Uint8Array(0)
-/** Otherwise a flush waits without a limit while RocksDB delays writes. */
+/** Without `allowWriteStall`, a flush would wait indefinitely while RocksDB delays writes. */
 const flushOptions = { allowWriteStall: true }
 const wordSize = 2 ** 32
 
@@ -132,9 +136,10 @@ export class Rows {
         disableWAL: true,
         writeBufferSize: writeBufferBytes,
         maxWriteBufferNumber: writeBuffersMax,
-        // History of flushed memtables is only for conflicts between transactions; here one thread writes.
+        // Keep no history of flushed memtables. It serves only to detect conflicts between transactions, and here only
+        // one thread writes.
         maxWriteBufferSizeToMaintain: 1,
-        // Costs 10% less than checking for conflicts at each commit.
+        // Pessimistic transactions cost 10% less than checking for conflicts at each commit.
         pessimistic: true,
         parallelismThreads: backgroundThreads,
         infoLogLevel: 2
@@ -145,7 +150,8 @@ export class Rows {
       this.db = this.openHandle()
       this.native = this.db.store.db
       const probe = this.db.getRange()[Symbol.iterator]()
-      // The class of native iterators is not exported, and the exported one creates four objects for each row.
+      // Get the class of native iterators from an instance, because it is not exported. The exported iterator class
+      // creates four objects for each row.
       this.Iterator = (probe as InstanceType<Binding["DBIterator"]>).iterator.constructor as NativeIteratorClass
       probe.return?.()
       this.native.setDefaultKeyBuffer(this.keys)
@@ -160,7 +166,7 @@ export class Rows {
     this.stampNow = stamp
   }
 
-  /** A copy of the value, and its stamp in `stamp`. Throws EngineError. */
+  /** Returns a copy of the key's value, and sets `stamp` to the row's stamp. Throws EngineError. */
   get(space: number, key: Uint8Array, pin: Pin | undefined): Uint8Array | undefined {
     let found: number | Buffer | undefined
     try {
@@ -193,7 +199,10 @@ export class Rows {
     }
   }
 
-  /** The length of each row as an int32, negative for an absent one, and then the rows. Source: the binding's `readValues`. */
+  /**
+   * Reads several keys with one call. The result has the length of each row as an int32, negative for an absent row,
+   * followed by the rows. Source: the binding's `readValues`.
+   */
   private readPacked(space: number, keys: ReadonlyArray<Uint8Array>, pin: Pin | undefined): Buffer {
     try {
       this.makeRoom(keys.reduce((bytes, key) => bytes + 1 + key.length, 0))
@@ -256,14 +265,17 @@ export class Rows {
     return this.reader
   }
 
-  /** The next scan gets a new reader. Until then, no idle iterator keeps flushed memtables or merged files alive. */
+  /**
+   * Releases the shared reader, so that its idle iterators do not keep flushed memtables or compacted files alive. The
+   * next scan creates a new reader.
+   */
   dropReader(): void {
     const { reader } = this
     this.reader = undefined
     leave(reader)
   }
 
-  /** Called by a cursor: the row that its iterator has just read. */
+  /** Points a cursor's row at the entry that its iterator has just read. */
   readRow({ row, values }: Cursor, read: number | { readonly key: Buffer; readonly value?: Buffer }): void {
     if (typeof read !== "number") {
       row.setKey(read.key.subarray(1))
@@ -311,7 +323,7 @@ export class Rows {
     }
   }
 
-  /** `afterCall` for work that outdates the reader. */
+  /** Like `afterCall`, but also drops the reader. Use it for work that makes the reader outdated. */
   private afterChange(done: (cause: unknown) => void) {
     return afterCall((cause) => {
       this.dropReader()
@@ -349,7 +361,7 @@ export class Rows {
     resumeWrites(this.db)
   }
 
-  /** Writes the memtables to files, and syncs these. */
+  /** Flushes RocksDB's memtables to files and syncs the files, on the calling thread. */
   flushNow(): void {
     this.dropReader()
     this.db.flushSync(flushOptions)
@@ -357,9 +369,13 @@ export class Rows {
   flushLater(done: (cause: unknown) => void): void {
     this.native.flush(...this.afterChange(done), flushOptions)
   }
-  /** Merges the files that have keys from `first` to `last`, which include their space. Undefined: no bound. */
+  /**
+   * Compacts the files that have keys from `first` to `last`. Both keys include their space byte, and undefined means
+   * unbounded.
+   */
   mergeLater({ first, last, movesBlobs }: Merge, done: (cause: unknown) => void): void {
-    // With `bottommost` the binding also moves the values of all blob files.
+    // `movesBlobs` is passed as the binding's `bottommost` flag, with which it also relocates the values of all blob
+    // files.
     this.native.compact(...this.afterChange(done), first && Buffer.from(first), last && Buffer.from(last), movesBlobs)
   }
   copyTo(path: string, done: (cause: unknown) => void): void {
@@ -431,7 +447,7 @@ export class Cursor {
     try {
       row = this.iterator.next()
     } catch (cause) {
-      // An iterator that has failed is not used for other ranges.
+      // Drop the reader, so that the failed iterator is not reused for other scans.
       this.rows.dropReader()
       throw toEngineError(cause, "scanning", this.rows.path)
     }
@@ -455,7 +471,10 @@ export class Cursor {
 const afterCall = (done: (cause: unknown) => void) =>
   [() => void setImmediate(done, undefined), (cause: unknown) => void setImmediate(done, cause)] as const
 
-/** Memory for one argument of a write at a time. A view of the exact length saves the binding four look-ups of properties. */
+/**
+ * A reusable buffer for one argument of a write. It hands out a view of the exact length, which saves the binding four
+ * property lookups.
+ */
 class Scratch {
   private memory = Buffer.allocUnsafeSlow(4096)
   private view = this.memory

@@ -1,12 +1,15 @@
 /** Memory for the rows of scans. Bytes are only appended, so views of them stay valid, and a row needs no object of its own. */
 
-/** A caller that keeps one row keeps a whole slab of this size alive, as with a small Buffer from Node's pool. */
+/**
+ * The size of a slab, in words. It is small because a caller that keeps one row keeps the whole slab alive, as with a
+ * Buffer from Node's pool.
+ */
 const slabWords = 2048
 /** Up to this length a loop is faster than `set`, which needs a view. */
 const loopWordsMax = 128
 
 export class Slab {
-  /** The array to which `add` has copied last. */
+  /** The current slab, which contains the bytes of the last `add`. */
   bytes = new Uint8Array(0)
   private words = new Int32Array(0)
   private end = 0

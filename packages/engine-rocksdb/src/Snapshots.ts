@@ -1,7 +1,8 @@
 /**
- * Snapshots of an engine: the memtables as they are, and RocksDB's latest state until the next commit. That commit
- * first makes RocksDB keep its state (a pin), once for all snapshots since the commit before. A snapshot that is taken
- * during a commit has the whole memtable of that commit, so the commit does not change what it reads.
+ * Engine snapshots. A snapshot consists of the current memtables and RocksDB's state. Until the next commit, it simply
+ * reads RocksDB's latest state. Just before that commit, one RocksDB snapshot (a pin) is taken for all engine snapshots
+ * since the previous commit. A snapshot that is taken during a commit includes the whole memtable being committed, so
+ * the commit does not change what the snapshot reads.
  */
 
 import type { EngineError, ReadView } from "@reefkv/engine"
@@ -20,13 +21,13 @@ export interface SnapshotsParts {
   readonly rows: Rows
   readonly latest: () => State
   readonly memtables: RocksdbMemTables
-  /** An error if the engine is closed. */
+  /** Returns an error if the engine is closed, and otherwise undefined. */
   readonly refusal: () => EngineError | undefined
 }
 
 export class Snapshots {
   private readonly parts: SnapshotsParts
-  /** The snapshots since the last commit. */
+  /** The state shared by the snapshots taken since the last commit. */
   private latest: Shared | undefined
   private readonly pinned = new Set<Shared>()
   private open = 0
@@ -78,7 +79,10 @@ export class Snapshots {
     if (this.pinned.delete(shared)) shared.kept?.pin.release()
   }
 
-  /** Called before each commit. Throws EngineError. */
+  /**
+   * Pins RocksDB's state for the snapshots taken since the last commit. Must be called before each commit. Throws
+   * EngineError.
+   */
   beforeCommit(): void {
     const shared = this.latest
     if (shared === undefined) return

@@ -1,7 +1,8 @@
 /**
- * Deletes the dead rows under range tombstones, a few at a time. This runs in separate steps (Reclaimer.ts), or in each
- * memtable's commit while those steps fall behind. So the work of a range delete is spread, and a crash in the middle
- * needs no repair: the range begins at the first row that is not swept.
+ * Deletes the dead rows under range tombstones, a few at a time, which spreads out the work of a range delete. The
+ * sweep runs in background steps (Reclaimer.ts), and also in each memtable's commit while those steps fall behind. A
+ * crash in the middle needs no repair, because each step moves the tombstone's start to the first row that is not
+ * swept.
  */
 import { allFamilies, type ColumnFamily } from "@reefkv/engine"
 import { successor } from "@reefkv/engine/tree"
@@ -10,7 +11,7 @@ import type { Rows, Stage } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
 
-/** The minimum number of rows that a write reads if there are range tombstones: about 50 µs. */
+/** The minimum number of rows that one sweep reads, which takes about 50 µs. */
 const rowsPerWrite = 64
 /** Starting to sweep a range costs as much as reading this many rows. */
 const rangeCost = 8
@@ -28,8 +29,8 @@ export interface Swept {
 }
 
 /**
- * Returns the remaining tombstones, and adds to the totals in `swept`. The step's budget grows with `ops`, the number
- * of operations in the accompanying write.
+ * Stages the deletion of some dead rows, and returns the remaining tombstones. Adds the deleted rows to the totals in
+ * `swept`. The amount of work grows with `ops`, the number of operations in the accompanying write.
  */
 export const sweep = (rows: Rows, stage: Stage, tombstones: Tombstones, ops: number, swept: Swept): Tombstones => {
   const count = rangesOf(tombstones)

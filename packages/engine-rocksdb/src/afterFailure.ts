@@ -14,7 +14,10 @@ export const abortTransaction = (transaction: InstanceType<Binding["Transaction"
   }
 }
 
-/** After a full disk RocksDB recovers by itself, and until then `resume` only says that it is busy. */
+/**
+ * Re-enables writes after a background failure. After a full disk RocksDB recovers by itself, and until then `resume`
+ * fails only with "busy", so the original error is thrown instead.
+ */
 export const resumeWrites = (db: InstanceType<Binding["RocksDatabase"]>): void => {
   try {
     db.resume()

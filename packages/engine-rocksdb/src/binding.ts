@@ -19,10 +19,13 @@ const absent = (cause: unknown): EngineError =>
 const firstLine = (cause: unknown): string =>
   (cause instanceof Error ? cause.message : String(cause)).split("\n")[0]!.trim()
 
-/** A variable, so that bundlers do not look for the library: most programs do not have it. */
+/**
+ * The library's name is in a variable so that bundlers do not try to resolve it, because most programs have not
+ * installed it.
+ */
 const library: string = "@harperfast/rocksdb-js"
 
-/** `load` is replaced in tests. */
+/** Loads the library. Tests replace `load`. */
 export const loadBinding = (
   load: () => Promise<Binding> = () => import(library)
 ): Effect.Effect<Binding, EngineError> => Effect.tryPromise({ try: load, catch: absent })

@@ -1,6 +1,7 @@
 /**
- * RocksDB never returns from opening a MANIFEST in which a damaged record has one of the types of a recycled log (its issue 13333). So
- * the record headers are read first. Their format is in RocksDB's db/log_format.h, and RocksDB checks everything else.
+ * Checks the record headers of the MANIFEST before RocksDB opens it. RocksDB hangs forever if a corrupt record has one
+ * of the record types of a recycled log (RocksDB issue 13333). RocksDB checks everything else itself. The header format
+ * is in RocksDB's db/log_format.h.
  */
 
 import { readFileSync } from "node:fs"
@@ -14,12 +15,12 @@ const blockBytes = 32_768
 const headerBytes = 7
 const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
 
-/** Throws EngineError. `folder` has RocksDB's files. */
+/** Throws EngineError if the MANIFEST in RocksDB's `folder` is missing or has such a corrupt record type. */
 export const checkManifest = (folder: string): void => {
   const current = join(folder, "CURRENT")
   const name = isPresent(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
   if (name === undefined) return
-  // RocksDB would report that the database does not exist.
+  // Report the missing file here, because RocksDB would only say that the database does not exist.
   if (!isPresent(join(folder, name))) throw missingFile(dirname(folder), `${basename(folder)}/${name}`)
   const bytes = readFileSync(join(folder, name))
   for (let block = 0; block < bytes.length; block += blockBytes) {

@@ -1,7 +1,8 @@
 /**
- * The binding closes RocksDB only if the last handle holds the last reference to it. A thread that reports the end of a flush holds one
- * for a moment, and the binding does not try again after that. RocksDB would then keep its lock, and the next open of the same path in this process
- * would get the old state, whatever the files contain by then. Source: the binding's `DBRegistry::PurgeIfUnreferenced`.
+ * Closes RocksDB reliably, by retrying. The binding closes RocksDB only if the last handle holds the last reference to
+ * it. A thread that reports the end of a flush briefly holds another reference, and the binding does not retry
+ * afterwards. RocksDB would then keep its lock, and the next open of the same path in this process would get the old
+ * state, whatever the files contain by then. Source: the binding's `DBRegistry::PurgeIfUnreferenced`.
  */
 import { EngineError } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"

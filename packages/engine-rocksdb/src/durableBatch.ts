@@ -1,9 +1,10 @@
 /**
- * The file `data.durable` has the number of a batch that was durable, in RocksDB or in the journal. RocksDB accepts a MANIFEST that
- * lacks its last records, and then opens with an older state. This number reveals that, and also a journal that was emptied.
+ * The file `data.durable` records the number of a batch that was durable, in RocksDB or in the journal. It detects lost
+ * data: RocksDB accepts a MANIFEST that lacks its last records, and then silently opens an older state. It also detects
+ * a journal that was emptied.
  *
- * The number is only a lower bound, because every release counts batches upwards. So the file is not synced, and a file that is absent,
- * torn or outdated causes no false alarm.
+ * The number is only a lower bound, and stays valid because batch numbers grow in every release. The file therefore
+ * needs no sync, and an absent, torn or outdated file causes no false alarm.
  */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
@@ -23,7 +24,10 @@ export const readDurableBatch = (directory: string): number => {
   return batch > 0 && text === textOf(batch) ? batch : 0
 }
 
-/** An older copy that was put back over the directory looks exactly like lost writes, so only the user can tell. */
+/**
+ * The error for a store that ends before its last durable batch. The message names two causes, because an older copy
+ * restored over the directory looks exactly like lost writes, and only the user can tell which has happened.
+ */
 export const missingBatches = (directory: string, found: number, durable: number): EngineError =>
   new EngineError({
     reason: "corrupt",
@@ -37,7 +41,10 @@ export const missingBatches = (directory: string, found: number, durable: number
 
 export const removeDurableBatch = (directory: string): void => rmSync(join(directory, durableName), { force: true })
 
-/** Returns false if the file cannot be written, for example on a full disk. The batches are safe without it. */
+/**
+ * Records a durable batch. Returns false if the file cannot be written, for example on a full disk. The batches are
+ * safe without the file.
+ */
 export const writeDurableBatch = (directory: string, batch: number): boolean => {
   const path = join(directory, durableName)
   try {

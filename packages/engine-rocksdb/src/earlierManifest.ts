@@ -1,6 +1,7 @@
 /**
- * RocksDB creates a new MANIFEST and points CURRENT at it before it syncs their folder. So a power loss can keep the new CURRENT and
- * lose the name of the new MANIFEST. The earlier MANIFEST then still exists, and is valid: RocksDB deletes it, and the files that only
+ * Recovers from a power loss while RocksDB switches to a new MANIFEST. RocksDB creates the new MANIFEST and points
+ * CURRENT at it before it syncs their folder. A power loss can therefore keep the new CURRENT, but lose the new
+ * MANIFEST. The earlier MANIFEST is then still present and valid, because RocksDB deletes it, and the files that only
  * it lists, after that sync.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs"
@@ -11,10 +12,12 @@ const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
 
 /**
- * Points CURRENT at the earlier MANIFEST after such a power loss, and returns a function that undoes that. RocksDB
- * writes tables and its OPTIONS file only after the sync. So if one of these is newer than the missing MANIFEST, that
- * MANIFEST was in use and has been deleted. Then nothing is changed, because RocksDB would open with older data and
- * delete the newer tables.
+ * Points CURRENT at the earlier MANIFEST if a power loss has lost the new MANIFEST. Returns a function that undoes the
+ * change, or undefined if nothing was changed.
+ *
+ * RocksDB writes tables and its OPTIONS file only after it has synced the folder. If such a file is newer than the
+ * missing MANIFEST, that MANIFEST was therefore in use and has been deleted since. Nothing is changed in that case,
+ * because RocksDB would open with older data and delete the newer tables.
  */
 export const useEarlierManifest = (folder: string): (() => void) | undefined => {
   const path = join(folder, "CURRENT")

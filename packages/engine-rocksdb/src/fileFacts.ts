@@ -6,7 +6,7 @@ export const blobsOf = (rows: Rows): { readonly garbageBytes: number; readonly l
   return { garbageBytes, liveBytes: rows.property("rocksdb.live-blob-file-size") - garbageBytes }
 }
 
-/** The entries include the deletions. */
+/** Returns the number of entries in RocksDB's files, and how many of those entries are deletions. */
 export const rowsInFiles = (rows: Rows): { readonly entries: number; readonly deletions: number } => {
   const text = rows.textProperty("rocksdb.aggregated-table-properties")
   const count = (name: string) => Number(new RegExp(`# ${name}=(\\d+)`).exec(text)?.[1] ?? 0)

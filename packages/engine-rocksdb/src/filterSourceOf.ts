@@ -1,4 +1,7 @@
-/** The rows in RocksDB's write family, for the filter of keys that have versions. A commit adds its keys before RocksDB has them. */
+/**
+ * Supplies the keys in RocksDB's write family to the filter of keys that have versions. New keys are added to the
+ * filter by each commit, before RocksDB has them.
+ */
 import type { FilterSource } from "@reefkv/engine/internal"
 import type { Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"

@@ -1,8 +1,10 @@
 /**
- * Writes a MANIFEST that lists the given files. The formats are in RocksDB's db/version_edit.h and db/log_format.h.
+ * Builds a MANIFEST that lists the given files, for a salvage. The formats are in RocksDB's db/version_edit.h and
+ * db/log_format.h.
  *
- * Every table is in level 0 and claims all keys. A scan then merges them by the sequence numbers of their rows, and is correct. A `get`
- * is not, because it stops at the first table that has the key, and the order of the tables is unknown.
+ * Every table is placed in level 0, and declared to cover all keys. A scan then merges the tables by the sequence
+ * numbers of their rows, and is correct. A `get` is not reliable, because it stops at the first table that has the key,
+ * and the order of the tables is unknown.
  */
 export interface NumberedFile {
   readonly number: number
@@ -12,14 +14,17 @@ export interface NumberedFile {
 const tags = { logNumber: 2, nextFileNumber: 3, lastSequence: 4, newTable: 103, newBlobFile: 400 }
 const tableFields = { end: 1, oldestBlobFile: 4 }
 const lastSequence = 2 ** 52
-/** Each record is padded by repeating a field, so that none crosses the end of a block of 32 KiB. */
+/**
+ * The fixed size of a record. Each record is padded to this size by repeating a field, so that no record crosses the
+ * end of a 32 KiB block.
+ */
 const recordBytes = 128
 const headerBytes = 7
 const wholeRecord = 1
 
 type Field = number | ReadonlyArray<number>
 
-/** Numbers are varints, and bytes follow their length. */
+/** Encodes a number as a varint, and a byte string as its length followed by its bytes. */
 const encode = (field: Field): Array<number> => {
   if (typeof field !== "number") return [field.length, ...field]
   return field < 128 ? [field] : [128 + (field % 128), ...encode(Math.floor(field / 128))]
@@ -37,7 +42,8 @@ const checksumOf = (bytes: Uint8Array): number => {
 
 const recordOf = (fields: ReadonlyArray<Field>): Buffer => {
   const content = fields.flatMap(encode)
-  // The log number 0 takes two bytes, or three as a longer varint.
+  // The padding repeats the field "log number 0", which takes two bytes. To fill an odd length, write that field once
+  // with a longer varint, in three bytes.
   if ((recordBytes - headerBytes - content.length) % 2 === 1) content.push(tags.logNumber, 128, 0)
   const record = Buffer.alloc(recordBytes)
   record.writeUInt16LE(recordBytes - headerBytes, 4)
@@ -52,7 +58,8 @@ const bound = (byte: number): Field => [byte, 1, 0, 0, 0, 0, 0, 0, 0]
 
 export const manifestOf = (tables: ReadonlyArray<NumberedFile>, blobs: ReadonlyArray<NumberedFile>): Buffer => {
   const last = [...tables, ...blobs].reduce((most, { number }) => Math.max(most, number), 1)
-  // RocksDB keeps only the blob files from the oldest one that a table refers to.
+  // Make every table refer to the oldest blob file, because RocksDB drops blob files that are older than any referenced
+  // file.
   const oldest =
     blobs.length === 0 ? [] : [tableFields.oldestBlobFile, encode(Math.min(...blobs.map(({ number }) => number)))]
   return Buffer.concat(

@@ -1,7 +1,7 @@
 /**
- * Lets RocksDB merge files with the CPU time that requests leave. A merge that waits takes more files at once, which is
- * less work in total. If merges fall too far behind, RocksDB delays writes. Source: rocksdb
- * `Env::LowerThreadPoolCPUPriority`, which the binding does not offer.
+ * Lowers the CPU priority of RocksDB's compaction threads, so that requests come first. A delayed compaction takes more
+ * files at once, which is less work in total. If compactions fall too far behind, RocksDB delays writes. This imitates
+ * RocksDB's `Env::LowerThreadPoolCPUPriority`, which the binding does not offer.
  */
 import { readdirSync, readFileSync } from "node:fs"
 import { constants, setPriority } from "node:os"
@@ -9,7 +9,10 @@ import { constants, setPriority } from "node:os"
 const threads = "/proc/self/task"
 const mergeThreadName = "rocksdb:low"
 
-/** Only on Linux, where each thread has a priority of its own. The threads exist once a database is open. */
+/**
+ * Lowers the priority of the compaction threads, which exist once a database is open. Does nothing except on Linux,
+ * where each thread has its own priority.
+ */
 export const lowerMergePriority = (): void => {
   if (process.platform !== "linux") return
   for (const id of attempt(() => readdirSync(threads)) ?? []) {
@@ -20,7 +23,10 @@ export const lowerMergePriority = (): void => {
   }
 }
 
-/** A thread may have ended, and a sandbox may forbid these calls. Merges then keep their priority, which is only slower. */
+/**
+ * Runs `call` and ignores errors, because a thread may have ended, or a sandbox may forbid the call. Compactions then
+ * keep their priority, which only makes requests slower.
+ */
 const attempt = <A>(call: () => A): A | undefined => {
   try {
     return call()

@@ -4,16 +4,16 @@ export interface RocksdbOptions {
   /** The data directory; created if absent. */
   readonly directory: string
   /**
-   * Cache of uncompressed blocks, shared by all RocksDB engines of the process: the last one that is opened sets it. Default
-   * 12 MiB.
+   * The size of the cache of uncompressed blocks. All RocksDB engines of the process share this cache, and the engine
+   * that was opened last sets its size. Default 12 MiB.
    */
   readonly cacheBytes?: number
   /** Memory for the filter of keys that have versions (`VersionFilter.ts`). Each byte serves up to two keys. Default 6 MiB. */
   readonly filterBytes?: number
   /**
-   * Memory for writes that are not in a file yet; up to `writeBuffersMax` times as much while files are written slower than
-   * data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash the engine replays about
-   * this much of its journal.
+   * Memory for writes that are not in a file yet. Up to `writeBuffersMax` times as much is used while data arrives
+   * faster than files are written. After a crash the engine replays about this much of its journal. Default 48 MiB;
+   * half of that would make compactions twice as frequent.
    */
   readonly writeBufferBytes?: number
   /** Writes are collected in a memtable of this size before RocksDB gets them (`RocksdbMemTables.ts`). Default: a quarter of `writeBufferBytes`. */
@@ -22,11 +22,14 @@ export interface RocksdbOptions {
   readonly versionCacheBytes?: number
   /** Memory for single rows that `latest` has read, so that the next reads need no call to RocksDB. Default 12 MiB. */
   readonly rowCacheBytes?: number
-  /** After a seek that takes this long, later scans skip the range that it has passed (`Gaps.ts`). Default 0.5, about ten ordinary seeks. */
+  /**
+   * If a seek takes at least this many milliseconds, later scans skip the empty range that it has crossed (`Gaps.ts`).
+   * Default 0.5, which is about ten ordinary seeks.
+   */
   readonly slowSeekMs?: number
   /**
-   * Syncs and commits wait on a thread, so that the calling thread is not blocked. False for callers on simulated time,
-   * which must have the result in the same event-loop tick. Default true.
+   * Run syncs and commits on another thread, so that the calling thread is not blocked. Callers on simulated time set
+   * this to false, because they need the result in the same event-loop tick. Default true.
    */
   readonly syncThread?: boolean
 }
@@ -43,7 +46,7 @@ export const sharesOf = (bytes: number) => ({
 })
 
 export const defaults = {
-  // As in the configuration of a store.
+  // 96 MiB is the default of `[storage] cache-size`.
   ...sharesOf(96 * mib),
   slowSeekMs: 0.5,
   syncThread: true

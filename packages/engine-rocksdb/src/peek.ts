@@ -1,4 +1,4 @@
-/** The Peek of a RocksDB directory. RocksDB changes no file when it is opened for reading only. */
+/** Implements `Peek` for a RocksDB directory. RocksDB is opened read-only, and then changes no file. */
 import { join } from "node:path"
 import { checkDirectoryMarker, type EngineError, emptyPeek, type Peek, readDirectoryMarker } from "@reefkv/engine"
 import { LayeredView, peekOfView } from "@reefkv/engine/internal"
@@ -22,7 +22,7 @@ export const peekRocksdb = Effect.fnUntraced(function* (
     Effect.try({ try: step, catch: (cause) => toEngineError(cause, "opening the directory", directory) })
   const binding = yield* loadBinding()
   yield* attempt(() => checkDirectoryMarker(directory, kind))
-  // The marker is written before the first record.
+  // A directory without a marker has no data, because the marker is written before the first record.
   if ((yield* attempt(() => readDirectoryMarker(directory))) === undefined) return emptyPeek
   yield* Effect.acquireRelease(
     attempt(() => openDirectory(binding, directory, [dataFolder, raftFolder])),

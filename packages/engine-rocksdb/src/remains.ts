@@ -15,7 +15,7 @@ import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
 const noBound: Uint8Array = new Uint8Array(0)
-/** Each block is read once. */
+/** The block cache can be small, because each block is read only once. */
 const cacheBytes = 8 * 2 ** 20
 
 const unlessDamaged = <A>(read: () => A): A | undefined => {
@@ -31,9 +31,15 @@ const unlessDamaged = <A>(read: () => A): A | undefined => {
 const keysAfter = (key: Uint8Array): ReadonlyArray<Uint8Array> =>
   [...key].flatMap((byte, at) => (byte === 0xff ? [] : Uint8Array.of(...key.subarray(0, at), byte + 1))).reverse()
 
-/** After a damaged block, finds a later readable key and scans backwards from there to the damage. */
+/**
+ * Yields the readable rows of a family. After a corrupt block, it finds a later readable key, scans backwards from
+ * there to the corruption, and then continues forwards.
+ */
 function* readFamily(rows: Rows, tombstones: Tombstones | undefined, cf: ColumnFamily): Generator<Finding> {
-  /** Returns the last key before a damaged block, or undefined if it met none. */
+  /**
+   * Yields the rows of a range. Returns the last key before a corrupt block, or undefined if the scan hit no
+   * corruption.
+   */
   function* scan(start: Uint8Array, end: Uint8Array, reverse: boolean): Generator<Finding, Uint8Array | undefined> {
     const cursor = unlessDamaged(() => rows.scan(spaceOf[cf], { start, end, reverse, values: true }, undefined))
     let last = reverse ? end : start
@@ -78,7 +84,8 @@ export const rocksdbRemains = (binding: Binding, directory: string): Remains => 
   try {
     const tombstones = unlessDamaged(() => readTombstones(rows))
     const lastBatch = unlessDamaged(() => readLastBatch(rows))
-    // After a crash, the Raft log shows whether batches are missing.
+    // Compare with the durable batch only if the store was closed cleanly. After a crash, the Raft log shows whether
+    // batches are missing.
     const isOutdated = lastBatch !== undefined && lastBatch < readDurableBatch(directory) && !hasJournalMark(directory)
     const outdated = isOutdated ? "RocksDB's MANIFEST is outdated" : undefined
     return {

@@ -9,7 +9,8 @@ import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engin
 import { isShortage } from "@reefkv/engine/internal"
 
 const reasons: ReadonlyArray<readonly [words: RegExp, reason: EngineErrorReason]> = [
-  // First, because RocksDB reports a full disk as an IO error, and each error after it as a copy of that one.
+  // This pattern must come first, because RocksDB reports a full disk as an IO error, and repeats that text in every
+  // later error.
   [/No space left|Disk quota|ENOSPC|EDQUOT|NoSpace/i, "disk-full"],
   [/Corruption:/, "corrupt"],
   [/Read-only file system|Permission denied|EROFS|EACCES|EPERM/i, "read-only"],
@@ -23,17 +24,23 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
   locked: "another process has the directory open; stop it first"
 }
 
-/** A lost file of RocksDB or an unreadable OPTIONS file. Neither is reported as corruption. */
+/**
+ * Matches the errors for a missing table or blob file, and for an unreadable OPTIONS file. RocksDB reports neither as
+ * corruption.
+ */
 const mayBeDamage = /\.(sst|blob): No such file|Failed to load persisted column family options/
 
 /**
- * After an I/O error of a flush or a merge, other than a full disk, RocksDB cannot resume its writes, and the binding cannot
- * close it.
+ * Matches errors that may require a restart. After an I/O error in a flush or a compaction, other than a full disk,
+ * RocksDB cannot resume writes, and the binding cannot close it.
  */
 const mayNeedRestart = /While pread|Resume failed/
 const restartHint = "and restart the process if writes keep failing"
 
-/** The binding's advice after a failed close. Users cannot call these functions, and the data is intact. */
+/**
+ * The advice that the binding adds to a failed close. It is removed from messages, because users cannot call these
+ * functions, and the data is intact.
+ */
 const closeAdvice = ". Call shutdown() to retry close, or destroy() to delete the database"
 
 const hintOf = (reason: EngineErrorReason, detail: string): string | undefined => {
@@ -56,14 +63,17 @@ export const isDefect = (cause: unknown): boolean =>
   cause instanceof RangeError ||
   cause instanceof ReferenceError
 
-/** True for a failed sync of ours, or of RocksDB, which names the system call. */
+/** True for a failed sync, either by our own code or by RocksDB, whose message names the system call. */
 export const isSyncFailure = ({ cause, message }: EngineError): boolean =>
   isSyncError(cause) || /While f(data)?sync|F_FULLFSYNC|FlushFileBuffers/i.test(message)
 
 /** From this severity on, `resume` always fails. Source: RocksDB's `Status::Severity` and `DBImpl::ResumeImpl`. */
 const fatalSeverity = 3
 
-/** The error to report, if this failure of a background thread is a failed read that only a restart ends. */
+/**
+ * Returns the error to report if a background failure is a read error from which only a restart recovers. Otherwise
+ * returns undefined.
+ */
 export const fatalReadOf = (
   failure: (Error & { readonly severity: number }) | undefined,
   path: string
@@ -74,7 +84,7 @@ export const fatalReadOf = (
   return new EngineError({ reason: "io", message, path, cause: failure })
 }
 
-/** `name` is the file's path within the store's directory. */
+/** The error for a missing file. `name` is the file's path within the store's directory. */
 export const missingFile = (directory: string, name: string): EngineError =>
   new EngineError({
     reason: "corrupt",
@@ -82,12 +92,12 @@ export const missingFile = (directory: string, name: string): EngineError =>
     path: join(directory, name)
   })
 
-/** `what` names the operation, for the message. Rethrows a defect. */
+/** Converts an error to an EngineError. `what` names the operation in the message. A programming error is rethrown. */
 export const toEngineError = (cause: unknown, what: string, path: string): EngineError => {
   if (cause instanceof EngineError) return cause
   if (isDefect(cause)) throw cause
   const detail = (cause as Error).message.replace(closeAdvice, "; restart the process before you open the store again")
-  // RocksDB can wrap a failure to open a table in a status of corruption.
+  // Check for a shortage of resources first, because RocksDB can report a failure to open a table as corruption.
   const reason = isShortage(cause) ? "io" : (reasons.find(([words]) => words.test(detail))?.[1] ?? "io")
   const hint = hintOf(reason, detail)
   return new EngineError({

@@ -1,4 +1,7 @@
-/** The spaces that divide RocksDB's keys, by their first byte. A space ends where the next number begins. */
+/**
+ * The first byte of each RocksDB key selects a space: either one of our column families, or the engine's own records. A
+ * space ends where the next number begins.
+ */
 import type { ColumnFamily } from "@reefkv/engine"
 
 /** Records of the engine itself: see tombstoneRecords.ts and RocksdbJournal.ts. */

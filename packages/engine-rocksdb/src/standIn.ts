@@ -1,6 +1,7 @@
 /**
- * Lets a salvage open RocksDB's tables although CURRENT, the MANIFEST, the OPTIONS file or another table is damaged. RocksDB's own
- * repair is not in the binding, and would change the source. So a temporary folder gets links to the tables, and small files of its own.
+ * Lets a salvage open RocksDB's tables even if CURRENT, the MANIFEST, the OPTIONS file or another table is corrupt. It
+ * builds a temporary folder with symbolic links to the tables, and with newly written metadata files. RocksDB's own
+ * repair is not used, because the binding does not offer it, and it would change the source.
  */
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -10,23 +11,29 @@ import { useEarlierManifest } from "./earlierManifest.ts"
 import { manifestOf } from "./manifestOf.ts"
 import { isLostData } from "./rocksdbError.ts"
 
-/** The binding needs such a file. Tables name their own compression, so a reader needs no option. */
+/**
+ * A minimal OPTIONS file, which the binding requires. A reader needs no actual options, because each table records its
+ * own compression.
+ */
 const noOptions = '[Version]\nrocksdb_version=9.0.0\noptions_file_version=1.1\n[DBOptions]\n[CFOptions "default"]\n'
 
 export interface StandIn<A> {
   readonly opened: A
-  /** Why any row may be outdated or missing. */
+  /** If set, the reason why any row may be outdated or missing. */
   readonly doubt: string | undefined
-  /** Call it after `opened` is closed. */
+  /** Deletes the temporary folder. Call it after `opened` is closed. */
   readonly remove: () => void
 }
 
-/** `open` must only read. It throws EngineError if it cannot open a folder. */
+/**
+ * Builds the temporary folder for the RocksDB files in `source`, and opens it. `open` must open a folder read-only, and
+ * throw EngineError if that fails.
+ */
 export const openStandIn = <A extends { close(): void }>(source: string, open: (folder: string) => A): StandIn<A> => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-salvage-"))
   const remove = () => rmSync(folder, { recursive: true })
   const write = (name: string, content: string | Uint8Array) => {
-    // Never write through a link.
+    // Remove the name first, so that the write cannot follow a link into the source.
     rmSync(join(folder, name), { force: true })
     writeFileSync(join(folder, name), content)
   }

@@ -1,6 +1,7 @@
 /**
- * The layers of a RocksDB store. The data is in RocksDB; the raft log is that of engine-sqlite, in a folder of its own, because
- * a log that is written once, read once and deleted from the front needs no log-structured store.
+ * The Effect layers of a RocksDB store. The data is in RocksDB. The Raft log uses the implementation of engine-sqlite,
+ * in its own folder, because a log that is written once, read once and deleted from the front gains nothing from an LSM
+ * tree.
  */
 
 import { join } from "node:path"
@@ -57,13 +58,13 @@ const parts = <A>(
     return { engine, other }
   })
 
-/** The data alone, closed with the scope. */
+/** Opens only the engine. It is closed with the scope. */
 export const makeRocksdbEngine = (
   options: RocksdbOptions
 ): Effect.Effect<RocksdbEngineHandle, EngineError, Scope.Scope> =>
   Effect.map(parts(options, [dataFolder], Effect.void), ({ engine }) => engine)
 
-/** Data and raft log of a store. If one of them cannot be opened, neither is. */
+/** Opens the engine and the Raft log of a store. If one of them cannot be opened, neither stays open. */
 export const makeRocksdbStore = (options: RocksdbOptions): Effect.Effect<RocksdbStore, EngineError, Scope.Scope> =>
   Effect.map(
     parts(options, [dataFolder, raftFolder], makeSqliteRaftLog({ directory: join(options.directory, raftFolder) })),

@@ -43,18 +43,21 @@ const firstFile = { [dataFolder]: "CURRENT", [raftFolder]: "raft.db" } as const
 export type Folder = keyof typeof firstFile
 
 export interface OpenedDirectory {
-  /** To be called when all parts are open: from then on a missing part is an error. */
+  /** Marks the directory as complete; from then on a missing part is an error. Call it when all parts are open. */
   readonly complete: () => void
-  /** RocksDB creates its files with the user and the umask of the process. This gives them the rights of their folder. */
+  /**
+   * Gives RocksDB's files the owner and permissions that their folder calls for. RocksDB itself creates files with the
+   * user and the umask of the process.
+   */
   readonly adoptFiles: () => void
   /** Releases the lock. Call it after all files are closed. */
   readonly release: () => void
 }
 
-/** `folders` are the parts that the caller opens. Throws EngineError. */
+/** Checks and locks the directory. `folders` are the parts that the caller will open. Throws EngineError. */
 export const openDirectory = (binding: Binding, directory: string, folders: ReadonlyArray<Folder>): OpenedDirectory => {
   let lock = 0
-  /** A peek at the directory, or a refused open, leaves it unchanged. */
+  /** Undoes the repair of CURRENT, so that a peek or a refused open leaves the directory unchanged. */
   let undoRepair: (() => void) | undefined
   const release = () => {
     try {
@@ -90,7 +93,8 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     } else {
       for (const folder of folders) ensureFolder(join(directory, folder))
       discardUnfinishedCreation(join(directory, dataFolder))
-      // RocksDB must write to this file at each start. It only reads, replaces or deletes its other files.
+      // Create LOCK ourselves, with the folder's permissions, because RocksDB must write to this file at each start.
+      // RocksDB only reads, replaces or deletes its other existing files.
       ensureFile(join(directory, dataFolder, "LOCK"))
     }
     return {
@@ -111,8 +115,9 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
 const creationFile = /^(LOCK|LOG(\.old\.\d+)?|IDENTITY|CURRENT|MANIFEST-\d+|OPTIONS-\d+|\d+\.log|.+\.dbtmp)$/
 
 /**
- * After a crash during the creation, the binding can refuse the folder permanently: it needs an OPTIONS file, which
- * RocksDB writes last. A store that has only lost its marker stays as it is, because it has `pair` or files with rows.
+ * Empties the folder if a crash has interrupted the creation of the database. The binding could otherwise refuse the
+ * folder permanently, because it needs the OPTIONS file, which RocksDB writes last. A store that has only lost its
+ * marker is left alone; it is recognized by its `pair` file or by files with rows.
  */
 const discardUnfinishedCreation = (folder: string): void => {
   const names = readdirSync(folder)
