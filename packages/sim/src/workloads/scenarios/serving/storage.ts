@@ -84,7 +84,8 @@ export const storage: Scenarios = {
           })
         })
       }
-      // After a pause, many requests arrive at once, so slices of scans and writes alternate.
+      // Pause the leader repeatedly. After each pause many requests arrive at once, so that slices of scans interleave
+      // with writes.
       for (let i = 0; i < 80; i++) {
         if (i === 40) s.transferLeader("n", s.followers("n")[0])
         const { host } = s.leader("n").store
@@ -155,7 +156,7 @@ export const storage: Scenarios = {
         scan("k", () => ({ startKey: bytesOf("k\0"), endKey: bytesOf("kb") })),
         left.slice(1, 4)
       )
-      // The start of a scan must be in the region. Otherwise the client has sent it to the wrong one.
+      // The start of a scan must be in the region. Otherwise the client has sent the scan to the wrong region.
       for (const range of [
         { startKey: bytesOf("n"), reverse: false },
         { startKey: bytesOf("z"), reverse: true }

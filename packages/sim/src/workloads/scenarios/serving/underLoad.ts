@@ -89,15 +89,16 @@ export const serving: Scenarios = {
       s.wires.lose(({ message, regionId }, _from, to) => {
         return to === target && regionId === region.id && (message?.commit ?? 0) > known
       })
-      // The transfer waits for a response of the target, which gets no heartbeat after this one has arrived.
+      // Hold the target's append response, to release it during the transfer. The transfer waits for a response from
+      // the target, and from now on no heartbeat reaches the target.
       const response = s.wires.hold(
         (message, from) => from === target && typeOf(message) === eraftpb.MessageType.MsgAppendResponse
       )
       s.put("k", "new")
       s.until("the target has the entry", () => s.status(target, region.id)!.lastIndex > known)
       s.assert(s.local(target, "k") === "old", "the target has applied the write")
-      // Append responses are delayed, heartbeat responses are not. So the target has a lease before it knows the commit index.
-      // Then it applies slowly.
+      // Delay append responses to the target, but not heartbeat responses, so that the target gets a lease before it
+      // knows the commit index. Its slow disk then delays applying the entries.
       const { MsgAppendResponse } = eraftpb.MessageType
       const acks = s.wires.hold((message, _from, to) => to === target && typeOf(message) === MsgAppendResponse)
       target.disk.stallDataMs = 60
@@ -127,9 +128,9 @@ export const serving: Scenarios = {
   },
 
   /**
-   * A compare-and-swap reads and writes in two passes of the store's loop. Here its write is delayed until another store has led,
-   * written the same key, and transferred leadership back, so the term is two higher. A command that reads in many passes could
-   * get into this situation without help.
+   * A compare-and-swap reads and writes in two passes of the store's loop. This scenario delays its write until another
+   * store has become the leader, written the same key, and transferred the leadership back. The term is then two
+   * higher. A command that reads over many passes could get into this situation without an artificial delay.
    */
   "safeguard/swap-written-two-terms-after-its-read": {
     what: "the write of a compare-and-swap is refused two terms after its read",
@@ -148,7 +149,8 @@ export const serving: Scenarios = {
       s.until("the swap has read", () => held.length > 0)
       router.write = write
       s.transferLeader("k", s.followers("k")[0])
-      // The client learns of the new leader, so that its next write does not wait for the swap's latch at the old one.
+      // Read once, so that the client learns of the new leader. Its next write would otherwise wait for the swap's
+      // latch at the old leader.
       s.mustGet("k", "1")
       s.put("k", "2")
       s.transferLeader("k", store)

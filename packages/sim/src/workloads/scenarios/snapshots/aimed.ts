@@ -31,7 +31,10 @@ const leadElsewhere = (s: Steps, led: Led, not: SimStore): void => {
   s.ask(led.store, led.region, { type: "transferLeader", peer: peerOn(led.region, to)! })
   waitFor(s, 2 * electionMs, () => s.leads(led.region.id)?.store === to)
 }
-/** Replaces the learner by another peer on the same store. Repeated, because a new leader rejects conf changes at first. */
+/**
+ * Replaces the learner by another peer on the same store. The removal is retried, because a new leader rejects conf
+ * changes at first.
+ */
 const replaceLearner = (s: Steps, { led, to, learner }: Slow): void => {
   for (let tries = 6; tries > 0 && !tryAdmin(s, led.region.id, change(remove(learner))); tries--) someTime(s, 5, 20)
   tryAdmin(s, led.region.id, change(addLearner(newPeer(s, to, Learner))))
@@ -45,7 +48,10 @@ interface Slow {
   readonly to: SimStore
   readonly learner: metapb.Peer
 }
-/** A round with such a snapshot. Each of its frames takes between `minMs` and `maxMs`. */
+/**
+ * Builds a round that begins while a snapshot is being sent to a new learner. Each frame of the snapshot takes between
+ * `minMs` and `maxMs`.
+ */
 const streamingTo =
   (minMs: number, maxMs: number, round: (s: Steps, slow: Slow) => void): Round =>
   (s, { led }) => {
@@ -57,7 +63,7 @@ const streamingTo =
     if (!tryAdmin(s, id, change(addLearner(learner)))) return
     s.cluster.network.slowDown(led.store.host, to.host, s.rng.between(minMs, maxMs))
     if (!waitFor(s, 2 * electionMs, () => streaming(s, from))) return
-    // The conf change has raised the epoch.
+    // Read the region again, because the conf change has raised its epoch.
     const now = s.leads(id)
     if (now !== undefined) round(s, { led: now, to, learner })
   }
@@ -107,7 +113,7 @@ const cutMeanwhile = streamingTo(20, 150, (s, { led, to }) => {
       (led.region.endKey.length === 0 || Buffer.compare(key, led.region.endKey) < 0)
   )
   if (inside.length > 0) tryAdmin(s, led.region.id, { type: "split", splitKeys: [s.rng.pick(inside)] })
-  // The child can have another leader, with a fast link to the receiver.
+  // Wait. The split's new region may get a different leader, which has a fast link to the receiver.
   someTime(s, 100, 1_500)
   s.cluster.network.heal()
   someTime(s, 50, 300)
@@ -166,7 +172,7 @@ export const snapshots = aimed({
       ...calm.store,
       snapshotChunkBytes: rng.pick([64, 128, 256]),
       snapshotTimeoutMs: rng.pick([1_000, 4_000]),
-      // A low limit shows quickly if a leader still counts committed bytes.
+      // A low limit quickly reveals a leader that still counts committed bytes as uncommitted.
       maxUncommittedBytes: rng.pick([2_000, calm.store.maxUncommittedBytes]),
       regionMaxBytes: 1_000_000,
       regionSplitBytes: 1_000_000,
@@ -175,7 +181,8 @@ export const snapshots = aimed({
       logGcCountLimit: 50
     }
   }),
-  // Two regions on different stores: a store can receive one of them while it applies writes of the other.
+  // Set up two regions on different sets of stores, so that a store can receive a snapshot of one region while it
+  // applies writes of the other region.
   setup: (s) => {
     s.split(keyName(keys / 2))
     const spare = s.spares(keyName(0))[0]

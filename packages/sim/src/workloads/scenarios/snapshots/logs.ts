@@ -32,8 +32,8 @@ export const snapshotLogs: Scenarios = {
       s.until("a snapshot is ready to be sent", () => heldBack.asked > 0)
       others.end()
 
-      // The append arrives after the snapshot's first message. Its pass of the loop is slow, and the snapshot is complete for
-      // the next one.
+      // Release the append after the snapshot's first message. The loop pass that handles the append is slow, so the
+      // snapshot is complete by the next pass.
       const { incoming, peers } = store.running!.handle
       const peer = peers.get(region.id)!
       s.cluster.network.slowDown(leading.host, store.host, 20)
@@ -49,7 +49,8 @@ export const snapshotLogs: Scenarios = {
       )
       const { counters } = store.running!.handle
       const { passes, raftMessagesReceived } = counters
-      // The whole time: at first the loop waits for its own slow write.
+      // Count the loop's passes until the snapshot is applied. A shorter period would not do, because at first the loop
+      // is blocked by its own slow write.
       s.until("the snapshot is applied", () => incoming.stateOf(region.id) !== "applying")
       const iterations = counters.passes - passes
       const ownIterations = iterations - (counters.raftMessagesReceived - raftMessagesReceived)
@@ -80,10 +81,10 @@ export const snapshotLogs: Scenarios = {
       const late = s.wires.gate((_head, _from, to) => (to === spare ? "hold" : undefined))
       s.addPeer("k", spare, Learner)
       s.until("the snapshot is under way", () => late.asked > 0)
-      // Less than twice the limit: above that the log is compacted in any case.
+      // Write fewer entries than twice the limit, because a longer log is compacted in any case.
       for (let i = 0; i < 60; i++) s.put("k", `${i}`)
       s.forMs(100)
-      // The receiver applies the snapshot for longer than the interval of log GC at the leader.
+      // Make the receiver take longer to apply the snapshot than the leader's log GC interval.
       spare.disk.stallDataMs = s.rng.between(10, 60)
       late.end()
       const { region, status } = s.leader("k")
@@ -100,7 +101,8 @@ export const snapshotLogs: Scenarios = {
    */
   "safeguard/snapshot-over-an-open-proposal": {
     what: "a write that arrives in a snapshot is never answered with StaleCommand, which means that it was not applied",
-    // Append responses are lost, so an append that was rejected because of its order would never be sent again.
+    // Disable reordering. Append responses are dropped here, so an append that was rejected for arriving out of order
+    // would never be sent again.
     options: {
       store: { requestTimeoutMs: 30_000, logGcIntervalMs: 10, logGcThreshold: 5 },
       network: { reorder: false }

@@ -9,7 +9,10 @@ const { Learner } = metapb.PeerRole
 
 const bytesPerSecond = 10_000
 const value = "x".repeat(5_000)
-/** Long ticks make the runs cheaper. A chunk needs longer than the timeout. */
+/**
+ * The store options. Long ticks make the runs cheaper. A chunk is so large that its transfer takes longer than the
+ * snapshot timeout.
+ */
 const store = {
   raftTickMs: 50,
   leaseMs: 400,
@@ -19,7 +22,9 @@ const store = {
   snapshotChunkBytes: 20_000
 }
 
-/** Writes keys from `${prefix}00` on, whose snapshot needs at least this long. */
+/**
+ * Writes enough data that its snapshot takes at least `seconds` over the slow link. The keys begin at `${prefix}00`.
+ */
 const fillFor = (s: Steps, prefix: string, seconds: number): void =>
   s.fill(prefix, (seconds * bytesPerSecond) / value.length, value.length)
 const narrow = (s: Steps, from: SimStore, to: SimStore): void =>
@@ -111,10 +116,10 @@ export const slowLinks: Scenarios = {
       const reason = `the link to store ${spare.storeId} is slower than the writes`
       const reasons = failures(s)
       s.assert(reasons.length > 0 && reasons.every((one) => one.includes(reason)), `the reasons: ${reasons}`)
-      // Without pauses there would be about nine attempts.
+      // Without a backoff there would be about nine attempts.
       s.assert(reasons.length <= 4, `${reasons.length} attempts have failed`)
       s.put("w00", "last")
-      // The pause ends early, because the writes have stopped.
+      // The backoff must end early, because the writes have stopped.
       s.holds(spare, "w00", "last", 9_000)
     }
   },
@@ -131,7 +136,8 @@ export const slowLinks: Scenarios = {
       narrow(s, leader, spare)
       s.addPeer("w00", spare, Learner)
       s.forMs(500)
-      // Above the limit, and below twice the limit. The last compaction has left about one more value in the log.
+      // Grow the log to between one and two times its size limit. The last compaction has left about one more value in
+      // the log.
       for (let i = 0; i < 6; i++) s.put(`y0${i}`, value)
       s.holds(spare, "y05", value, 15_000)
       s.assert(failures(s).length === 0, `a snapshot was abandoned: ${failures(s)}`)

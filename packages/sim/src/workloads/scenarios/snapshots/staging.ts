@@ -27,7 +27,8 @@ export const staging: Scenarios = {
       for (let i = 0; i < 12; i++) s.put(keyOf(i), `first ${"x".repeat(60)}`)
       const { store: leading, region } = s.leader("k")
       const spare = s.spares("k")[0]
-      // A chunk on this link takes longer than the replacement of the peer by another leader, which has a faster link.
+      // Make this link so slow that, while one chunk is in flight, another leader with a faster link can replace the
+      // peer.
       s.cluster.network.slowDown(leading.host, spare.host, s.rng.between(150, 400))
       const next = s.followers("k")[0]
       s.cluster.network.slowDown(next.host, spare.host, 15)
@@ -37,7 +38,7 @@ export const staging: Scenarios = {
       for (let i = 0; i < 6; i++) s.delete(keyOf(i))
       s.transferLeader("k", next)
       s.removePeer("k", spare)
-      // The slow disk gives the first stream time to write or delete its chunks during the second one.
+      // The slow disk gives the first stream time to write or delete its chunks while the second stream is running.
       spare.disk.stallDataMs = s.rng.between(10, 40)
       const second = s.addPeer("k", spare, Learner)
       s.assert(first.id !== second.id, "the new peer has the id of the removed one")

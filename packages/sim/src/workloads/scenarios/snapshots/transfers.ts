@@ -53,7 +53,7 @@ export const transfers: Scenarios = {
       s.splitInto("k003")
       const left = s.leader("k000")
       const right = s.spares("k005")[0]
-      // Now each store leads one region, and has no peer of the other one.
+      // Arrange that each of the two stores leads one region and has no peer of the other region.
       s.addCaughtUp("k005", right)
       s.removePeer("k005", left.store)
       s.transferLeader("k005", right)
@@ -103,7 +103,7 @@ export const transfers: Scenarios = {
         () => ({ type: "changePeers", changes: [{ changeType: 0, peer: { ...peer, role: 0 } }] }),
         ({ peers }) => peers.some(({ id, role }) => id === peer.id && role === 0)
       )
-      // The new peer can lead: its log, which begins with the snapshot, matches the others.
+      // Check that the new peer can lead. Its log begins with the snapshot, and must match the other peers' logs.
       s.transferLeader("w00", spare)
       s.put("k001", "led by the new one")
       s.untilReplicated(regionId)

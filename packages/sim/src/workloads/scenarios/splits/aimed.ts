@@ -10,7 +10,9 @@ import { bytesOf, peerOn, type Steps, splitAt } from "../steps.ts"
 const keys = 40
 const names = Array.from({ length: keys }, (_, i) => keyName(i))
 
-/** A round for which the region can be split at a key. */
+/**
+ * Builds a round that gets a key at which the region can be split. The round is skipped if the region has no such key.
+ */
 const splitting =
   (round: (s: Steps, scene: Scene & { readonly key: string }) => void): Round =>
   (s, scene) => {
@@ -62,9 +64,9 @@ const powerInSplit = splitting((s, { led, key }) => {
 })
 
 /**
- * The leader has committed a split, but applies it much later. For this, late acknowledgements commit many entries at once,
- * and its disk stalls at each of them. Its followers apply the split quickly, and the child gets a leader on another store.
- * Clients with an old region cache still send requests for the child's keys to the old leader.
+ * The leader has committed a split, but applies it much later: delayed acknowledgements commit many entries at once,
+ * and the leader's disk stalls on each entry. Its followers apply the split quickly, and the child region gets a leader
+ * on another store. Clients with an old region cache still send requests for the child's keys to the old leader.
  */
 const slowLeader = splitting((s, { led, key, others, load }) => {
   const { network } = s.cluster

@@ -1,7 +1,7 @@
 /**
- * A store has a peer of a split's child before it has the parent. The parent's first snapshot is from before the split, and is
- * delayed, while the child's vote requests already create its peer. The plots differ in what the split finds there when it is
- * applied.
+ * Scenarios in which a store has a peer of a split's child region before it has the parent region. The parent's first
+ * snapshot is from before the split and is delayed, while the child's vote requests already create the child's peer.
+ * The scenarios differ in the state of the child's peer when the store finally applies the split.
  */
 
 import type { SimStore } from "@reefkv/sim-world/internal"

@@ -1,4 +1,6 @@
-/** Splits with slow followers, lost votes, crashes and full mailboxes. The names are TiKV's. */
+/**
+ * Scenarios of splits with slow followers, lost votes, crashes and full mailboxes. They are named after TiKV's tests.
+ */
 
 import { isAppend, isVote } from "@reefkv/sim-world/internal"
 import { epochOf, metapb } from "@reefkv/wire"
@@ -7,7 +9,7 @@ import { addLearner, addVoter, bytesOf, change, peerOn, type Steps } from "../st
 
 const emptyPeer = metapb.Peer.create({ role: metapb.PeerRole.Learner })
 
-/** After a split at "m", all replicas of both regions apply writes. */
+/** Checks that the region was split at "m", and that all replicas of both regions apply writes. */
 export const bothHalves = (s: Steps): void => {
   for (const key of ["a-half", "z-half"]) {
     s.put(key, "both")
@@ -53,7 +55,7 @@ export const splits: Scenarios = {
     plot: (s, { followers: [slow, other] }) => {
       s.put("a", "1")
       const parent = s.region("a").id
-      // The third store does not vote in the new region, so the slow one is needed for a leader.
+      // Keep the third store from voting in the new region, so that the election needs the slow store.
       const cut = s.wires.lose((message, _from, to) => message.regionId !== parent && to === other)
       slow.disk.stallDataMs = 40
       s.split("m")
@@ -191,7 +193,8 @@ export const splits: Scenarios = {
       s.holds(store, "a", "1")
       const { lastIndex } = s.status(store, s.region("z").id)!
       s.kill(store)
-      // A new leader does not know the store's log position, so it cannot send it the commit index of the split.
+      // Change the leader. A new leader does not know the killed store's log position, so it cannot send that store the
+      // commit index of the split.
       s.transferLeader("z", s.followers("z").find((one) => one !== store)!)
       for (let i = 0; i < 40; i++) s.put(`z${i}`, "v")
       s.until("the parent's log is compacted", () => s.leader("z").status.truncatedIndex > lastIndex)
@@ -284,7 +287,7 @@ export const splits: Scenarios = {
       const { store: leading, region } = s.leader("a")
       s.admin(leading, region, change(addLearner({ ...emptyPeer, id: s.newId(), storeId: spare.storeId })))
       s.until("the learner's peer is created", () => s.status(spare, region.id) !== undefined)
-      // The child has no leader before the scheduler's regions are checked.
+      // Hold the child's vote requests, so that it has no leader until the scheduler's regions have been checked.
       const votes = s.wires.hold((message, from, to) => message.regionId !== region.id && isVote(message, from, to))
       s.ask(leading, s.region("a"), { type: "split", splitKeys: [bytesOf("m")] })
       s.untilKnown("the child", (regions) => regions.some(({ region: one }) => one?.id !== region.id))

@@ -1,4 +1,7 @@
-/** Splits without ids from the scheduler, during conf changes, into many regions, and their sizes and epochs. */
+/**
+ * Scenarios of splits that get no ids from the scheduler, race with conf changes, or create many regions, and of the
+ * resulting sizes and epochs.
+ */
 import { epochOf, equalBytes, formatRegion, metapb } from "@reefkv/wire"
 import { noDeadline, type Scenarios } from "../calm.ts"
 import { addLearner, change, heartbeatOf, peerOn, remove, type Steps, show, splitAt } from "../steps.ts"
@@ -54,7 +57,7 @@ export const idsAndEpochs: Scenarios = {
       s.hand(undefined)
       s.heal()
       if (how === "store stops") s.start(store)
-      // The failed split must not block the next one.
+      // The failed split must not block the next split.
       untilAllKnow(
         s,
         s.splitInto("k003").map((piece) => piece.region)
@@ -67,7 +70,8 @@ export const idsAndEpochs: Scenarios = {
     plot: (s) => {
       const { network } = s.cluster
       const [spare, other] = s.spares("k000")
-      // With a swap the number of peers stays the same, so only conf_ver shows the difference.
+      // Sometimes replace one learner by another. The number of peers then stays the same, so only conf_ver shows the
+      // difference.
       const swap = s.rng.chance(0.5)
       const gone = swap ? s.addPeer("k000", other, metapb.PeerRole.Learner) : undefined
       const { store, region } = s.leader("k000")
@@ -120,7 +124,8 @@ export const idsAndEpochs: Scenarios = {
     options: { store: { regionSplitBytes: 600, regionMaxBytes: 900, splitCheckIntervalMs: 50, ...noDeadline } },
     plot: (s) => {
       const cf = s.rng.pick(["lock", "write"] as const)
-      // The last region, below its limit. The scan ends at the end of the data, and the size must still be reported.
+      // Fill the last region, but keep it below its size limit. The size scan ends at the end of the data, and the size
+      // must still be reported.
       const { store, region } = s.leader("w00")
       s.fill("w", 5, 100, cf)
       s.untilReported(region.id, ({ approximateBytes }) => approximateBytes >= 400, 2_000)
@@ -188,7 +193,7 @@ export const idsAndEpochs: Scenarios = {
     what: "after several splits, EpochNotMatch contains every region that now covers the old range",
     plot: (s) => {
       const old = s.splitInto("k004")[0]!.region
-      // Another split later in the key space: these regions are not neighbours of the old one.
+      // Also split further up in the key space. Those regions do not overlap the old range, and must not be returned.
       s.split("x5")
       for (const key of s.rng.shuffle(["k001", "k002", "k003"])) s.split(key)
       const { store } = s.leader(old.id)
