@@ -204,7 +204,10 @@ class RocksdbEngineState {
       hasRawFamilies: true,
       latest: this.cached,
       snapshot: this.snapshots.snapshot,
-      write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
+      write: (batch, { isBulk, sync }) => {
+        const write = Effect.suspend(() => this.write(batch, sync))
+        return isBulk === true ? Effect.andThen(this.memtables.bulkTurn, write) : write
+      },
       sync: this.sync,
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes

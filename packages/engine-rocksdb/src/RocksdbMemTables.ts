@@ -63,8 +63,8 @@ export class RocksdbMemTables extends MemTableStack<MemTable> {
     return this.flush()
   }
 
-  protected hasRoom(): boolean {
-    return this.frozen === undefined || (this.isFlushing && this.active.bytes < this.fullBytes)
+  protected hasRoom(spareBytes = 0): boolean {
+    return this.frozen === undefined || (this.isFlushing && this.active.bytes + spareBytes < this.fullBytes)
   }
 
   protected onWritten(ops: ReadonlyArray<WriteOp>): void {

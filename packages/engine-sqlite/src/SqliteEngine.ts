@@ -25,6 +25,7 @@ import { CachedReads } from "@reefkv/engine/cache"
 import { closedError, fittingVolume, LayeredView, type Syncing, type VerifiedStep } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
+import { BackgroundWork } from "./BackgroundWork.ts"
 import { copyDataFile } from "./copyDataFile.ts"
 import { repeatingFailedReads } from "./corruption.ts"
 import { DataFile } from "./DataFile.ts"
@@ -106,6 +107,7 @@ class SqliteEngineState {
   private readonly health: FileHealth
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
+  private readonly background: BackgroundWork
   /** Held by a step of the reclaimer, and by the close. */
   private readonly stepMutex = Semaphore.makeUnsafe(1)
   /**
@@ -209,7 +211,7 @@ class SqliteEngineState {
       isCopied: () => this.copies + this.health.pageChecks > 0,
       checkPages: Effect.suspend(() => this.health.checkPagesBeforeCopy()),
       mayBlock: this.mayBlock,
-      mayContinue: () => this.mayReclaim() && this.digests.mismatches.length === 0 && !this.rebuild.isDue,
+      mayContinue: () => this.background.mayReclaim() && this.digests.mismatches.length === 0 && !this.rebuild.isDue,
       besideChecks: (wait) => Effect.andThen(this.mutex.release(1), Effect.ensuring(wait, this.mutex.take(1))),
       replaceFile: (syncs) => this.replaceFile(syncs),
       onReplaceFailed: (cause) => this.onReplaceFailed(cause),
@@ -235,6 +237,9 @@ class SqliteEngineState {
         if (this.digests.mismatches.length === 0) this.health.onRebuildFailed(damage)
       }
     })
+    const { digests, health, journal, memtables, rebuild, reclaimer } = this
+    const file = () => this.file
+    this.background = new BackgroundWork({ path, file, digests, health, journal, memtables, rebuild, reclaimer })
   }
 
   private openFile(): DataFile {
@@ -267,40 +272,6 @@ class SqliteEngineState {
     return error
   }
 
-  private mayReclaim(): boolean {
-    return this.health.allowsReclaim && (this.journal.failed ?? this.health.failure) === undefined
-  }
-
-  /**
-   * Runs one step of background work: a rebuild, reclaiming space, or building digests. The last two are skipped if the
-   * engine cannot write.
-   */
-  private reclaim(): Reclaim {
-    if (this.rebuild.isDue) return this.rebuild.step
-    if (!this.mayReclaim()) return Effect.succeed("idle")
-    const step = this.digests.mismatches.length === 0 ? this.reclaimer.step : Effect.succeed("idle" as const)
-    return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
-  }
-
-  /**
-   * Builds the digests of a file that an older release has written. Runs after the steps that free space, because the
-   * digests need some space.
-   */
-  private buildDigests(): Reclaim {
-    if (this.memtables.isFlushing || this.file.isLost()) return Effect.succeed("idle")
-    return Effect.catch(
-      withFileErrors(
-        Effect.suspend(() => this.digests.buildNext()),
-        "computing digests",
-        this.path
-      ),
-      (cause) => {
-        const error = this.health.onWorkFailed(cause, { canFlush: true })
-        return error.reason === "disk-full" ? Effect.succeed("idle" as const) : Effect.fail(error)
-      }
-    )
-  }
-
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
     const step = this.withFile(() => {
       const refusal = this.readRefusal()
@@ -318,7 +289,10 @@ class SqliteEngineState {
       hasRawFamilies: true,
       latest: this.cached,
       snapshot: Effect.suspend(() => this.file.readers.snapshot),
-      write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
+      write: (batch, { isBulk, sync }) => {
+        const write = Effect.suspend(() => this.write(batch, sync))
+        return isBulk === true ? Effect.andThen(this.memtables.bulkTurn, write) : write
+      },
       sync: Effect.suspend(() => this.sync()),
       skip: (cf, range, count) => this.estimate(() => this.file.counter.skip(cf, range, count)),
       approximateSize: (range) => this.estimate(() => this.sizes.estimate(range)),
@@ -350,7 +324,7 @@ class SqliteEngineState {
         this.closed
           ? Effect.succeed("idle")
           : this.mark.start.pipe(
-              Effect.andThen(() => this.reclaim()),
+              Effect.andThen(() => this.background.step()),
               Effect.tap(this.mark.repeatCheckpoint),
               Effect.tap((result) => {
                 if (result === "worked") this.health.onWorked()
@@ -481,7 +455,7 @@ class SqliteEngineState {
         this.file.worker.startNoThread()
         const isWritten = refusal === undefined && (yield* Effect.isSuccess(this.memtables.flush()))
         this.file.readers.close()
-        if (isWritten) yield* this.reclaimAtClose()
+        if (isWritten) yield* this.background.runFor(this.options.reclaimAtCloseMs ?? 0)
         yield* Effect.callback<void>((resume) =>
           this.file.endThreads(() => this.journal.close(() => resume(Effect.void)))
         )
@@ -495,13 +469,6 @@ class SqliteEngineState {
         if (isWritten && this.health.failure === undefined) removeJournal(this.path)
       })
     )
-  }
-
-  private reclaimAtClose(): Effect.Effect<void> {
-    const untilMs = performance.now() + (this.options.reclaimAtCloseMs ?? 0)
-    return Effect.gen({ self: this }, function* () {
-      while (performance.now() < untilMs && (yield* this.reclaim()) === "worked");
-    }).pipe(Effect.catch(({ message }) => Effect.logWarning(`disk space could not be given back: ${message}`)))
   }
 }
 

@@ -201,8 +201,13 @@ export interface EngineService {
    *
    * A batch can be written once; a second write is a defect. The engine may keep the arrays of the batch: do not change
    * them.
+   *
+   * `isBulk` marks a part of a large copy. An engine may ignore it, or let the batches of later calls go first.
    */
-  write(batch: WriteBatch, options: { readonly sync: boolean }): Effect.Effect<void, EngineError>
+  write(
+    batch: WriteBatch,
+    options: { readonly sync: boolean; readonly isBulk?: boolean }
+  ): Effect.Effect<void, EngineError>
   /** Makes every earlier write durable, also while another sync for the same writes is under way. */
   readonly sync: Effect.Effect<void, EngineError>
   /**

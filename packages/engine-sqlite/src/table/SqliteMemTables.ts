@@ -118,7 +118,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     this.isUnlimited = true
   }
 
-  protected hasRoom(): boolean {
+  protected hasRoom(spareBytes = 0): boolean {
     if (this.isUnlimited) return true
     const { active, frozen } = this
     const { tableBytes } = this.options
@@ -128,7 +128,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
     }
     const size = this.progress < 1 ? sizeFirst + (sizeWritten - sizeFirst) * this.progress : sizeMax
     const unused = frozen.lastBatch === this.earlyBatch ? Math.max(0, tableBytes - frozen.bytes) : 0
-    return active.bytes < Math.min(tableBytes, size * tableBytes + unused)
+    return active.bytes + spareBytes < Math.min(tableBytes, size * tableBytes + unused)
   }
 
   protected onWritten(ops: ReadonlyArray<WriteOp>): void {
@@ -163,7 +163,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
       onProgress: (share) => {
         this.progress = share
         onCheckpointed()
-        this.gate.letIn()
+        this.onFlushProgress()
       },
       onEnd: (cause) => {
         if (isUnreadablePage(cause) && attempt < flushAttemptsMax) return this.flushNow(memtable, onEnd, attempt + 1)

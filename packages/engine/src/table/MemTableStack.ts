@@ -7,6 +7,7 @@
  * - The active memtable receives all writes. At most one memtable is frozen, and reads use it until its flush has
  *   ended.
  * - A write waits while the active memtable has no space for it. Writes are applied in call order.
+ * - During a flush, a bulk write leaves the last space to other writes. It yields to them for that one flush at most.
  * - If a flush fails, the frozen memtable stays. The flush is retried by the next call of `flush`, or by the next write
  *   that finds no space; that caller waits for the result.
  *
@@ -26,6 +27,9 @@ import { Writes } from "./Writes.ts"
 export type FlushFailure = Effect.Effect<never, EngineError>
 type Result = Effect.Effect<void, EngineError>
 
+/** The share of a memtable that bulk writes leave to other writes during a flush. */
+const bulkSpareShare = 0.1
+
 const isOfLock = ({ cf }: WriteOp): boolean => cf === "lock"
 
 export abstract class MemTableStack<T extends MemTable> {
@@ -41,6 +45,8 @@ export abstract class MemTableStack<T extends MemTable> {
   /** Why the last flush failed. */
   protected failure: FlushFailure | undefined
   protected readonly gate = new WriteGate(() => this.isClosed || this.hasRoom())
+  /** Completed when the running flush makes progress or ends. Exists only while a bulk write waits. */
+  private progressed: Deferred.Deferred<void> | undefined
   private isDue = false
   private isClosed = false
   /** The pending result for each memtable that a caller of `flush` is waiting for. */
@@ -70,10 +76,10 @@ export abstract class MemTableStack<T extends MemTable> {
    */
   protected abstract successorOf(frozen: T, writes: Writes): { readonly memtable: T; readonly fullBytes: number }
   /**
-   * True if the active memtable may accept another batch. If the result becomes true during a flush, the subclass must
-   * call `gate.letIn`.
+   * True if the active memtable may accept another batch. During a flush, `spareBytes` of its space do not count. If
+   * the result becomes true during a flush, the subclass must call `onFlushProgress`.
    */
-  protected abstract hasRoom(): boolean
+  protected abstract hasRoom(spareBytes?: number): boolean
   /** Called as soon as the operations are visible to reads, before any later batch is written. */
   protected abstract onWritten(ops: ReadonlyArray<WriteOp>): void
   /** Returns a view of the latest state, which includes both the memtables and the files. */
@@ -111,6 +117,28 @@ export abstract class MemTableStack<T extends MemTable> {
     const result = this.gate.admit(work)
     if (this.failure !== undefined && !this.hasRoom()) this.advance()
     return result
+  }
+
+  /** Waits until a bulk write may call `admit`. */
+  readonly bulkTurn: Effect.Effect<void> = Effect.suspend(() => this.awaitSpareRoom(this.frozen))
+
+  private awaitSpareRoom(flushing: T | undefined): Effect.Effect<void> {
+    const hasEnded = !this.isFlushing || this.frozen !== flushing
+    if (hasEnded || this.hasRoom(bulkSpareShare * this.fullBytes)) return Effect.void
+    this.progressed ??= Deferred.makeUnsafe()
+    return Effect.flatMap(Deferred.await(this.progressed), () => this.awaitSpareRoom(flushing))
+  }
+
+  /** Admits the waiting writes that have room now, the bulk writes last. */
+  protected onFlushProgress(): void {
+    this.gate.letIn()
+    this.wakeBulkWrites()
+  }
+
+  private wakeBulkWrites(): void {
+    const { progressed } = this
+    this.progressed = undefined
+    if (progressed !== undefined) Deferred.doneUnsafe(progressed, Effect.void)
   }
 
   write(ops: ReadonlyArray<WriteOp>): void {
@@ -160,6 +188,7 @@ export abstract class MemTableStack<T extends MemTable> {
       this.failure = failure
       if (failure === undefined) this.onFlushed(frozen)
       else this.onFailed(failure)
+      this.wakeBulkWrites()
     })
   }
 
