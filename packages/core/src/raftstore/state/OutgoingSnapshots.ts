@@ -36,12 +36,12 @@ export class OutgoingSnapshots implements SnapshotGate {
   private readonly catchingUp = new Map<RegionId, ReadonlyArray<CatchUp>>()
   /** The stores whose last transfer was slow. */
   private readonly slowStores = new Set<StoreId>()
-  private readonly isWithheld: (regionId: RegionId) => boolean
+  private readonly isWithheld: (regionId: RegionId, toPeerId: PeerId) => boolean
 
-  /** `isWithheld` returns true for a region that must send no snapshot, because it is or may be damaged. */
+  /** `isWithheld` returns true if the region may be damaged, or if its split would waste the snapshot. */
   constructor(
     limits: Pick<StoreConfig, "snapshotSendsMax">,
-    isWithheld: (regionId: RegionId) => boolean = () => false
+    isWithheld: (regionId: RegionId, toPeerId: PeerId) => boolean = () => false
   ) {
     this.isWithheld = isWithheld
     this.sendsMax = limits.snapshotSendsMax
@@ -57,7 +57,7 @@ export class OutgoingSnapshots implements SnapshotGate {
     return (
       this.blockersOf(toStoreId).length === 0 &&
       !this.isSending(regionId, toPeerId) &&
-      !this.isWithheld(regionId) &&
+      !this.isWithheld(regionId, toPeerId) &&
       this.catchUpOf(regionId, toPeerId)?.isPaused !== true
     )
   }

@@ -13,6 +13,7 @@ import {
   type ClusterId,
   compareBytes,
   type metapb,
+  type PeerId,
   type pdpb,
   type RegionId,
   type raft_serverpb,
@@ -55,6 +56,7 @@ import { Regions } from "./Regions.ts"
 import type { Run } from "./Run.ts"
 import { distinctKeys } from "./regionMap.ts"
 import { RegionSize } from "./regionSize.ts"
+import { waitsForSplit } from "./splitFirst.ts"
 import type { StoreMessage } from "./storeMessage.ts"
 
 export interface StoreServices {
@@ -250,7 +252,7 @@ export class StoreState {
     )
     this.peers = this.regions.peers
     this.incoming = new IncomingSnapshots(config, () => this.assertInLoop())
-    this.outgoing = new OutgoingSnapshots(config, (regionId) => this.withholdsSnapshot(regionId))
+    this.outgoing = new OutgoingSnapshots(config, (regionId, toPeerId) => this.withholdsSnapshot(regionId, toPeerId))
     this.reportedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.startedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.nowMs = this.readClockMs()
@@ -286,11 +288,12 @@ export class StoreState {
     }
   }
 
-  private withholdsSnapshot(regionId: RegionId): boolean {
+  private withholdsSnapshot(regionId: RegionId, toPeerId: PeerId): boolean {
     const peer = this.peers.get(regionId)
     if (peer === undefined) return false
     const isUnchecked = this.rechecks.has(peer) || this.rechecks.has(undefined)
-    return isUnchecked || peer.damaged !== undefined || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
+    if (isUnchecked || peer.damaged !== undefined || peer.mismatch !== undefined) return true
+    return peer.nextSnapshotMs > this.nowMs || waitsForSplit(peer, toPeerId, this.config, this.nowMs)
   }
 
   /**

@@ -10,7 +10,7 @@ import type { RangeEstimate } from "@reefkv/engine"
 import type { WriteCommand } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 
-type SplitLimits = Pick<StoreConfig, "regionMaxBytes" | "regionSplitBytes" | "regionMaxKeys" | "regionSplitKeys">
+export type SplitLimits = Pick<StoreConfig, "regionMaxBytes" | "regionSplitBytes" | "regionMaxKeys" | "regionSplitKeys">
 
 /** A scan is due after writes of 1/16 of `regionSplitBytes` or `regionSplitKeys`. Source: tikv region_split_check_diff. */
 const rescanDivisor = 16
@@ -113,13 +113,24 @@ export class RegionSize {
     return this.deletedKeys > 0 && this.deletedKeys >= this.keys / deletedDivisor
   }
 
+  /** True from the moment that a split check is needed until the split is applied, or the check finds no split key. */
+  isSplitDue(limits: SplitLimits, nowMs: number): boolean {
+    return (
+      this.isAbove(limits) && (this.splitExpectedMs !== Number.POSITIVE_INFINITY || this.needsSplitCheck(limits, nowMs))
+    )
+  }
+
+  private isAbove(limits: SplitLimits): boolean {
+    return this.bytes > limits.regionMaxBytes || this.keys > limits.regionMaxKeys
+  }
+
   /**
    * True if the estimate is above a limit and a scan could find something new: enough was written since the last scan,
    * or the split that the last scan requested was not applied. Without the second condition, a region that cannot be
    * split would be scanned at every check. That happens if all its data belongs to one user key.
    */
   needsSplitCheck(limits: SplitLimits, nowMs: number): boolean {
-    if (this.bytes <= limits.regionMaxBytes && this.keys <= limits.regionMaxKeys) return false
+    if (!this.isAbove(limits)) return false
     if (!this.measured || nowMs >= this.splitExpectedMs) return true
     return (
       this.grownBytes >= limits.regionSplitBytes / rescanDivisor ||

@@ -2,8 +2,8 @@
 import { Data, Deferred, Effect } from "effect"
 
 /**
- * A transfer that has run for this long is slow. Its remaining chunks are spooled (spool.ts), and the store that receives it gets
- * one snapshot at a time (OutgoingSnapshots.ts).
+ * A transfer that has run for this long is slow. Its remaining chunks may be spooled (spool.ts), and the store that
+ * receives it gets one snapshot at a time (OutgoingSnapshots.ts).
  */
 export const slowTransferMs = 10_000
 

@@ -37,7 +37,7 @@ import {
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
 import { failedChecksMax, isFailedRead, isProvenDamage, retryDelayMs } from "../../disk/unreadable.ts"
 import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
-import type { StagedSnapshot } from "./stage.ts"
+import { bulkWrite, type StagedSnapshot } from "./stage.ts"
 import { findMismatch } from "./verify.ts"
 
 export interface ApplySnapshotOptions {
@@ -74,7 +74,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
 
   for (let seq = 0; seq < staged.chunks; seq++) {
     const batch = yield* readChunk(engine, staged, seq)
-    yield* engine.write(batch, { sync: false })
+    yield* engine.write(batch, bulkWrite)
     yield* Effect.yieldNow
   }
   const chunks = stagedRange(regionId)

@@ -1,27 +1,35 @@
 /**
- * Keeps a slow transfer from holding its engine snapshot, which prevents SQLite from restarting its write-ahead log and RocksDB
- * from deleting files. After `slowTransferMs` the remaining chunks are copied to the `raft` column family at the speed of the
- * disk, and the engine snapshot is released. The transfer continues meanwhile.
+ * Keeps a slow transfer from holding its engine snapshot, which prevents SQLite from restarting its write-ahead log and
+ * RocksDB from deleting files. The remaining chunks are copied to the `raft` column family at the speed of the disk,
+ * and the engine snapshot is released. The transfer continues meanwhile.
+ *
+ * The copy also enlarges the write-ahead log, and on a store with few writes it costs far more than it saves. So a
+ * large copy is made only when the engine's files have grown by its size since the transfer began, when the disk may
+ * soon have no room for it, or after `unspooledMsMax`.
  *
  * The chunks are stored under the staging keys of a region id that is never allocated. Every release deletes such keys when it
  * starts, so a crash leaves nothing behind.
  */
-import { type EngineError, type EngineService, roomOnDisk, WriteBatch } from "@reefkv/engine"
+import { type EngineError, type EngineService, type EngineStats, roomOnDisk, WriteBatch } from "@reefkv/engine"
 import { reserveOf } from "@reefkv/engine/internal"
 import type { RegionId } from "@reefkv/wire"
 import { Effect, Semaphore, Stream } from "effect"
 import { readEngine } from "../../disk/readEngine.ts"
 import { stagedChunkKey } from "../../disk/records.ts"
 import type { GeneratedSnapshot, SnapshotGenerateError } from "./generate.ts"
-import { dropStaged } from "./stage.ts"
+import { bulkWrite, dropStaged } from "./stage.ts"
 import { SnapshotAbandoned, slowTransferMs } from "./Transfer.ts"
 
 /** Spools use the region ids from this one upwards. */
 export const firstSpoolId = 9_000_000_000_000_000
-/** If the disk has no room for the spool, the transfer may hold its engine snapshot for this long. */
+/** After this time a transfer is spooled, or abandoned if the disk has no room for the spool. */
 export const unspooledMsMax = 5 * 60_000
 /** A spooled byte can be on the disk twice: in the write-ahead log and in the data file. */
 const copies = 2
+/** A copy of at most this size is made as soon as the transfer is slow. It fits into a memtable. */
+export const cheapSpoolBytes = 4 * 1024 * 1024
+/** The interval at which a slow transfer looks at the disk. */
+const checkIntervalMs = 1_000
 
 export type SpoolError = EngineError | SnapshotGenerateError | SnapshotAbandoned
 
@@ -59,13 +67,17 @@ export class Spool {
   }
 
   /**
-   * Copies the remaining chunks to the spool once the transfer is slow, and then releases the engine snapshot. Runs
-   * concurrently with the transfer.
+   * Copies the remaining chunks to the spool once the transfer is slow and the copy is worth its cost, and then
+   * releases the engine snapshot. Runs concurrently with the transfer.
    */
   readonly fill: Effect.Effect<void, SpoolError> = Effect.gen({ self: this }, function* () {
-    for (let waitedMs = 0; waitedMs < unspooledMsMax; waitedMs += slowTransferMs) {
-      yield* Effect.sleep(slowTransferMs)
-      while (yield* readEngine(() => this.hasRoom())) {
+    const readStats = readEngine(() => this.engine.stats())
+    const startBytes = (yield* readStats).sizeBytes
+    let isWanted = false
+    for (let waitedMs = slowTransferMs; waitedMs <= unspooledMsMax; waitedMs += checkIntervalMs) {
+      yield* Effect.sleep(waitedMs === slowTransferMs ? slowTransferMs : checkIntervalMs)
+      isWanted ||= waitedMs === unspooledMsMax || this.isWorthCopying(yield* readStats, startBytes)
+      while (isWanted && this.hasRoom(yield* readStats, copies)) {
         if (!(yield* this.scanning.withPermit(this.spoolOne))) return yield* this.options.release
         yield* Effect.yieldNow
       }
@@ -93,7 +105,7 @@ export class Spool {
     if (chunk === undefined) return false
     const batch = new WriteBatch().put("raft", stagedChunkKey(this.options.id, this.written), chunk)
     // Uninterruptible, so that `drop` knows of every chunk that was written.
-    yield* Effect.uninterruptible(Effect.map(this.engine.write(batch, { sync: false }), () => this.written++))
+    yield* Effect.uninterruptible(Effect.map(this.engine.write(batch, bulkWrite), () => this.written++))
     return true
   })
 
@@ -112,11 +124,18 @@ export class Spool {
     )
   }
 
-  /** True if the rest of the snapshot fits on the disk without using the reserve. */
-  private hasRoom(): boolean {
-    const stats = this.engine.stats()
+  private get restBytes(): number {
+    return Math.max(0, this.source.estimatedBytes - this.scannedBytes)
+  }
+
+  private isWorthCopying(stats: EngineStats, startBytes: number): boolean {
+    const grownBytes = stats.sizeBytes - startBytes
+    return this.restBytes <= Math.max(cheapSpoolBytes, grownBytes) || !this.hasRoom(stats, 2 * copies)
+  }
+
+  /** True if the rest of the snapshot fits on the disk `times` times without using the reserve. */
+  private hasRoom(stats: EngineStats, times: number): boolean {
     const reserveBytes = reserveOf(stats, this.options.diskReserveBytes)
-    const restBytes = Math.max(0, this.source.estimatedBytes - this.scannedBytes)
-    return (roomOnDisk(stats, reserveBytes) ?? Number.POSITIVE_INFINITY) >= reserveBytes + copies * restBytes
+    return (roomOnDisk(stats, reserveBytes) ?? Number.POSITIVE_INFINITY) >= reserveBytes + times * this.restBytes
   }
 }

@@ -59,6 +59,9 @@ export interface StagedSnapshot extends MergeRecords {
   readonly bytes: number
 }
 
+/** The options for writing a snapshot's data. The store's loop must not wait behind these writes. */
+export const bulkWrite = { sync: false, isBulk: true } as const
+
 const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused", reason })
 
 /** The decoded head of a snapshot's stream. */
@@ -113,7 +116,7 @@ export const receiveSnapshot = (
           const seq = checker.check(bytes)
           if (typeof seq !== "number") return yield* Effect.fail(seq)
           if (checker.ended) return
-          yield* engine.write(new WriteBatch().put("raft", stagedChunkKey(region.id, seq), bytes), { sync: false })
+          yield* engine.write(new WriteBatch().put("raft", stagedChunkKey(region.id, seq), bytes), bulkWrite)
         })
       )
     )

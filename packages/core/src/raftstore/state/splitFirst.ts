@@ -1,0 +1,28 @@
+/**
+ * A region that is too large splits before its leader sends it to a learner. The receiver of a snapshot from before the
+ * split rejects the snapshots of the new regions, because they overlap it, and the data is then sent twice.
+ *
+ * - A voter never waits, because the split may need it for its quorum.
+ * - A learner waits at most `splitWaitMsMax`, even if the scheduler refuses the split, or if the region is too large
+ *   again after each split. It does not wait for a region in which the split check has found no split key.
+ * - Nothing has to end the wait. A leader does not hibernate while a peer is behind, and Raft asks for the snapshot
+ *   again after each heartbeat.
+ */
+import { findPeerById, isLearner, type PeerId } from "@reefkv/wire"
+import type { Peer } from "./Peer.ts"
+import type { SplitLimits } from "./regionSize.ts"
+
+export const splitWaitMsMax = 60_000
+
+/** True if the leader must not send a snapshot to this peer yet. The first such answer starts the wait. */
+export const waitsForSplit = (leader: Peer, toPeerId: PeerId, limits: SplitLimits, nowMs: number): boolean => {
+  const to = findPeerById(leader.region, toPeerId)
+  if (to === undefined || !isLearner(to)) return false
+  // The source of a merge is frozen, and cannot split.
+  if (leader.freeze !== undefined || !leader.size.isSplitDue(limits, nowMs)) {
+    leader.splitAwaitedSinceMs = undefined
+    return false
+  }
+  leader.splitAwaitedSinceMs ??= nowMs
+  return nowMs - leader.splitAwaitedSinceMs < splitWaitMsMax
+}

@@ -1,0 +1,84 @@
+/** A region that is too large splits before it is sent to a learner, and gets its replicas even if it cannot split. */
+import { expect, test } from "bun:test"
+import { isLearner } from "@reefkv/wire"
+import { Effect } from "effect"
+import { type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
+import { splitWaitMsMax } from "../../../src/raftstore/state/splitFirst.ts"
+import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
+import { runTest } from "../support/run.ts"
+
+const regionMaxBytes = 3_000
+const config: Partial<StoreConfig> = { regionMaxBytes, regionSplitBytes: 2_000, hibernateAfterTicks: 20 }
+const manyRows = Array.from({ length: 10 }, (_, i) => [`k${i}`, "v".repeat(1_000)] as const)
+
+/** One store gets the rows while the scheduler does not answer its requests for splits. Then two empty stores join. */
+const grow = Effect.fnUntraced(function* (rows: ReadonlyArray<readonly [string, string]>) {
+  const cluster = yield* localSchedulerWith({ config: { schedulers: [] } })
+  const splits = { areAnswered: false }
+  const answered: Effect.Effect<void> = Effect.suspend(() =>
+    splits.areAnswered ? Effect.void : Effect.delay(answered, 100)
+  )
+  const stores: Array<OneStore> = []
+  const routerOf = (id: number | undefined) => stores.find(({ storeId }) => storeId === id)?.router
+  const transport: TransportService = {
+    send: (to, messages) => routerOf(to)?.onRaftMessages(messages),
+    sendSnapshot: (to, head, chunks) =>
+      routerOf(to)!
+        .onSnapshot(head, chunks)
+        .pipe(Effect.mapError(({ reason }) => new TransportError({ reason: "rejected", message: reason })))
+  }
+  const start = (seed: number) =>
+    startOneStore({
+      cluster,
+      config,
+      transport,
+      seed,
+      address: `store-${seed}`,
+      scheduler: (client) => ({
+        ...client,
+        askBatchSplit: (region, count) => Effect.andThen(answered, client.askBatchSplit(region, count))
+      })
+    })
+  const first = yield* start(1)
+  stores.push(first)
+  for (const [key, value] of rows) yield* first.write(key, value)
+  for (const seed of [2, 3]) stores.push(yield* start(seed))
+  const regions = () => first.router.regions().map(({ region }) => region)
+  const isComplete = () => regions().every(({ peers }) => peers.length === 3 && !peers.some(isLearner))
+  const sentBytes = () => first.events.flatMap((event) => (event.type === "SnapshotSent" ? event.bytes : []))
+  return { first, splits, regions, isComplete, sentBytes }
+})
+
+test("only the regions after the split are sent", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete, regions, sentBytes, splits } = yield* grow(manyRows)
+      yield* first.until("a learner is added", () => first.region("k0").peers.some(isLearner))
+      yield* first.forMs(2_000)
+      expect(sentBytes()).toEqual([])
+      splits.areAnswered = true
+      yield* first.until("all regions have three voters", isComplete, splitWaitMsMax / 2)
+      expect(regions().length).toBeGreaterThan(3)
+      expect(Math.max(...sentBytes())).toBeLessThanOrEqual(regionMaxBytes)
+    })
+  ))
+
+test("a region without a split key does not wait", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete, regions } = yield* grow([["k", "v".repeat(3 * regionMaxBytes)]])
+      yield* first.until("the region has three voters", isComplete)
+      expect(regions().length).toBe(1)
+    })
+  ))
+
+test("if the split never happens, the idle region is sent whole after the maximum wait", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete, regions, sentBytes } = yield* grow(manyRows)
+      yield* first.forMs(splitWaitMsMax - 1_000)
+      expect(sentBytes()).toEqual([])
+      yield* first.until("the region has three voters", isComplete, 10_000)
+      expect(regions().length).toBe(1)
+    })
+  ))
