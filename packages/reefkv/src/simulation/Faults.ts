@@ -1,11 +1,14 @@
 /**
- * Decides which faults happen, and when. A test of an application lasts only milliseconds, so faults at random times would miss it.
- * They are aimed at the moments in which programs go wrong: around a commit, between two calls, and while a lease is held.
+ * Decides which faults are injected, and when. A test of an application lasts only milliseconds, so faults at random
+ * times would miss it. Faults are therefore aimed at the moments in which programs go wrong: around a commit, between
+ * two calls, and while a lease is held.
  *
- * Each place in the program has its own count of visits, and the chance of a fault falls with that count. So a call that occurs
- * once gets its faults as well as a loop does. Each seed has only some kinds of faults, because one kind can hide another.
- * The later seeds add wrong clocks, and rotate through the faults of LeftWork and BusyIds, which need several steps.
- * test/mistakes has the programs by which the chances were chosen.
+ * Each call site has its own count of visits, and the chance of a fault falls as that count rises. A call that occurs
+ * only once therefore gets faults, just as a loop does.
+ *
+ * Each seed uses only some kinds of faults, because one kind can hide another. The later seeds add clock skew, and
+ * alternate between the multi-step faults of LeftWork and BusyIds. The chances were tuned with the programs in
+ * test/mistakes.
  */
 
 import type { BatchedReply, BatchedRequest } from "@reefkv/client/parts"
@@ -35,15 +38,24 @@ export const noFaults = (): FaultCounts => ({
 
 /** The most faults of one run, so that the application can finish. */
 const faultsMax = 16
-/** A pause outlasts leases up to this time, and a partition waits this long for a call to fail. */
+/**
+ * The longest lease that a pause is made to outlast. It is also the longest time that a partition waits for a call to
+ * fail.
+ */
 const outlastsMsMax = 300_000
-/** The interval of the faults that can hit a process while it only waits. */
+/**
+ * The mean interval between chances of a fault that needs no call, so that a process can also be hit while it only
+ * waits.
+ */
 const idleMs = 2_000
 const lookMs = 100
-/** A pause beyond a lease does harm if the holder has read something, and writes after the pause. */
+/**
+ * The weight of a pause that outlasts a lease, by the application's next step. Such a pause does harm if the holder has
+ * read something before it, and writes after it.
+ */
 const leaseWeights: Readonly<Record<NextStep, number>> = { read: 0.15, wait: 0.7, write: 0.9 }
 
-/** How long a fault lasts, and how the story says that. */
+/** How long a fault lasts, and the words for that duration in the story. */
 interface Length {
   readonly ms: number
   readonly text: string
@@ -60,13 +72,16 @@ export class Faults implements Moments {
   private readonly cluster: Cluster
   private readonly rng: Rng
   private readonly kinds: ReadonlySet<FaultKind>
-  /** This kind is certain to come at the first moment that it is aimed at. */
+  /**
+   * The main kind of fault for this seed. Its chances are not scaled down, so it is very likely to occur at the first
+   * moment that it is aimed at.
+   */
   private readonly mainKind: FaultKind | undefined
   /** The factor for the chances of the other kinds. */
   private readonly intensity: number
   private readonly sites = new Map<string, { visits: number; hits: number }>()
   private readonly cutOff = new Set<Host>()
-  /** The functions that end the faults that are going on. */
+  /** The functions that end the currently active faults. */
   private readonly ends = new Set<() => void>()
   private readonly isOfUser: boolean
   private readonly hasWrongClocks: boolean
@@ -81,14 +96,14 @@ export class Faults implements Moments {
     plan: Pick<Plan<unknown>, "doWrongClocksAgree" | "faults" | "isOfUser">
   ) {
     const { world } = driver
-    // Wrong clocks last for the whole run, so they are not aimed at a moment.
+    // Leave out clock skew here. It lasts for the whole run, so it is not aimed at a moment.
     const allowed: ReadonlyArray<FaultKind> = plan.faults.filter((kind) => kind !== "clocks")
     this.isOfUser = plan.isOfUser
     this.driver = driver
     this.cluster = cluster
     this.rng = world.rng("faults")
-    // Consecutive seeds rotate through the kinds, so that each one is certain to have its share. Pauses have two aims: leases and
-    // races.
+    // Consecutive seeds rotate through the kinds, so that each kind is the main kind of some seeds. Pauses appear
+    // twice, because they have two aims: expired leases and races.
     const rotation = allowed.flatMap((kind) => (kind === "pauses" ? [kind, kind] : [kind]))
     const main = rotation[(world.seed + rotation.length - 1) % rotation.length]
     // The first seeds have one kind each, so that their stories are short.
@@ -132,7 +147,8 @@ export class Faults implements Moments {
     if (leaseMs !== undefined && this.draws("pauses", `lease ${site}`, leaseWeights[next])) {
       this.pause(target, this.drawLength(leaseMs))
     } else this.hit(target, site, 0.2)
-    // A watcher or a consumer must also be hit while the others are busy.
+    // Also give another process a chance of a fault, so that a watcher or a consumer can be hit while other processes
+    // are busy.
     this.hitAny("elsewhere", 0.1)
   }
 
@@ -155,7 +171,8 @@ export class Faults implements Moments {
 
   onCommitDue(incarnation: Incarnation, site: string): void {
     const target = this.targetOf(incarnation)
-    // Meanwhile other transactions read the same data, also those that began a little later.
+    // Pause just before the commit, so that other transactions read the same data meanwhile, even if they began a
+    // little later.
     if (target !== undefined && this.draws("pauses", `commit ${site}`, 0.8)) {
       const ms = this.rng.between(100, 1_000)
       this.pause(target, { ms, text: `for ${describeTime(ms)}` })
@@ -209,12 +226,18 @@ export class Faults implements Moments {
   mayHit(incarnation: Incarnation): boolean {
     return this.total < faultsMax && this.targetOf(incarnation) !== undefined
   }
-  /** The time limit counts from the end of the last fault. */
+  /**
+   * Records that a fault is still active now. This matters because the time limit counts from the end of the last
+   * fault.
+   */
   lastsUntilNow(): void {
     this.endMs = Math.max(this.endMs, this.nowMs)
   }
 
-  /** Unlike the faults that are drawn, this one and the next also hit a protected process. */
+  /**
+   * Kills the process after the current step. Unlike randomly drawn faults, `killAtOnce` and `pauseAtOnce` also hit a
+   * protected process.
+   */
   killAtOnce(incarnation: Incarnation, when: string): void {
     this.driver.afterStep(() => {
       const target = this.targets.find((one) => one.incarnation === incarnation)
@@ -240,7 +263,8 @@ export class Faults implements Moments {
     if (!this.kinds.has(kind) || this.total >= faultsMax) return false
     const key = `${kind} ${site}`
     const { hits, visits } = this.sites.get(key) ?? { hits: 0, visits: 0 }
-    // The same fault in each repetition of a call would use up the attempts of a correct program.
+    // Make repeated hits at one call site much less likely. The same fault in each retry of a call would use up the
+    // attempts of a correct program.
     const repeats = site === "idle" || site === "elsewhere" ? 1 : 1 / (1 + hits) ** 3
     const isHit = this.rng.chance(
       weight * this.intensityOf(kind) * repeats * (3 / (3 + visits)) * (4 / (4 + this.total))
@@ -249,7 +273,10 @@ export class Faults implements Moments {
     return isHit
   }
 
-  /** The other kinds hold back until the main kind has occurred, so that they do not take its moment away. */
+  /**
+   * The factor for the chances of a kind. Other kinds are less likely until the main kind has occurred, so that they do
+   * not preempt it.
+   */
   private intensityOf(kind: FaultKind): number {
     const { counts, intensity, mainKind } = this
     if (mainKind === undefined || kind === mainKind) return 1
@@ -301,7 +328,10 @@ export class Faults implements Moments {
     })
   }
 
-  /** The client repeats a commit until its deadline, so a shorter partition would never show in the application. */
+  /**
+   * Partitions the process from the cluster until its pending commits have failed. The client retries a commit until
+   * its deadline, so the application would never notice a shorter partition.
+   */
   private cutOffUntilCallsFail(kind: FaultKind, incarnation: Incarnation, text: string): void {
     const { world } = this.driver
     const { host } = incarnation.owner
@@ -319,7 +349,10 @@ export class Faults implements Moments {
     this.endAfter(lookMs, look)
   }
 
-  /** After a split inside a collection, the course of the run would depend on the random ids of its rows. */
+  /**
+   * Splits a region near the key. For a user's application, the split is at the start of the key's collection: after a
+   * split inside a collection, the run would depend on the random ids of its rows.
+   */
   private split(key: Uint8Array): void {
     const collection = collectionKeyOf(key)
     if (!this.isOfUser) splitAt(this.cluster, key)
@@ -328,7 +361,10 @@ export class Faults implements Moments {
     this.record("cluster", "cluster", "a region splits")
   }
 
-  /** It does not count in `total`, because it explains no error of a call, and leaves the chances of other faults as they are. */
+  /**
+   * Skews the clocks of the processes. This does not count in `total`, because it explains no failed call, and must not
+   * change the chances of other faults.
+   */
   private setClocks(): void {
     const { driver, targets } = this
     const lags = drawClockLags(driver.world, targets.length, this.doWrongClocksAgree)
@@ -363,7 +399,10 @@ export class Faults implements Moments {
     return { ms, text: `for ${describeTime(ms)}${beyond}` }
   }
 
-  /** The process may have returned or crashed in the rest of its step, or another fault may have hit it. */
+  /**
+   * Begins a fault after the current step, if the process can still be hit. It may have returned or crashed in the rest
+   * of its step, or another fault may have hit it.
+   */
   private afterStep(target: AppProcess, begin: (incarnation: Incarnation) => void): void {
     const { incarnation } = target
     this.driver.afterStep(() => {
@@ -389,9 +428,13 @@ export class Faults implements Moments {
   }
 }
 
-/** The call to which a commit probably belongs. Commits of the database itself, such as renewals of leases, get fewer faults. */
+/**
+ * Guesses the application's call to which a commit belongs. The database's own commits, such as lease renewals, get a
+ * lower weight, and so fewer faults.
+ */
 const committing = ({ calls }: Incarnation, request: BatchedRequest) => {
-  // The first write to a collection stores its shape, and must still get the faults of its own commit afterwards.
+  // The first write to a collection first commits the collection's shape. Treat that as a separate call site, so that
+  // the write's own commit still gets its faults.
   if (writesShape(request)) return { site: "shape", text: "the shape of a collection", weight: 0.05 }
   const open = [...calls].filter(({ commits, body }) => commits && body === undefined)
   const [call] = open
@@ -402,7 +445,10 @@ const committing = ({ calls }: Incarnation, request: BatchedRequest) => {
 const writesShape = (request: BatchedRequest): boolean =>
   request.case === "prewrite" && request.value.mutations.some(({ key }) => isShapeKey(codec.decodeKey(key)))
 
-/** A key of `raw.transaction` need not be a tuple, so this compares bytes. The name of a collection ends with a zero. */
+/**
+ * Whether this is the key of a collection's shape. It compares the bytes after the collection's name, which ends with a
+ * zero byte, because a key of `raw.transaction` may not be decodable as a tuple.
+ */
 const isShapeKey = (key: Uint8Array): boolean =>
   Buffer.from(shapeKey("").subarray(1)).equals(key.subarray(key.indexOf(0)))
 

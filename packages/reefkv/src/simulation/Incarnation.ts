@@ -23,21 +23,29 @@ export interface OpenCall {
   readonly text: string
   /** True if the call ends with a commit. */
   readonly commits: boolean
-  /** A transaction waits for its own calls. */
+  /**
+   * True for a call inside a transaction. Such a call is never left behind, because a transaction waits for its own
+   * calls.
+   */
   readonly isInTransaction?: boolean
   /** The function of the application that the call is running, if any. */
   body: OpenBody | undefined
 }
 
-/** A running function of the application that the database has called: that of a transaction, a lock or a job. */
+/**
+ * A running callback of the application that the database has called: the function of a transaction, a lock or a job.
+ */
 export interface OpenBody {
   readonly text: string
-  /** How long other processes wait if this one stops. A transaction has no lease. */
+  /**
+   * The lease that the function holds, which is how long other processes must wait if this process stops. Undefined for
+   * a transaction, which has no lease.
+   */
   readonly leaseMs: number | undefined
   /** The work that the process had when the function began: its open calls, and the number of timers that it had set. */
   readonly before: { readonly calls: ReadonlySet<OpenCall>; readonly timers: number }
   readonly job?: OpenJob
-  /** Only the function of a transaction has it. */
+  /** Returns the transaction's start timestamp. Present only for the function of a transaction. */
   readonly timestamp?: () => Promise<bigint>
   /** The job that this transaction ends with `job.done(tx)`. */
   ends?: OpenBody
@@ -58,15 +66,21 @@ export interface Moments {
   onProgress(incarnation: Incarnation, site: string, next: NextStep): void
   /** The application sends a message with an id of its own. */
   onSend(incarnation: Incarnation, queue: string, id: string): void
-  /** A call has committed. The application gets its result when the promise is resolved. */
+  /**
+   * A call has committed. If this returns a promise, the application gets the call's result only when that promise
+   * resolves.
+   */
   delaysResult(incarnation: Incarnation, call: OpenCall): Promise<void> | undefined
-  /** A function has returned. The database gets its result when the promise is resolved. */
+  /**
+   * A function of the application has returned. If this returns a promise, the database gets the function's result only
+   * when that promise resolves.
+   */
   delaysReturn(incarnation: Incarnation, site: string, body: OpenBody): Promise<void> | undefined
   /** The function of a transaction has returned, and its commit has not begun. */
   onCommitDue(incarnation: Incarnation, site: string): void
   /** The function of a job or a lock has returned, and the database does not know that yet. */
   onWorkDone(incarnation: Incarnation, site: string): void
-  /** True if the transaction that begins shall have a conflict. */
+  /** Returns true if the transaction that is beginning should get an injected conflict. */
   drawsConflict(incarnation: Incarnation, site: string): boolean
   onConflict(incarnation: Incarnation): void
   tapOf(incarnation: Incarnation): WireTap
@@ -81,7 +95,7 @@ export interface Surroundings {
   readonly globals: ProcessGlobals
   readonly jobs: JobOutcomes
   readonly open: SimulatedOpen
-  /** True if the error is one with which a correct program can fail, after the faults so far. */
+  /** True if the faults so far can explain the error, so that a correct program could fail with it too. */
   readonly isExplained: (error: unknown) => boolean
 }
 
@@ -93,10 +107,10 @@ export interface Owner {
   onError(error: unknown): void
 }
 
-/** The reasons with which a correct program can fail while a fault lasts. */
+/** The reasons of transient errors, with which a correct program can fail while a fault lasts. */
 export const passingReasons: ReadonlyArray<string> = ["undetermined", "unavailable", "deadline", "conflict"]
 
-/** No commit timestamp is this low, so a transaction with this limit has a conflict at its commit. */
+/** A commit limit that forces a conflict, because no commit timestamp is this low. */
 const passedLimit = { timestamp: 1n, renew: async () => 1n }
 
 export class Incarnation implements Running {
@@ -112,7 +126,7 @@ export class Incarnation implements Running {
   readonly consumers = new Map<Consumer, Messages>()
   readonly ending = new AbortController()
   hasReturned = false
-  /** It is set for the time in which a call starts its transaction. */
+  /** True while a call starts a transaction that should get an injected conflict. */
   wantsConflict = false
   private readonly startedMs: number
 
@@ -142,7 +156,7 @@ export class Incarnation implements Running {
     this.local = {
       context: host.context,
       hold: (call) => call,
-      // globals.ts replaces it, so that the step of this process includes the tick.
+      // globals.ts replaces `process.nextTick`, so that the tick runs within the step of this process.
       nextTick: (task) => process.nextTick(task),
       refuseRealDatabase: () => {
         if (driver.current !== this) return
@@ -178,12 +192,15 @@ export class Incarnation implements Running {
     this.owner.onError(error)
   }
 
-  /** `kind` is the same for lines that differ only in their values. */
+  /** Adds a line to the story. `kind` must be equal for lines that differ only in their values. */
   tell(text: string, kind?: string, detail?: string): void {
     this.surroundings.driver.tell({ who: this.name, text, kind, ...(detail === undefined ? {} : { detail }) })
   }
 
-  /** A further database of this process. `given` are the options of `open` or `connect`, which come before those of `simulate`. */
+  /**
+   * Opens a further database in this process. `given` holds the options of `open` or `connect`, which take precedence
+   * over the options of `simulate`.
+   */
   connectAgain(given: CommonOptions): Database {
     const common = this.surroundings.plan.options
     const { isolation = common.isolation, slowMs, timeoutMs = common.timeoutMs } = given
@@ -222,7 +239,8 @@ export class Incarnation implements Running {
       const about = "queue" in event ? ` of ${event.queue}` : "collection" in event ? ` of ${event.collection}` : ""
       const work = event.type === "failed" ? ` in ${event.work}` : ""
       const error = "error" in event ? event.error : undefined
-      // Each partition fails some background work. That work is repeated, and its errors would bury the application's calls.
+      // Keep transient failures of background work out of the story. Every partition causes some, the work is retried,
+      // and the errors would bury the application's calls.
       const isNoise = event.type === "failed" && error instanceof KvError && passingReasons.includes(error.reason)
       if (!isNoise)
         this.tell(`event ${event.type}${about}${work}`, event.type, "error" in event ? errorText(error) : undefined)
@@ -249,7 +267,8 @@ export class Incarnation implements Running {
       this.wantsConflict = false
       const { moments } = this.surroundings
       let runs = 0
-      // A transaction that only reads has no commit. So the fault is certain only when the function runs again, or may not.
+      // A read-only transaction has no commit, and so no conflict. Record the fault only when the function runs again,
+      // or when the transaction fails with the conflict.
       const withLimit: typeof body = (txn) => {
         if (++runs === 1) txn.limitCommit(passedLimit)
         if (runs === 2) moments.onConflict(this)

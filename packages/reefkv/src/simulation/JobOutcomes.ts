@@ -1,6 +1,6 @@
 /**
- * Notices a consumer whose jobs never succeed. A check such as "no card is charged twice" passes then, although it has tested nothing.
- * That is a warning and no failure, because a test of dead letters lets its handler throw on purpose.
+ * Detects a consumer whose jobs never succeed. A check such as "no card is charged twice" would then pass without
+ * having tested anything. This causes only a warning, because a test of dead letters lets its handler throw on purpose.
  */
 import { errorText, shortened } from "./describeValue.ts"
 
@@ -11,16 +11,16 @@ interface Outcomes {
   readonly queue: string
   successes: number
   failures: number
-  /** The first failure that no fault explains, or else the first of all. */
+  /** The first failure that no fault explains, or else the very first failure. */
   first: Failure<string> | undefined
-  /** In how many seeds an attempt has failed. */
+  /** The number of seeds in which an attempt has failed. */
   seeds: number
 }
 
 interface Failure<Thrown> {
   readonly seed: number
   readonly error: Thrown
-  /** A fault may be the cause. After the first fault of a run, that is true of each timeout. */
+  /** True if a fault may have caused the error. After the first fault of a run, that holds for every timeout. */
   readonly isExplained: boolean
 }
 
@@ -56,7 +56,8 @@ export class JobOutcomes {
     const all = [...this.byConsumer.values()]
     return all.flatMap(({ failures, first, process, queue, seeds, successes }) => {
       if (successes > 0 || first === undefined) return []
-      // In one seed, a fault can hit a correct consumer while the others do all the work.
+      // Do not warn about explained failures in a single seed. A fault can hit a correct consumer while other consumers
+      // do all the work.
       if (first.isExplained && seeds === 1 && all.some((other) => other.queue === queue && other.successes > 0))
         return []
       const count = failures === 1 ? "its only attempt has" : `all ${failures} attempts have`

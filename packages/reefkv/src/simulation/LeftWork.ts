@@ -1,9 +1,10 @@
 /**
- * The fault for an effect that is not awaited. A job or a transaction returns, and a timer or a call that it has started is still open:
+ * A fault that exposes work that is not awaited. It applies when the function of a job or a transaction returns while a
+ * timer or a call that it has started is still pending:
  *
- * 1. That work is slow: the application's timers and the other commits of the process are postponed.
+ * 1. The pending work is delayed: the application's timers and the other commits of the process are postponed.
  * 2. A store accepts the commit that ends the job or the transaction.
- * 3. The process is killed, so the work is never done, and nothing repeats it.
+ * 3. The process is killed, so the pending work is never done, and nothing retries it.
  */
 import type { BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
@@ -11,7 +12,7 @@ import { collectionKeyOf } from "./clusterFaults.ts"
 import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody } from "./Incarnation.ts"
 
-/** The work goes on after this time if there was no commit, as in a transaction that only reads. */
+/** The postponed work resumes after this time if no commit has happened, as with a read-only transaction. */
 const postponesMsMax = 1_000
 
 type IsEnd = (request: BatchedRequest) => boolean
@@ -26,14 +27,14 @@ interface SlowWork {
 export class LeftWork {
   private readonly faults: FaultActions
   private readonly slow = new WeakMap<Incarnation, SlowWork>()
-  /** Each place in the program gets the fault once. */
+  /** The call sites that have had this fault. Each site gets it only once. */
   private readonly hitSites = new Set<string>()
 
   constructor(faults: FaultActions) {
     this.faults = faults
   }
 
-  /** Another fault would keep the commit from happening. */
+  /** Whether the process must be spared other faults, which would keep the commit from happening. */
   protects(incarnation: Incarnation): boolean {
     return this.slow.has(incarnation)
   }
@@ -44,7 +45,8 @@ export class LeftWork {
     const { calls, timers } = incarnation
     if ((job ?? timestamp) === undefined || this.hitSites.has(site) || !this.faults.mayHit(incarnation))
       return undefined
-    // The transaction in which a job ends has begun after the job, but is not left behind.
+    // Look for calls that began within the function and are still open. The transaction that ends a job also began
+    // after the job, but it does not count.
     const hasCall = [...calls].some((call) => !before.calls.has(call) && call.body !== body && !call.isInTransaction)
     if (!hasCall && !timers.hasAwaitedSince(before.timers)) return undefined
     this.hitSites.add(site)
@@ -53,7 +55,7 @@ export class LeftWork {
     return timestamp?.().then((startTs) => this.slowDown(incarnation, text, endOfTransaction(startTs)))
   }
 
-  /** For a request that may commit. */
+  /** Called for each request that may commit. Returns true if the request is postponed; `send` is then called later. */
   postpones(incarnation: Incarnation, request: BatchedRequest, send: () => void): boolean {
     const work = this.slow.get(incarnation)
     if (work === undefined || work.isEnd(request)) return false
@@ -61,7 +63,10 @@ export class LeftWork {
     return true
   }
 
-  /** For a request that has committed. Returns true if the process is killed. */
+  /**
+   * Called for each request that has committed. Kills the process, and returns true, if this commit ends the job or the
+   * transaction.
+   */
   kills(incarnation: Incarnation, request: BatchedRequest): boolean {
     const work = this.slow.get(incarnation)
     if (work?.isEnd(request) !== true) return false
@@ -90,7 +95,10 @@ const endOfTransaction =
   (request) =>
     (request.case === "prewrite" || request.case === "commit") && request.value.startVersion === startTs
 
-/** The rows of a queue are a collection of the same name. */
+/**
+ * Recognizes the commit that ends a job, by a key in the collection that stores the queue. That collection has the
+ * queue's name.
+ */
 const endOfJob = (queue: string): IsEnd => {
   const start = Buffer.from(shapeKey(queue))
   const isOfQueue = (key: Uint8Array): boolean => {

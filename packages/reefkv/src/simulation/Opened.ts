@@ -1,7 +1,8 @@
 /**
- * `open` and `connect` in a simulated process. Programs keep the result in a variable, which all processes, starts and runs share. So
- * the result is a handle, and each of its calls goes to a database of the process that is running. `open` itself does nothing in the
- * world, because only the first run may call it.
+ * Implements `open` and `connect` in a simulated process. Programs keep the result in a module variable, which all
+ * simulated processes, restarts and runs share. The result is therefore a handle, which forwards each call to a
+ * database of the process that is currently running. `open` itself has no effect on the simulated world, because a
+ * program may call it only in the first run.
  */
 
 import { type Database, KvError } from "@reefkv/database/internal/api"
@@ -10,7 +11,7 @@ import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"
 
-/** The location that the simulated cluster of each run stands for. */
+/** For each run, the one directory or address that its simulated cluster stands for. */
 const locationOf = new WeakMap<Driver, string>()
 
 export const openSimulated = (call: string, location: string | undefined, options: CommonOptions): Database => {
@@ -42,7 +43,10 @@ const caller = (): Incarnation => {
   throw new KvError({ reason: "closed", message })
 }
 
-/** `make` is called once in each start of a process that uses the handle. */
+/**
+ * Returns a proxy that forwards to a separate target for each start of a process. `make` creates that target on first
+ * use.
+ */
 const handleOf = <A extends object>(make: (incarnation: Incarnation) => A): A => {
   const made = new WeakMap<Incarnation, A>()
   const of = (incarnation: Incarnation): A => {
@@ -51,9 +55,9 @@ const handleOf = <A extends object>(make: (incarnation: Incarnation) => A): A =>
     return target
   }
   const get = (_: object, name: string | symbol): unknown => {
-    // `await` asks for it, also after the run.
+    // `await` reads `then` to detect a promise, even after the run has ended.
     if (name === "then") return undefined
-    // A test's own clean-up closes the database, whose run has ended.
+    // Allow `close` after the run has ended, because a test's own clean-up may call it.
     if (name === "close" && Driver.active === undefined) return async () => {}
     const memberOf = (incarnation: Incarnation): unknown => Reflect.get(of(incarnation), name)
     const member = memberOf(caller())
@@ -63,12 +67,13 @@ const handleOf = <A extends object>(make: (incarnation: Incarnation) => A): A =>
       Reflect.apply(memberOf(incarnation) as () => object, of(incarnation), args)
     return (...args: ReadonlyArray<unknown>) => {
       if (name !== "in") return callIn(caller(), args)
-      // Programs keep tables in variables too. A wrong definition must still throw at once.
+      // Return a handle for a table too, because programs also keep tables in variables. Create the first table now, so
+      // that an invalid definition still throws at once.
       const table = callIn(caller(), args)
       const first = caller()
       return handleOf((incarnation) => (incarnation === first ? table : callIn(incarnation, args)))
     }
   }
-  // The proxy has the members of its targets, so it is one.
+  // The cast is safe, because the proxy forwards every member to a target of the type `A`.
   return new Proxy({}, { get }) as A
 }

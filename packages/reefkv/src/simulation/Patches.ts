@@ -3,14 +3,20 @@
 // biome-ignore lint/suspicious/noExplicitAny: the replaced functions have all kinds of parameters
 export type AnyFunction = (this: any, ...args: Array<any>) => unknown
 
-/** Jest, vitest, `bun test` and `node:test` give their mock functions this property. */
+/** Detects a mock function by its property `mock`, which Jest, vitest, `bun test` and `node:test` all set. */
 const isMock = (original: object): boolean => Reflect.get(original, "mock") !== undefined
 
-/** For each replacement that other code had replaced again, an action that removes it if it has come back. */
+/**
+ * Cleanup actions for our replacements that other code had overwritten when they were undone. Each action removes the
+ * replacement again if that code has put it back.
+ */
 const leftovers = new Set<() => void>()
 const leftoversMax = 1_000
 
-/** Fake timers that were installed during a run have saved our substitutes, and put them back when they are turned off. */
+/**
+ * Removes replacements that have come back after their run. Fake timers that were installed during a run have saved our
+ * replacements, and restore them when they are turned off.
+ */
 export const removeLeftovers = (): void => {
   for (const remove of [...leftovers].reverse()) remove()
 }
@@ -24,7 +30,10 @@ export class Patches {
     this.isSimulated = isSimulated
   }
 
-  /** Replaces a function for simulated processes. Others get the original. Nothing happens if this runtime has no such function. */
+  /**
+   * Replaces a function for simulated processes; all other callers get the original. Does nothing if this runtime has
+   * no such function.
+   */
   divert(holder: object | undefined, name: PropertyKey, substitute: AnyFunction): void {
     const original: unknown = holder === undefined ? undefined : Reflect.get(holder, name)
     if (holder === undefined || typeof original !== "function") return
@@ -63,7 +72,10 @@ export class Patches {
     }
   }
 
-  /** Nothing happens if this runtime has no such function or has frozen it, or if the test has replaced it with a mock. */
+  /**
+   * Wraps a function in a proxy. Does nothing if this runtime has no such function or has frozen it, or if the test has
+   * replaced it with a mock.
+   */
   private proxy(holder: object | undefined, name: string, handler: ProxyHandler<AnyFunction>): void {
     const original: unknown = holder === undefined ? undefined : Reflect.get(holder, name)
     if (holder === undefined || typeof original !== "function" || isMock(original)) return

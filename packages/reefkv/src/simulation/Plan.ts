@@ -29,16 +29,19 @@ export interface Plan<State> {
   readonly faults: ReadonlyArray<FaultKind>
   readonly options: CommonOptions
   readonly timeLimitMs: number
-  /** See `DatabaseOptions`. Only our own workloads change it. */
+  /** The lease time; see `DatabaseOptions`. Only ReefKV's own workloads change it. */
   readonly leaseMs: number
   /**
-   * False for our own workloads, which test ReefKV. They need no faults that only find mistakes of applications, and their regions
-   * may split inside a collection.
+   * True for a user's application, and false for the workloads that test ReefKV itself. Those workloads skip the faults
+   * that only find mistakes in applications, and their regions may split inside a collection.
    */
   readonly isOfUser: boolean
-  /** Wrong clocks are all behind by the same time. See `runAndBlameClocks`. */
+  /** If true, all skewed clocks are behind by the same amount. See `runAndBlameClocks`. */
   readonly doWrongClocksAgree?: boolean
-  /** Our own workloads use it to observe the cluster and to split its regions. It is called before `setup`. */
+  /**
+   * Called with the cluster before `setup`. ReefKV's own workloads use it to observe the cluster and to split its
+   * regions.
+   */
   readonly onCluster?: (cluster: Cluster) => void
 }
 

@@ -1,6 +1,7 @@
 /**
- * Programs keep their database and their consumers in `globalThis`, to survive a reload of their modules. In production each process
- * has its own `globalThis`. So such a variable gets one value for each start of a process, and is removed at the end of the run.
+ * Gives each simulated process its own value of certain variables in `globalThis`. Programs keep their database and
+ * their consumers there, to survive a reload of their modules, and in production each process has its own `globalThis`.
+ * So such a variable gets a separate value for each start of a process, and is removed at the end of the run.
  */
 import { types } from "node:util"
 import type { Driver, Running } from "./Driver.ts"
@@ -9,7 +10,7 @@ import type { Patches } from "./Patches.ts"
 export class ProcessGlobals {
   private readonly driver: Driver
   private readonly patches: Patches
-  /** The variables that had a value before the run, or are separated already. */
+  /** The variables to leave alone: they had a value before the run, or already have a value per process. */
   private readonly known = new Set(Reflect.ownKeys(globalThis).filter((key) => !isEmpty(key)))
   private readonly handles = new WeakSet<object>()
   private hasNewHandle = false
@@ -20,7 +21,10 @@ export class ProcessGlobals {
     driver.afterEachStep((running) => this.separateNew(running))
   }
 
-  /** The process has opened a database or started a consumer, and may store it in this step. */
+  /**
+   * Called when the process has opened a database or started a consumer, which it may store in a global during this
+   * step.
+   */
   onHandle(handle: object): void {
     this.hasNewHandle = true
     this.handles.add(handle)
@@ -32,7 +36,8 @@ export class ProcessGlobals {
     for (const key of Reflect.ownKeys(globalThis)) {
       if (this.known.has(key)) continue
       const { configurable, value } = Object.getOwnPropertyDescriptor(globalThis, key) ?? {}
-      // Processes cannot share a promise, so it need not be known whether it is that of the database.
+      // Separate every promise, without checking that it resolves to a database. Real processes could not share a
+      // promise anyway.
       if (configurable === true && (types.isPromise(value) || this.handles.has(value)))
         this.separate(key, running, value)
     }
@@ -51,7 +56,7 @@ export class ProcessGlobals {
   }
 }
 
-/** No getter is called, because those of the runtime load modules. */
+/** Whether a global has no value. Getters are not called, because the runtime's getters load modules. */
 const isEmpty = (key: string | symbol): boolean => {
   const { get, value } = Object.getOwnPropertyDescriptor(globalThis, key) ?? {}
   return get === undefined && (value === undefined || value === null)

@@ -1,4 +1,7 @@
-/** Finds out whether the consumers have more to do. It is a process of its own, which has no faults and is not in the story. */
+/**
+ * Finds out whether the consumers have more to do. The observer is a separate simulated process, which gets no faults
+ * and does not appear in the story.
+ */
 
 import type { Messages } from "@reefkv/database/internal"
 import { type Database, KvError } from "@reefkv/database/internal/api"
@@ -11,7 +14,7 @@ export class QueueObserver {
   private readonly host: Host
   private db: Promise<Database> | undefined
   private isReading = false
-  /** The question for which the last reading has found no message. */
+  /** Identifies the queues and the fault count for which the last read found no message. */
   private emptyFor: string | undefined
 
   constructor(surroundings: Surroundings) {
@@ -24,8 +27,9 @@ export class QueueObserver {
   }
 
   /**
-   * True if the last reading has found no message that runs or is due until `endMs`. Otherwise it begins a new reading. A reading
-   * does not count after a further fault, because a process that starts again can send more.
+   * Returns true if the last read found no message that is running, or is due by `endMs`. Otherwise starts a new read
+   * and returns false. A read becomes invalid after a further fault, because a restarted process can send more
+   * messages.
    */
   areEmptyUntil(queues: ReadonlyArray<Messages>, endMs: number, faults: number): boolean {
     const byName = new Map(queues.map((messages) => [messages.name, messages]))
@@ -39,7 +43,7 @@ export class QueueObserver {
       try {
         if (!(await hasMessages(await db, byName.values(), epochUnixMs + endMs))) this.emptyFor = question
       } catch (error) {
-        // A fault can make the reading fail, and the next one is tried soon.
+        // Ignore a KvError: a fault can make the read fail, and it is retried soon.
         if (!(error instanceof KvError)) this.onError(error)
       }
       this.isReading = false
@@ -58,11 +62,14 @@ export class QueueObserver {
   }
 }
 
-/** One snapshot serves all queues, because a job of one queue can send a message to another. */
+/**
+ * Whether any queue has a message that is due by `endMs`. All queues are read from one snapshot, because a job of one
+ * queue can send a message to another.
+ */
 const hasMessages = async (db: Database, queues: Iterable<Messages>, endMs: number): Promise<boolean> => {
   const snapshot = db.snapshot()
   for (const messages of queues) {
-    // A running message is among the waiting ones. It is due when its lease ends.
+    // This also finds running messages. They are stored among the waiting messages, and are due when their lease ends.
     const [first] = await snapshot
       .in(messages)
       .list({ prefix: ["waiting"], limit: 1 })

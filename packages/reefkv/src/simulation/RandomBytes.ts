@@ -1,16 +1,20 @@
 /**
- * The random bytes of one process. Libraries such as nanoid fill a pool that lives in their module, so the moments of their requests
- * depend on earlier runs. Such a request must not change any other number of the run. So each size has its own stream at each
- * moment, and `Math.random` has another one.
+ * The deterministic random bytes of one process. Libraries such as nanoid refill a pool that lives in their module, so
+ * when they request bytes depends on earlier runs. Such a request must not change any other random number of the run.
+ * So each combination of request size and virtual time has its own random stream, and `Math.random` has a separate
+ * stream.
  */
 import type { Rng, World } from "@reefkv/sim-world/internal"
 
-/** A request of at least this size into memory that an earlier run has filled is for a pool. */
+/** A request of at least this size counts as refilling a pool if an earlier run has filled the same buffer. */
 const poolBytesMin = 256
-/** A request of at least this size into any memory is taken for a pool. */
+/** A request of at least this size always counts as refilling a pool. */
 const largePoolBytesMin = 16_384
 
-/** The seed's world that has filled each view first. It is an empty object, so that the world can be collected. */
+/**
+ * The run that first filled each view. A run is represented by an empty object instead of its world, so that the world
+ * can be garbage-collected.
+ */
 const firstRunOf = new WeakMap<ArrayBufferView, object>()
 const runs = new WeakMap<World, object>()
 let poolsFilled = 0
@@ -26,12 +30,15 @@ export class RandomBytes {
     this.name = name
   }
 
-  /** Fills memory that is new, and not yet the caller's. */
+  /** Fills a newly allocated buffer, which cannot be a pool yet. */
   fill(bytes: Uint8Array): void {
     fillFrom(this.streamOf(bytes.length), bytes)
   }
 
-  /** Fills the caller's memory. A pool never gets the same bytes twice: its rest from the last run would give duplicate ids. */
+  /**
+   * Fills a buffer of the caller. A pool never gets the same bytes twice, because together with its leftovers from the
+   * previous run they would produce duplicate ids.
+   */
   fillView(view: ArrayBufferView, offset = 0, length = view.byteLength - offset): void {
     const bytes = new Uint8Array(view.buffer, view.byteOffset + offset, length)
     const isPool = length >= largePoolBytesMin || (length >= poolBytesMin && this.outlivesRuns(view))

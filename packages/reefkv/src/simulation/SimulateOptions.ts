@@ -24,7 +24,10 @@ export type ProcessFunction<State = undefined> = (db: Database, context: Process
 export interface FaultOptions {
   /** A process ends at once, without `finally`, and starts again. */
   readonly kills?: boolean
-  /** A process stands still. If it holds a lock or runs a job, the pause outlasts the lease. Or only a call or a job is slow. */
+  /**
+   * A process is frozen for a while. If it holds a lock or runs a job, the pause outlasts the lease. This kind also
+   * includes delays of a single call or job.
+   */
   readonly pauses?: boolean
   /** A process cannot reach the cluster for a while. */
   readonly partitions?: boolean
@@ -34,7 +37,10 @@ export interface FaultOptions {
   readonly conflicts?: boolean
   /** A store or the scheduler is killed, paused or cut off, or a region splits. */
   readonly cluster?: boolean
-  /** The wall clocks of the processes differ, by up to six minutes. None is ahead of `setup`, `check` and the database. */
+  /**
+   * The wall clocks of the processes differ, by up to six minutes. No process's clock is ahead of the clock of `setup`,
+   * `check` and the database.
+   */
   readonly clocks?: boolean
 }
 

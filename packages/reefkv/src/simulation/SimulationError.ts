@@ -9,13 +9,13 @@ export type SimulationErrorReason = "failed" | "stuck" | "not-simulated" | "not-
 /** The error of `simulate`. Its message has a short story, and its `cause` is the error that the application threw. */
 export class SimulationError extends Error {
   static {
-    // Bundlers rename classes, and runtimes print the name of the class.
+    // Set the class's name explicitly, because runtimes print it, and bundlers rename classes.
     Object.defineProperty(SimulationError, "name", { value: "SimulationError" })
   }
 
   override readonly name = "SimulationError"
   readonly reason: SimulationErrorReason
-  /** Pass it as the option `seed` to repeat the run. */
+  /** The seed of the failed run. Pass it as the option `seed` to repeat the run. */
   readonly seed: number
   /** The calls and faults of the run, one in each line. A long run has only its last 10,000 lines. */
   declare readonly story: string
@@ -27,7 +27,7 @@ export class SimulationError extends Error {
     super(message, details.cause === undefined ? {} : { cause: details.cause })
     this.reason = details.reason
     this.seed = details.seed
-    // It is not enumerable, because runtimes would print it below the message.
+    // Make `story` non-enumerable, because runtimes would otherwise print it below the message.
     Object.defineProperty(this, "story", { value: details.story })
   }
 }

@@ -9,20 +9,20 @@ export interface StoryLine {
   readonly text: string
   /** What has happened, without values. See `Driver.course`. */
   readonly kind?: string | undefined
-  /** It is shown after the text, but is not part of the hash. */
+  /** Extra text that is shown after `text`, but is not part of the hash. */
   readonly detail?: string
   readonly isFault?: boolean
 }
 
-/** A longer run keeps only its last lines. */
+/** The most lines of the whole story. A longer run keeps only its last lines. */
 const linesMax = 10_000
-/** A longer story is shortened for the message of an error. */
+/** The target number of lines in the short story, which goes into an error's message. */
 const shortLinesMax = 60
 /** The short story has this many lines before and after a fault, and at the end. */
 const beforeFault = 3
 const afterFault = 5
 const atEnd = 15
-/** It also has the last line of this many processes. */
+/** The short story also has the last line of each process, for up to this many processes. */
 const processesMax = 10
 const nameLengthMax = 24
 const lineLengthMax = 220
@@ -41,7 +41,10 @@ export class Story {
     return this.print((at) => at >= this.lines.length - linesMax)
   }
 
-  /** The end, and the lines around each fault. With many faults it has fewer lines around each. */
+  /**
+   * Returns the short story: the last lines, and the lines around each fault. With many faults, fewer lines are shown
+   * around each.
+   */
   short(): string {
     const { lines } = this
     if (lines.length <= shortLinesMax) return this.whole()
@@ -49,20 +52,23 @@ export class Story {
     const share = Math.min(2, (shortLinesMax - atEnd) / (faults.length * (beforeFault + 1 + afterFault)))
     const chosen = new Set<number>()
     for (const fault of faults) {
-      // What the victim did is more telling than what the others did meanwhile.
+      // Show the lines of the process that the fault hit, because they say more than the lines of other processes.
       const ofVictim = lines.flatMap(({ who }, at) => (who === lines[fault]?.who ? [at] : []))
       const place = ofVictim.indexOf(fault)
       const from = Math.max(0, place - Math.ceil(beforeFault * share))
       for (const at of ofVictim.slice(from, place + 1 + Math.ceil(afterFault * share))) chosen.add(at)
     }
-    // A process that is stuck has had its last line long before the end.
+    // Include the last line of each process, because a stuck process has its last line long before the end.
     const lastOfEach = new Map(lines.map(({ who }, at) => [who, at]))
     for (const at of [...lastOfEach.values()].slice(0, processesMax)) chosen.add(at)
     const last = Math.max(atEnd, shortLinesMax - chosen.size)
     return this.print((at) => chosen.has(at) || at >= lines.length - last)
   }
 
-  /** The first line in which two runs differ, as each of them has it. Their course leaves out the values. */
+  /**
+   * Returns the first line in which two runs differ, from each of the runs. With `course`, only the time, process and
+   * kind of the lines are compared, not their values.
+   */
   firstDifference(other: Story, part: "text" | "course"): readonly [string, string] | undefined {
     const length = Math.max(this.lines.length, other.lines.length)
     for (let at = 0; at < length; at++) {
@@ -76,7 +82,10 @@ export class Story {
     return undefined
   }
 
-  /** True if `check` has thrown, and until then the other run has the same calls, with the same values in `check`. */
+  /**
+   * True if `check` has thrown in this run, and up to that point the other run made the same calls, with the same
+   * values within `check`.
+   */
   checksSameAs(other: Story): boolean {
     const stepsOf = ({ lines }: Story): ReadonlyArray<string> =>
       lines.flatMap(({ kind, text, who }) => (kind === "clocks" ? [] : [`${who} ${who === "check" ? text : kind}`]))

@@ -1,11 +1,12 @@
 /**
- * The timers of one simulated process. The world runs simultaneous events in random order, and also those that became due during a
- * pause. Programs rely on the order of their timers, so each event runs the earliest timer, whichever that is.
+ * The timers of one simulated process. The world runs events in random order if they are simultaneous, or became due
+ * during a pause. Programs rely on the order of their timers, so an event is not tied to one timer: each event fires
+ * the earliest timer that is due.
  */
 import type { Host } from "@reefkv/sim-world/internal"
 
 export interface Timer {
-  /** The number of timers that the process has set before. */
+  /** The timer's sequence number within its process. */
   readonly number: number
   readonly dueMs: number
   readonly ring: () => void
@@ -15,7 +16,7 @@ export interface Timer {
   readonly isOfApplication: boolean
 }
 
-/** The time of one event-loop tick. Without it a loop of `setImmediate` would stop the clock. */
+/** The virtual duration of one event-loop tick. If it were 0, a loop of `setImmediate` would stop the clock. */
 export const loopTickMs = 0.1
 
 export class Timers {
@@ -40,7 +41,7 @@ export class Timers {
     return this.pending.some(({ isAwaited, number }) => isAwaited && number >= count)
   }
 
-  /** No timer of the application rings until the returned function is called. They keep their order. */
+  /** Postpones the application's timers until the returned function is called. The timers keep their order. */
   postponeOfApplication(): () => void {
     this.isPostponing = true
     return () => {
@@ -58,7 +59,7 @@ export class Timers {
     return timer
   }
 
-  /** The timer's event stays, because it may be needed for another timer. */
+  /** Cancels a timer. Its event stays scheduled in the world, because another timer may need that event. */
   clear(timer: Timer): void {
     const at = this.pending.indexOf(timer)
     if (at >= 0) this.pending.splice(at, 1)

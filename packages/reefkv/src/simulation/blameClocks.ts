@@ -1,7 +1,8 @@
 /**
- * Decides whether a run that has failed with wrong clocks shows a mistake of the program. The fault is meant for processes that rely on
- * each other's clocks. But correct tests rely on the clock too: they compare a process's time with that of `setup`, `check` or the
- * database, or they note times in their state. So the seed runs again with other clocks.
+ * Decides whether a run that has failed with skewed clocks shows a mistake in the program. The fault is meant to find
+ * processes that rely on each other's clocks. But correct tests rely on the clock too: they compare a process's time
+ * with the time of `setup`, `check` or the database, or they record times in their state. To distinguish the two cases,
+ * the seed is run again with other clocks.
  */
 import { errorText, shortened } from "./describeValue.ts"
 import type { Plan } from "./Plan.ts"
@@ -12,10 +13,10 @@ const turnOff = "set faults: { clocks: false }"
 
 /** The run that counts for a seed. */
 export interface Verdict<State> {
-  /** It repeats the run. */
+  /** The plan that reproduces this run. */
   readonly plan: Plan<State>
   readonly result: SeedResult
-  /** For the message of the failure. */
+  /** Advice to add to the failure's message. */
   readonly advice?: string
   readonly warning?: string
 }

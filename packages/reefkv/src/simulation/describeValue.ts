@@ -1,6 +1,6 @@
 /**
- * Short texts for the values in a story. They are part of a run's hash, so they must be the same on every runtime, which those of
- * `util.inspect` are not. No getter of a value is called.
+ * Short texts for the values in a story. The texts are part of a run's hash, so they must be the same on every runtime,
+ * which rules out `util.inspect`. Getters of a value are never called.
  */
 import { types } from "node:util"
 
@@ -11,7 +11,7 @@ const depthMax = 4
 export const shortened = (text: string, most = lengthMax): string =>
   text.length <= most ? text : `${text.slice(0, most - 1).toWellFormed()}…`
 
-/** Functions are left out, because the story shows what they do. */
+/** Describes the arguments of a call. Functions are left out, because the story shows what they do. */
 export const describeArguments = (values: ReadonlyArray<unknown>): string => {
   const described = values.filter((value) => typeof value !== "function").map((value) => describe(value, 0))
   while (described.at(-1) === "undefined") described.pop()
