@@ -1,4 +1,7 @@
-/** The base of `Steps`: waits with a bound, and views of stores and regions. Each call that waits runs the simulated world. */
+/**
+ * The base class of `Steps`. It has methods that wait for a condition with a time limit, and methods that inspect
+ * stores and regions. Each waiting method advances the simulation.
+ */
 import type { RegionStatus, StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { Cluster, Interference, Rng, SimStore, World } from "@reefkv/sim-world/internal"
@@ -11,30 +14,36 @@ export interface Led {
   readonly status: RegionStatus
   readonly region: metapb.Region
 }
-/** Stores in seeded order. A plot knows how many there are, and takes the first ones. */
+/**
+ * Stores in seeded order. The type claims at least three elements so that a scenario, which knows the real number, can
+ * destructure the first few.
+ */
 export type Few = readonly [SimStore, SimStore, SimStore, ...Array<SimStore>]
-/** The only region when a plot begins: the leader's store, the stores of its other peers, and the stores without a peer. */
+/**
+ * The state when a scenario begins: the cluster's only region, its leader's store, the stores of its followers, and the
+ * stores without a peer.
+ */
 export interface Scene extends Pick<Led, "store" | "region"> {
   readonly followers: Few
   readonly spares: Few
 }
-/** A region: by a key that it holds, or by its id. */
+/** Identifies a region, either by a key that it contains or by its id. */
 export type Of = string | number
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const decodeUtf8 = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 export const peerOn = (region: metapb.Region, store: SimStore): metapb.Peer | undefined =>
   region.peers.find(({ storeId }) => storeId === store.storeId)
-/** For messages: answers and events hold bytes and bigints. */
+/** Formats an answer or an event for a failure message. Unlike plain JSON, it handles bytes and bigints. */
 export const show = (value: unknown): string =>
   JSON.stringify(value, (_key, one: unknown) =>
     one instanceof Uint8Array ? decodeUtf8(one) : typeof one === "bigint" ? Number(one) : one
   )
 
-/** Between two attempts of a step that must succeed in the end. */
+/** The pause between two attempts of a step that must eventually succeed. */
 export const againMs = 10
 const families = ["default", "lock", "write"] as const
-/** Events that are kept; more than any scenario causes. */
+/** The maximum number of events that are kept. No scenario causes that many. */
 const eventsMax = 20_000
 
 export class Stage {
@@ -42,7 +51,10 @@ export class Stage {
   readonly cluster: Cluster
   readonly world: World
   readonly rng: Rng
-  /** Loses, holds and records Raft messages; breaks and holds snapshots. */
+  /**
+   * Injects faults into the traffic between stores: drops, delays and records Raft messages, and breaks or delays
+   * snapshots.
+   */
   readonly wires: Interference
   /** Events of the stores since the plot began. */
   readonly events: Array<{ readonly store: SimStore; readonly event: StoreEvent; readonly atMs: number }> = []
@@ -91,7 +103,7 @@ export class Stage {
     return events
   }
 
-  // ---- looking
+  // ---- inspecting stores and regions
 
   get stores(): ReadonlyArray<SimStore> {
     return this.cluster.stores
@@ -99,7 +111,10 @@ export class Stage {
   status(store: SimStore, regionId: number): RegionStatus | undefined {
     return store.running?.router.region(regionId)
   }
-  /** The leader of the newest version and term; undefined when no store leads the region. */
+  /**
+   * Returns the region's leader, or undefined if no store leads it. If several peers claim to lead, the newest region
+   * version and term win.
+   */
   leads(of: Of): Led | undefined {
     let best: Led | undefined
     for (const store of this.cluster.runningStores) {
@@ -168,7 +183,10 @@ export class Stage {
   countOf(type: StoreEvent["type"], test: (event: StoreEvent, store: SimStore) => boolean = () => true): number {
     return this.events.filter(({ store, event }) => event.type === type && test(event, store)).length
   }
-  /** Waits until the store's engine holds the value; undefined: until it holds none. */
+  /**
+   * Waits until the store's engine has this value for the key. With an undefined `value`, waits until the key is
+   * absent.
+   */
   holds(store: SimStore, key: string, value: string | undefined, boundMs?: number): void {
     this.run.until(
       `${store.host.name} holds ${key} = ${value}`,

@@ -1,6 +1,6 @@
 /**
- * The steps of a scenario: what a plot does to regions, the scheduler, stores and the network. Requests and clients are in
- * requests.ts, waits and views in stage.ts.
+ * The actions that a scenario can take on regions, the scheduler, stores and the network. The methods for requests and
+ * clients are in requests.ts, and those for waiting and inspecting are in stage.ts.
  */
 import type { RegionStatus as KnownRegion, OperatorRequest, SchedulerServiceShape } from "@reefkv/scheduler"
 import type { Frame, Hand, SimStore, WritePoint } from "@reefkv/sim-world/internal"
@@ -30,7 +30,7 @@ export const hasEpochOf =
     known.region !== undefined &&
     epochOf(known.region).version === epochOf(region).version &&
     epochOf(known.region).confVer === epochOf(region).confVer
-/** The region of a heartbeat on its way to the scheduler; undefined for any other frame. */
+/** Returns the region id if the frame is a region heartbeat to the scheduler, and undefined for any other frame. */
 export const heartbeatOf = ({ label }: Frame): number | undefined =>
   label.startsWith("heartbeat ") ? Number(label.slice("heartbeat ".length)) : undefined
 
@@ -59,7 +59,7 @@ export class Steps extends Requests {
 
   // ---- regions
 
-  /** Each key becomes the start of a region, all in one split. */
+  /** Splits a region at all these keys in one batch split. Each key becomes the start of a region. */
   split(...keys: ReadonlyArray<string>): void {
     const first = bytesOf(keys[0]!)
     this.mustAdmin(
@@ -86,7 +86,7 @@ export class Steps extends Requests {
       return this.leader(key).store === to
     })
   }
-  /** Adds a voter, or a learner, with a new id of the scheduler. */
+  /** Adds a voter or a learner, with a peer id that the scheduler allocates. */
   addPeer(key: string, store: SimStore, role: metapb.PeerRole = metapb.PeerRole.Voter): metapb.Peer {
     const peer = metapb.Peer.create({ id: this.newId(), storeId: store.storeId, role })
     const command = change(role === metapb.PeerRole.Learner ? addLearner(peer) : addVoter(peer))
@@ -142,7 +142,7 @@ export class Steps extends Requests {
     let asked: unknown
     this.run.until(what, () => {
       if (answer !== undefined) return undefined
-      // A request can be lost with the leader of a group.
+      // Ask again after a failover, because a request can be lost together with the group's leader.
       if (asked === undefined || (group !== undefined && asked !== scheduler.service)) {
         asked = scheduler.service
         scheduler.ask((service) =>
@@ -185,11 +185,11 @@ export class Steps extends Requests {
       typeof of === "string" ? service.getRegion(bytesOf(of)) : service.getRegionById(of)
     )?.region
   }
-  /** Asks the scheduler every few milliseconds, until its regions are as `holds` says. */
+  /** Polls the scheduler every few milliseconds, until `holds` returns true for its regions. */
   untilKnown(what: string, holds: (regions: ReadonlyArray<KnownRegion>) => boolean, boundMs?: number): void {
     this.insist(what, () => holds(this.known()), boundMs)
   }
-  /** The same for one region. */
+  /** Like `untilKnown`, but for a single region. */
   untilReported(regionId: number, holds: (known: KnownRegion) => boolean, boundMs?: number): void {
     const isReported = (all: ReadonlyArray<KnownRegion>) => all.some((one) => one.region?.id === regionId && holds(one))
     this.untilKnown(`the scheduler knows region ${regionId} as it is`, isReported, boundMs)
@@ -208,7 +208,7 @@ export class Steps extends Requests {
     this.kill(store)
     this.start(store)
   }
-  /** After a power loss of all stores. */
+  /** Cuts the power of all stores, and then starts them again. */
   restartAll(): void {
     for (const store of this.rng.shuffle(this.stores)) this.kill(store)
     for (const store of this.rng.shuffle(this.stores)) this.start(store)
@@ -229,7 +229,7 @@ export class Steps extends Requests {
   kill(store: SimStore, power = true): void {
     store.kill(power)
   }
-  /** Power loss now; the store starts after `downMs`, while the plot goes on. */
+  /** Cuts the store's power now and restarts it after `downMs`. The scenario continues meanwhile. */
   powerCycle(store: SimStore, downMs: number): void {
     store.kill(true)
     this.world.after(downMs, undefined, () => store.start())
@@ -254,7 +254,7 @@ export class Steps extends Requests {
     this.world.log(`partition ${sides.map((side) => side.map(({ host }) => host.name).join(" ")).join(" | ")}`)
     this.cluster.network.partition(sides.map((side) => side.map(({ host }) => host)))
   }
-  /** One direction only. */
+  /** Cuts the link from one store to another, in that direction only. */
   cut(from: SimStore, to: SimStore): void {
     this.cluster.network.cut(from.host, to.host)
   }
@@ -262,11 +262,14 @@ export class Steps extends Requests {
     this.world.log("heal")
     this.cluster.network.heal()
   }
-  /** `decide` is called for each frame on the network. Frames on hold wait for `network.release`. Undefined: all pass. */
+  /**
+   * Sets a hook that decides for each network frame whether it passes, is lost or is held. Held frames wait for
+   * `network.release`. Passing undefined removes the hook.
+   */
   hand(decide: ((frame: Frame) => Hand) | undefined): void {
     this.cluster.network.hand = decide
   }
-  /** Sends a Raft message that was seen on the wire once more. */
+  /** Delivers a previously observed Raft message again. */
   resend(message: raft_serverpb.RaftMessage): void {
     const to = this.cluster.storeOf(message.toPeer!.storeId)
     if (to !== undefined) this.wires.deliver(to, encode(raft_serverpb.RaftMessage, message))

@@ -1,4 +1,7 @@
-/** Lists and counts while their blocks are put at risk. Each store compares its answers from blocks with plain scans (SimStore.ts). */
+/**
+ * Runs scans and counts that stores answer from cached blocks of rows, around events that could make those blocks
+ * stale. Each store compares its answers from blocks with plain scans (SimStore.ts).
+ */
 import type { RegionReply, UnaryMethod } from "@reefkv/client/parts"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -7,14 +10,17 @@ import { compactLog, Merging } from "../merge/merging.ts"
 import { bytesOf, type Steps } from "../steps.ts"
 import { Transacting } from "./transacting.ts"
 
-/** The client is made for replies whose `error` is a text. This scenario reads no reply. */
+/**
+ * Casts a method to the type that KvClient accepts, whose replies have a string as `error`. The cast is safe because
+ * this scenario reads no reply.
+ */
 const unread = <Request, Response>(method: UnaryMethod<Request, Response>) =>
   method as UnaryMethod<Request, Response> & UnaryMethod<Request, RegionReply>
 const { KvDeleteRange, KvPrewrite } = services.Tikv.methods
 const KvCommit: UnaryMethod<kvrpcpb.CommitRequest, RegionReply> = unread(services.Tikv.methods.KvCommit)
 const KvScan: UnaryMethod<kvrpcpb.ScanRequest, RegionReply> = unread(services.Tikv.methods.KvScan)
 const keys = Array.from({ length: 48 }, (_, i) => `k${10 + i}`)
-/** Keys from here on are mostly deleted, so their blocks have lists. */
+/** Most keys from this key on are deleted, so that their blocks store lists of the live keys. */
 const sparseFrom = "k40"
 
 const play = (s: Steps): void => {

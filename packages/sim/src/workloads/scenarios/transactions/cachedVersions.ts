@@ -1,9 +1,15 @@
-/** Versions of keys that engines keep in memory are those of the engine, whatever happens to the region. */
+/**
+ * Scenarios that check that an engine's in-memory cache of key versions matches the stored data, whatever happens to
+ * the region.
+ */
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"
 import { Transacting, textOfValue, writeAll } from "./transacting.ts"
 
-/** A `get` keeps the newest version in memory at once. A `batchGet` keeps it only when it reads the key again. */
+/**
+ * Reads the key with `get`, which caches its newest version immediately. A `batchGet` would cache it only on the second
+ * read.
+ */
 const readCached = (t: Transacting, key: string): string =>
   textOfValue(t.do(`get ${key}`, (client) => client.snapshot().get(key)))
 
@@ -54,13 +60,14 @@ export const cachedVersions: Scenarios = {
       write("2")
       const readLater = t.openSnapshot("a")
       write("3")
-      // Another store leads for a moment. It reads only the newest version.
+      // Let another store lead for a moment and read the key, so that it caches only the newest version.
       const first = s.leader("k").store
       const other = s.followers("k").find((store) => store !== right) ?? right
       s.transferLeader("k", other)
       s.assert(readCached(t, "k") === "3", "the newest value was not read")
       s.transferLeader("k", first)
-      // Only the other key is locked. Who meets that lock rolls the transaction back at its primary key.
+      // Let only the prewrite of the key "z" arrive. A reader that encounters this lock rolls the transaction back at
+      // its primary key.
       s.hand(({ from, label, to }) => {
         if (from !== process.host || !label.endsWith("KvPrewrite")) return "pass"
         if (to !== right.host) return "lose"

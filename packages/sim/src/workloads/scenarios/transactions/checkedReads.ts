@@ -10,10 +10,16 @@ type Finds = (txn: Transaction, key: string) => Effect.Effect<boolean, KvError>
 const byKey: Finds = (txn, key) => Effect.map(txn.get(key), (value) => value !== undefined)
 const byRange: Finds = (txn, prefix) => Effect.map(Stream.runCollect(txn.scan({ prefix })), ({ length }) => length > 0)
 
-/** `commitZ` lets the writer of "z" finish alone. */
+/**
+ * Disturbs the cluster while both prewrites are held. Calling `commitZ` lets only the transaction that writes "z"
+ * finish.
+ */
 type Disturb = (s: Steps, t: Transacting, commitZ: () => void) => void
 
-/** Two transactions have each read what the other one writes, and their prewrites are held. Only one may find nothing. */
+/**
+ * Attempts a write skew. Two transactions each read the key that the other transaction writes, and their prewrites are
+ * held. Exactly one of them may commit having found nothing.
+ */
 const skew = (s: Steps, finds: Finds, disturb: Disturb): void => {
   const t = new Transacting(s)
   const { network } = s.cluster
@@ -43,7 +49,7 @@ const whileProposed: Disturb = (s) => {
 }
 const afterSplit: Disturb = (s, t, commitZ) => {
   const [left, right] = t.splitOverStores("m")
-  // The replica of "z" beside the leader of "a" stays outdated.
+  // Keep the replica of "z" outdated on the store that leads "a".
   s.cluster.network.cut(right.host, left.host)
   commitZ()
 }

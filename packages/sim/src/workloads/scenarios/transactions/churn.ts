@@ -1,6 +1,7 @@
 /**
- * Live data of constant size, whose keys move on: each day writes a new range, deletes an old one, and overwrites a key. A day is a
- * virtual second and a half. The life time of versions and the pause between a split and a merge are shorter still.
+ * Checks that storage stays bounded when the live data has a constant size but keeps moving to new keys. Each simulated
+ * "day" writes a new range, deletes an old range, and overwrites one key. A day lasts 1.5 virtual seconds. The GC life
+ * time and the pause between a split and a merge are shorter than a day.
  */
 import type { Transaction } from "@reefkv/client/parts"
 import { type ColumnFamily, columnFamilies, type ReadView } from "@reefkv/engine"
@@ -21,11 +22,14 @@ const value = "x".repeat(100)
 
 const measures = ["regions", "dataBytes", "logEntries", "schedulerBytes", "recordBytes"] as const
 type Sizes = Readonly<Record<(typeof measures)[number], number>>
-/** The largest size of the last week may be so many times that of the first. */
+/** The allowed ratio between the largest size in the last week and the largest size in the first week. */
 const growthMax = 1.5
-/** A store keeps a tombstone for each region that has merged into another. */
+/** The allowed growth per merge, because a store keeps a tombstone for each region that has merged into another. */
 const tombstoneBytesMax = 200
-/** These keys are not counted: they grow with each safe point up to `historyRevisionsMax`, which a run does not reach. */
+/**
+ * The key prefix of the etcd revision history, which is excluded from the sizes. The history grows with each safe point
+ * up to `historyRevisionsMax`, and a run never reaches that limit.
+ */
 const etcdHistory = "scheduler/etcd/revision/"
 
 const keysOf = (day: number, part: number): ReadonlyArray<string> =>
@@ -60,7 +64,7 @@ const churnFor = (days: number): Scenario => ({
   what: `after ${days} days of new and deleted ranges, the regions and bytes are those of the first week, besides tombstones`,
   options: {
     store: { regionMaxBytes: 6_000, regionSplitBytes: 4_000, logGcThreshold: 10 },
-    // No region is hot, because a hot one is not merged.
+    // Set the threshold for hot regions out of reach, because a hot region is not merged.
     scheduler: { gcLifeTimeMs: 500, splitMergeIntervalMs: 1_000, hotRegionKeyRate: 100_000 }
   },
   plot: (s) => {
@@ -102,5 +106,5 @@ const churnFor = (days: number): Scenario => ({
 })
 
 export const churn: Scenarios = { "gc/three-weeks-of-churn": churnFor(3 * week) }
-/** It takes too long for the tests of each change. */
+/** A year of churn. It is listed separately because it is too slow to run for every change. */
 export const longChurn: Scenarios = { year: churnFor(365) }

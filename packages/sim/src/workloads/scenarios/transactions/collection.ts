@@ -1,4 +1,4 @@
-/** The cluster collects old versions by itself, and reports resolved timestamps. */
+/** Scenarios in which the cluster garbage-collects old versions automatically and reports resolved timestamps. */
 import type { Transaction } from "@reefkv/client/parts"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { commandOf } from "@reefkv/storage"
@@ -13,10 +13,13 @@ const lifeMs = 500
 const collecting = (gcHoldMaxMs = 60_000, gcLifeTimeMs = lifeMs): CalmChange => ({
   scheduler: { gcLifeTimeMs, gcHoldMaxMs }
 })
-/** For what a client holds while it waits: it reads once a second. */
+/**
+ * A longer GC life time, for scenarios in which a waiting client holds the safe point. The client renews its hold by
+ * reading once a second.
+ */
 const longLifeMs = 2_500
 
-/** Transactions with such keys commit in two phases. */
+/** Pads a key so that a transaction with two such keys commits in two phases. */
 const longKey = (key: string): string => key.padEnd(2_100, ".")
 const put = (t: Transacting, key: string, value: string): void =>
   t.do(`put ${key}`, (client) => client.transaction((txn) => Effect.sync(() => txn.put(key, value))))
@@ -214,7 +217,7 @@ export const collection: Scenarios = {
       put(t, "k", "new")
       untilRecords(s, "write", 1)
       s.assert(codeOfText(readAt(s, deaf, ts)) === "history-collected", "a replica has answered from deleted versions")
-      // After a crash the store would apply the deletes again, and learn the safe point from them.
+      // Stop the store gracefully. After a crash it would apply the deletes again, and learn the safe point from them.
       s.stop(deaf)
       s.start(deaf)
       s.untilRunning(deaf)

@@ -9,18 +9,23 @@ import type { Scenarios } from "../calm.ts"
 import { bytesOf, type Steps } from "../steps.ts"
 import { Transacting, writeAll } from "./transacting.ts"
 
-/** The client commits a transaction with two such keys in two phases. */
+/** Pads a key so that the client commits a transaction with two such keys in two phases. */
 const longKey = (key: string): string => key.padEnd(2_100, ".")
 
 interface Death {
-  /** The requests that arrive, of those that write. The other ones are lost. `left` is the store of the primary key. */
+  /**
+   * Lists the write requests that arrive. All other write requests are lost. "left" means the store of the primary key.
+   */
   readonly arrives: string
   /** The client is killed when the nth frame of this kind is sent. */
   readonly last: readonly [label: string, nth: number]
   readonly isCommitted: boolean
 }
 
-/** One client for each death writes two keys. Then several others read the keys, and have to resolve the same locks. */
+/**
+ * For each entry of `deaths`, one client writes two keys and is killed during its commit. Then several other clients
+ * read the keys concurrently, and have to resolve the same locks.
+ */
 const killDuringCommit = (
   s: Steps,
   keyOf: (name: string) => string,
@@ -61,7 +66,10 @@ const killDuringCommit = (
   }
 }
 
-/** Requests of one kind to one of two stores are held back until the locks have expired and others have resolved them. */
+/**
+ * Holds back the requests of one kind to one of the two stores, until the transaction's locks have expired and another
+ * client has resolved them.
+ */
 const arriveLate = (
   s: Steps,
   keyOf: (name: string) => string,
@@ -81,7 +89,8 @@ const arriveLate = (
   })
   const writer = t.begin("a write of two keys", (client) => client.transaction(writeAll(keys)), process)
   s.until("a request is held", () => s.cluster.network.holding > 0)
-  // A plain read ignores the lock of a transaction that commits later. This one has to wait until the lock has expired.
+  // Lock the keys, which has to wait until the writer's locks have expired. A plain read would simply ignore the lock
+  // of a transaction that commits later.
   t.do("a lock of both keys", (client) => client.transaction((txn) => txn.lock(keys)))
   s.assert(t.read(...keys).join() === ",", "a transaction has committed too early")
   s.hand(undefined)
@@ -178,7 +187,8 @@ export const commits: Scenarios = {
           { arrives: "prewrites, left commit", last: ["KvCommit answer", 1], isCommitted: true }
         ],
         (right) => {
-          // A new leader that gets no timestamp cannot calculate those of commits.
+          // Cut the store off from the scheduler and make it a new leader. A new leader that gets no timestamp cannot
+          // calculate commit timestamps, so it declines async commit.
           s.cluster.network.cut(s.cluster.scheduler.host, right.host)
           s.transferLeader("z", s.followers("z").find((store) => store !== s.leader("!").store)!)
           s.transferLeader("z", right)
@@ -196,7 +206,7 @@ export const commits: Scenarios = {
       s.until("the prewrites are held", () => s.cluster.network.holding === 2)
       const readLater = t.openSnapshot("a")
       s.hand(undefined)
-      // Only the store of this key knows of the read, and the other one answers last.
+      // Only the store of "a" knows of the read. Release its prewrite first, so that the other store answers last.
       s.cluster.network.release(({ to }) => to === left.host)
       s.forMs(20)
       s.cluster.network.release()
@@ -251,7 +261,7 @@ export const commits: Scenarios = {
       s.hand(({ from, label }) => (from === process.host && label.endsWith("KvPrewrite") ? "hold" : "pass"))
       const writer = t.begin("a write", (client) => client.transaction(writeAll(["k"])), process)
       s.until("the prewrite is held", () => s.cluster.network.holding === 1)
-      // Each of them reads from a random replica, which can be the leader.
+      // Open several snapshots, because each reads from a random replica, which may be the leader.
       const snapshots = [1, 2, 3, 4].map(() => t.openSnapshot("k", { fromReplicas: true }))
       s.hand(undefined)
       s.cluster.network.release()
@@ -289,8 +299,9 @@ export const commits: Scenarios = {
         late
       )
       s.until("its prewrite is held", () => s.cluster.network.holding === 3)
-      // After this read the store calculates the start timestamp of the late transaction as commit timestamp of the other one.
-      // A snapshot would mark its read, and the other one would commit in two phases.
+      // Read just below the late transaction's start timestamp, so that the store calculates that timestamp as the
+      // other transaction's commit timestamp. A snapshot cannot be used here: it would mark its timestamp as given by
+      // the user, and the other transaction would fall back to two phases.
       t.do("a read before it", (client) => client.commitTsAt!(bytesOf("z"), startTs - 1n))
       isHeld.prewrites = false
       s.cluster.network.release(({ from }) => from === other.host)

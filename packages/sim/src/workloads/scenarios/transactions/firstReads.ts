@@ -18,7 +18,10 @@ const reads: ReadonlyArray<Read> = [
   (from, prefix) => Effect.map(Stream.runCollect(from.scan({ prefix, limit: 1 })), ([one]) => textOfValue(one?.[1]))
 ]
 
-/** A client sends a first read only to a region that it has located before. */
+/**
+ * Returns a process whose client has already located both regions. A client sends a first read (KvRead) only to a
+ * region that it has located before.
+ */
 const connected = (t: Transacting, process = t.process()): TxnProcess => {
   t.do("locate the regions", (client) => client.snapshot().batchGet(["a", "z"]), process)
   return process
@@ -59,7 +62,8 @@ export const firstReads: Scenarios = {
           if (name === "KvRead") begun.push(begin(read, z))
           t.do("a write", (client) => client.transaction(writeAll([a, z])), writer)
           begun.push(...reads.map((how) => begin(how, z)))
-          // After a longer time, the waiting reads ask the scheduler.
+          // Use a short or a long wait. After the long wait, the waiting reads ask the scheduler for a timestamp
+          // instead.
           s.forMs(s.rng.pick([5, 40]))
           s.cluster.network.release()
           const found = [...begun.map((one) => t.end("a read", one)), t.end("a read", begin(get, a))]
@@ -83,7 +87,7 @@ export const firstReads: Scenarios = {
         { read: (at: Snapshot) => at.batchGet(keys), expected: "new,new,new,new" }
       ].map((one) => ({ ...one, process: connected(t) }))
       t.splitOverStores("m")
-      // The second time, each client has the new regions.
+      // Run each case twice. In the second round, each client has learned of the split.
       for (const { expected, process, read } of [...cases, ...cases]) {
         const untilSent = intercept(s, process, "KvRead", "pass")
         const found = t

@@ -6,17 +6,17 @@ import { Progress } from "../../../checkers/Progress.ts"
 import type { Scenario, Scenarios } from "../calm.ts"
 import { increment, numberOf, Transacting } from "./transacting.ts"
 
-/** The callers stop after this many commits for each of them, and not before the second number. */
+/** The callers stop after `rounds` commits per caller, but not before `commitsMin` commits in total. */
 const rounds = 5
 const commitsMin = 120
 
 interface HotRow {
   readonly processes: number
   readonly callers: number
-  /** Adds one to the row "a". Keys from "m" on are in another region. */
+  /** The transaction, which must add one to the row "a". Keys from "m" on are in another region. */
   readonly body: (txn: Transaction, call: number) => Effect.Effect<unknown, KvError>
   readonly options?: TransactionOptions
-  /** The most requests for locks, for each commit. */
+  /** The maximum average number of lock requests per commit. */
   readonly lockRequestsMax?: number
 }
 

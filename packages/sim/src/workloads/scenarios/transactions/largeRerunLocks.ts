@@ -1,4 +1,7 @@
-/** Transactions that write many busy keys on each run. They commit after a few runs, and the other writers keep making progress. */
+/**
+ * Scenarios with transactions that write many contended keys in each attempt. Such a transaction must commit after a
+ * few attempts, and the other writers must keep making progress.
+ */
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { Effect } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
@@ -8,10 +11,13 @@ import { increment, numberOf, Transacting } from "./transacting.ts"
 
 type Body = (txn: Transaction) => Effect.Effect<unknown, KvError>
 
-/** The first run, then reruns with a lock in the client, with store locks on the lost keys, and with locks on all keys. */
+/**
+ * The maximum number of attempts: the first attempt, a retry with a lock in the client, a retry with store locks on the
+ * conflicting keys, and a retry with locks on all keys.
+ */
 const runsMax = 4
 
-/** Half of the keys are in each of two regions. */
+/** Returns `count` keys, half of them in each of the two regions. */
 const keysOf = (count: number): ReadonlyArray<string> =>
   Array.from({ length: count }, (_, i) => `${i < count / 2 ? "b" : "n"}${String(i).padStart(4, "0")}`)
 
@@ -51,7 +57,10 @@ class BusyKeys {
     this.ends.push(() => t.end("small writes", begun))
   }
 
-  /** Writes all keys but the last, which a scenario can keep locked without stopping this writer. */
+  /**
+   * Starts a writer that increments one key after another. It never writes the last key, so a scenario can keep that
+   * key locked without blocking this writer.
+   */
   writeScattered(process: TxnProcess, first: number): void {
     this.write(
       process,
@@ -60,7 +69,7 @@ class BusyKeys {
     )
   }
 
-  /** Begins a transaction that adds one to each key. The result waits for its commit. */
+  /** Begins a transaction that adds one to each key. Returns a function that waits for its commit. */
   beginLarge(process: TxnProcess, keys = this.keys, work = (_run: number) => Effect.sleep(250)): () => void {
     let runs = 0
     const body: Body = Effect.fnUntraced(function* (txn) {
