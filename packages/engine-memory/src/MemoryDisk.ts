@@ -1,15 +1,15 @@
 /**
- * A simulated disk for one store, shared by its memory Engine and RaftLog. Without one, all data is lost on close.
+ * A simulated disk for one store, shared by its memory Engine and RaftLog. Without a disk, all data is lost on close.
  *
- * The disk holds the state of the last sync and the batches written since. After `crash` the first few of these batches
- * survive, and calls of engines opened before fail with reason "closed", since a killed process cannot write either. A normal
- * close keeps everything.
+ * The disk holds the state of the last sync and the batches written since. A `crash` keeps only a prefix of these
+ * batches. Engines that were opened before the crash then fail with reason "closed", because a killed process cannot
+ * write either. A normal close keeps everything.
  *
- * A crash leaves the same states as with SQLite files (`sim/src/disk/replay.ts` compares them):
+ * A crash can leave the same states as with SQLite files (`sim/src/disk/replay.ts` compares them):
  *
- * - data: the synced batches and the first few unsynced ones, each as a whole;
- * - log: every append that returned; later compactions may be undone;
- * - both independent of each other, so the data may be much older than the log.
+ * - The data has all synced batches and a prefix of the unsynced batches, each of them complete.
+ * - The log has every append that returned. Compactions after the last append may be undone.
+ * - The data and the log are independent, so the data may be much older than the log.
  *
  * The `flip…` methods corrupt stored bytes, so that reads fail.
  */
@@ -18,7 +18,10 @@ import type { GroupEntries } from "./GroupEntries.ts"
 import { Rot } from "./Rot.ts"
 import { applyOps, cloneTrees, emptyTrees, type Trees } from "./trees.ts"
 
-/** Bound on unsynced batches. Above it the oldest count as written to disk, as an operating system would flush them. */
+/**
+ * The maximum number of unsynced batches. Above it, the oldest batches count as written to disk, just as an operating
+ * system would flush them.
+ */
 export const pendingBatchesMax = 4096
 
 /** A compaction that a crash may undo: the entries that it deleted and the mark that it replaced. */
@@ -92,14 +95,15 @@ export class MemoryDisk {
     this.fault = fault
   }
 
-  /** After `after` more reads every read fails with `error`, until this is called with undefined. */
+  /** Lets `after` more reads succeed, and then fails every read with `error`. Pass undefined to remove the fault. */
   setReadFault(error: EngineError | undefined, after = 0): void {
     this.readFault = error === undefined ? undefined : { error, after }
   }
 
-  // ---- corruption. Each method returns false if the target is absent or corrupt already. `bits` must not be 0.
+  // The `flip…` methods inject corruption. Each returns false if its target is absent or already corrupt. `bits` must
+  // not be 0.
 
-  /** Corrupts a byte of a value, for the open engine and after a crash. */
+  /** Corrupts a byte of a value, both in the open engine and in the state that survives a crash. */
   flipValue(cf: ColumnFamily, key: Uint8Array, byte: number, bits: number): boolean {
     return this.rot.flipValue(this.trees(), cf, key, byte, bits)
   }
@@ -121,7 +125,7 @@ export class MemoryDisk {
     return this.live === undefined ? [this.synced] : [this.live, this.synced]
   }
 
-  /** For engines: opens the disk. Unsynced batches of a closed engine are kept. */
+  /** Opens the disk for an engine. The unsynced batches of a previously closed engine are kept. */
   openTrees(): { readonly trees: Trees; readonly generation: number } {
     for (const ops of this.pending) applyOps(this.synced, ops)
     this.pending = []
@@ -132,12 +136,18 @@ export class MemoryDisk {
     return { groups: this.groups, generation: this.generation }
   }
 
-  /** The error for a write of an engine of this generation, or undefined. */
+  /**
+   * Returns the error with which a write must fail for an engine of this generation, or undefined if the write is
+   * allowed.
+   */
   refusal(generation: number): EngineError | undefined {
     if (generation !== this.generation) return new EngineError({ reason: "closed", message: "the store has crashed" })
     return this.fault
   }
-  /** The error for a read of an engine of this generation, or undefined. Counts as one read for `setReadFault`. */
+  /**
+   * Returns the error with which a read must fail for an engine of this generation, or undefined if the read is
+   * allowed. Counts as one read for `setReadFault`.
+   */
   readRefusal(generation: number): EngineError | undefined {
     if (generation !== this.generation) return new EngineError({ reason: "closed", message: "the store has crashed" })
     const fault = this.readFault

@@ -20,7 +20,7 @@ export interface MemoryEngineOptions {
 }
 
 export interface MemoryEngineHandle extends EngineService {
-  /** Every later call throws or fails with reason "closed". A second close does nothing. */
+  /** Closes the engine, after which every call throws or fails with reason "closed". A second close does nothing. */
   readonly close: () => void
 }
 
@@ -43,7 +43,8 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
   const viewOf = (of: Trees, check: () => void): TreesView =>
     disk === undefined ? new TreesView(of, check) : new CorruptibleView(of, check, disk.rot)
   const treesView = viewOf(trees, checkRead)
-  // A transactional read would search three trees. The cache finds its rows with one lookup.
+  // Use the read cache even in memory: it finds the rows of a transactional read with one lookup, instead of searching
+  // three trees.
   const latest = new CachedReads(treesView, checkRead)
 
   const write: EngineService["write"] = (batch, { sync }) =>

@@ -23,7 +23,7 @@ export interface MemoryRaftLogOptions {
 }
 
 export interface MemoryRaftLogHandle extends RaftLogService {
-  /** Every later call throws or fails with reason "closed". */
+  /** Closes the log, after which every call throws or fails with reason "closed". */
   readonly close: () => void
 }
 

@@ -1,7 +1,8 @@
 /**
- * Simulated corruption of a MemoryDisk, detected by the same checksums as in SQLite files. Only corrupted arrays have a
- * checksum here, since all others are intact. The checksum belongs to the array: a key that is written again has a new
- * array and is intact again, while an older snapshot still reads the corrupt one.
+ * Simulates corruption on a MemoryDisk, which is detected by the same checksums as in SQLite files. A checksum is
+ * stored only for an array that has been corrupted, because all other arrays are intact. The checksum is attached to
+ * the array and not to the key. A key that is written again therefore becomes intact, while an older snapshot still
+ * reads the corrupt array.
  */
 import {
   type ColumnFamily,
@@ -19,8 +20,8 @@ import type { GroupEntries } from "./GroupEntries.ts"
 import type { Trees } from "./trees.ts"
 
 /**
- * A copy with some bits of one byte inverted. An empty array has no byte to change; there the checksum is made wrong
- * instead.
+ * Returns a copy with some bits of one byte inverted. An empty array has no byte to change, so the callers store a
+ * wrong checksum for it instead.
  */
 const flipped = (bytes: Uint8Array, byte: number, bits: number): Uint8Array => {
   const copy = new Uint8Array(bytes)
@@ -54,7 +55,10 @@ export class Rot {
     if (sum !== undefined && groupSum(groupId, noMark, 0, state) !== sum) throw damagedGroup(groupId, "the state")
   }
 
-  /** The error for a range delete over a corrupt key, which would leave that key, and perhaps others, undeleted. */
+  /**
+   * Returns an error if `ops` delete a range that contains a corrupt key. Such a deletion would leave that key, and
+   * perhaps other keys, undeleted.
+   */
   refusalOf(ops: ReadonlyArray<WriteOp>, trees: Trees): EngineError | undefined {
     if (!this.any) return undefined
     for (const op of ops) {
@@ -103,7 +107,8 @@ export class Rot {
   }
 
   /**
-   * Replaces the value in all trees that hold it: those of the open engine, and the synced ones that survive a crash.
+   * Replaces a value in all trees that hold it: the trees of the open engine, and the synced trees that survive a
+   * crash.
    */
   private replace(
     trees: ReadonlyArray<Trees>,

@@ -12,7 +12,7 @@ const scanTree = (tree: Tree, options: ScanOptions, visit: Visit): void => {
   const end = options.end.length === 0 ? undefined : options.end
   const keyOnly = options.keyOnly === true
   if (left === 1 && options.reverse !== true) {
-    // The newest version of a transactional key is read this way.
+    // Fast path for a single row, which is how the newest version of a transactional key is read.
     const first = tree.firstFrom(options.start)
     if (first === undefined || (end !== undefined && compareBytes(first.key, end) >= 0)) return
     visit(first.key, keyOnly ? noValue : first.value)

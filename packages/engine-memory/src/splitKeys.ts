@@ -25,7 +25,7 @@ const rankOf = (tree: Tree, key: Uint8Array | undefined): number => {
   return sums.count
 }
 
-/** The smallest key of `tree` in the range for which all trees together have at least `targetBytes` below it. */
+/** Returns the smallest key of `tree` within the range below which all `trees` together hold at least `targetBytes`. */
 const firstKeyPast = (
   tree: Tree,
   trees: ReadonlyArray<Tree>,

@@ -1,45 +1,57 @@
 /**
- * Goes through a value of a program before it is encoded. The library would drop or change some parts without an error, and
- * overflow the stack at a cycle. So it gets a copy that has only kinds which it keeps, and everything else is refused with its path.
+ * Validates and copies a user's value before it is encoded as CBOR. The CBOR library would silently drop or change some
+ * parts, and overflow the stack on a cycle. The library therefore receives a copy that contains only types which it
+ * preserves. Anything else is refused with an error that names its path.
  */
 import * as cbor from "cbor-x/decode"
 import { shownPath } from "./shown.ts"
 
 export interface Limits {
-  /** How many objects, arrays, maps, sets and errors can be inside each other. */
+  /** The maximum nesting depth of objects, arrays, maps, sets and errors. */
   readonly depthMax: number
   readonly bytesMax: number
 }
 
-/** The library overflows Node's stack at fewer than 1,000 sets inside each other. The bytes are the limit of TiKV's clients. */
+/**
+ * The limits for a new value. The depth is limited because the CBOR library overflows Node's stack at fewer than 1,000
+ * nested sets. The size limit is the same as in TiKV's clients.
+ */
 export const valueLimits: Limits = { depthMax: 256, bytesMax: 6 * 2 ** 20 }
 
-/** For a value that was stored before. */
+/** Relaxed limits, for a value that has already been stored. */
 export const noLimits: Limits = { depthMax: Number.POSITIVE_INFINITY, bytesMax: valueLimits.bytesMax * 2 }
 
-/** The library needs quadratic time for a bigint, and Bun has none above 2^20 bits. */
+/**
+ * The maximum size of a bigint. The CBOR library takes quadratic time to encode one, and Bun does not support bigints
+ * above 2^20 bits.
+ */
 const bigintBitsMax = 2 ** 18
 
-/** A smaller part is visited again at each occurrence, which costs less than to remember it. */
+/**
+ * The smallest part whose copy is cached for later occurrences. Copying a smaller part again costs less than caching
+ * it.
+ */
 export const sharedBytesMin = 16
-/** Most values end before so many bytes, and need no map of their parts. */
+/**
+ * Copies of parts are cached only once the value has reached this size. Most values are smaller, and so need no cache.
+ */
 export const untrackedBytesMax = 4_096
 
-/** A part that was copied before. `height` is the number of its levels. */
+/** The cached copy of a part. `height` is the part's nesting depth. */
 interface Copied {
   readonly copy: unknown
   readonly bytes: number
   readonly height: number
 }
 
-/** See values.ts. */
+/** The CBOR tags that the copy uses. See values.ts. */
 export const tags = { object: 27, buffer: 64, arrayBuffer: 55_799 }
 
-// The entry exports it, and its declarations do not.
-// Destructuring would keep all exports of the library in the bundle.
+// The library exports `Tag`, but its type declarations omit it, hence the cast. Destructuring is avoided because it
+// would keep all of the library's exports in the bundle.
 const Tag = (cbor as typeof import("cbor-x")).Tag
 
-/** The message begins with the path of the part. */
+/** The error for a value that cannot be stored. Its message begins with the path of the offending part. */
 export class Unstorable extends Error {}
 
 export const tooLarge = ({ bytesMax }: Limits): string =>
@@ -61,7 +73,10 @@ const typedArrays = new Map<string, new (buffer: ArrayBufferLike, offset: number
   ].map((one) => [one.name, one])
 )
 
-/** Unlike `instanceof` it works for values of other realms, such as those of a test in jest. */
+/**
+ * Returns the built-in type of an object, such as "Map". Unlike `instanceof`, this works for values from another realm,
+ * such as a test in jest.
+ */
 export const kindOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1)
 
 export class Copier {
@@ -70,11 +85,17 @@ export class Copier {
   private readonly path: Array<unknown> = []
   /** The objects on the path. */
   private readonly parents: Array<object> = []
-  /** At most the size of the encoding so far. A small value that has the same part many times can stand for terabytes. */
+  /**
+   * A lower bound on the encoded size so far. It is tracked because a small value that repeats the same part many times
+   * can encode to terabytes.
+   */
   private bytes = 0
-  /** A part that occurs again is counted again, but its copy is shared. So the work is bounded by the size of the value in memory. */
+  /**
+   * The copies of the parts seen so far. A repeated part counts towards the size again, but reuses its copy, so the
+   * work is bounded by the value's size in memory.
+   */
   private copied: Map<object, Copied> | undefined
-  /** The most parents that a part of the current object has had. */
+  /** The greatest nesting depth reached so far within the current object. */
   private deepest = 0
 
   constructor(limits = valueLimits) {
@@ -89,7 +110,7 @@ export class Copier {
         return value.isWellFormed() ? value : this.refuse("the string has a lone surrogate; toWellFormed() replaces it")
       case "number":
         if (Object.is(value, -0)) this.hasNegativeZero = true
-        // CBOR has these as doubles.
+        // CBOR encodes fractions and large integers as 8-byte doubles.
         if (!Number.isInteger(value) || Math.abs(value) > 2 ** 32) this.bytes += 8
         return value
       case "bigint":
@@ -162,7 +183,7 @@ export class Copier {
     return copy
   }
 
-  /** Undefined if the value is of another kind. */
+  /** Copies a typed array, ArrayBuffer, Date or RegExp. Returns undefined for any other type. */
   private leaf(value: object, kind: string): unknown {
     const TypedArray = typedArrays.get(kind)
     if (TypedArray !== undefined) {
@@ -184,7 +205,7 @@ export class Copier {
       return new RegExp(this.copy(source) as string, flags)
     }
     const ms = (value as Date).getTime()
-    // CBOR has seconds. A double has room for their thousandths up to a year near 140,000.
+    // CBOR stores a date as seconds in a double, which preserves milliseconds only up to about the year 140,000.
     if (!Object.is(Math.round((ms / 1_000) * 1_000), ms)) this.refuse("the milliseconds of so far a date would be lost")
     return new Date(ms)
   }
@@ -204,7 +225,8 @@ export class Copier {
       for (const part of value as Set<unknown>) copy.add(this.part(copy.size, part))
       return copy
     }
-    // An instance of a class is stored as its own properties. One without any, or one that can be iterated, has its state elsewhere.
+    // An instance of a class is stored as its own properties. Refuse an instance that has no properties or is iterable,
+    // because it keeps its state elsewhere.
     const isEmpty = Object.keys(value).length === 0 && (classOf(value) ?? "Object") !== "Object"
     const isIterable = Symbol.iterator in value || Symbol.asyncIterator in value
     if (isEmpty || isIterable || kind !== "Object") this.refuseClass(value)
@@ -264,14 +286,16 @@ const classOf = (value: object): string | undefined => Object.getPrototypeOf(val
 
 const privateFields = new WeakMap<object, boolean>()
 
-/** Only the source of a class shows them. */
+/**
+ * True if the class or a base class has private fields (`#name`). They can be detected only in the class's source text.
+ */
 const hasPrivateFields = (prototype: object | null): boolean => {
   if (prototype === null) return false
   let has = privateFields.get(prototype)
   if (has === undefined) {
     const made: unknown = prototype.constructor
     const source = typeof made === "function" ? Function.prototype.toString.call(made) : ""
-    // A private method is followed by its arguments, and has no state.
+    // Match `this.#name` unless a parenthesis follows, because a private method holds no state.
     has = /\bthis\.#[\w$]+(?![\w$(])/.test(source) || hasPrivateFields(Object.getPrototypeOf(prototype))
     privateFields.set(prototype, has)
   }

@@ -1,8 +1,9 @@
 /**
- * Finds the messages of one group, page by page. The due ones are in the group's lanes, one for each priority. The others have a
- * promotion, which messages without a group and a priority lack. So it reads neither those nor the backlogs of other groups.
+ * Finds the messages of one group, page by page. The group's due messages are in its lanes, which are key ranges, one
+ * for each priority (lanes.ts). Its other messages are found through their `Promotion` rows, which only messages with a
+ * group or a priority have. The search therefore reads neither plain messages nor the backlogs of other groups.
  *
- * The lanes come first. A purge thus deletes a blocking message only after the messages that wait behind it.
+ * The lanes are searched first, so that a purge deletes a blocking message only after the messages that wait behind it.
  */
 import { nextKey } from "@reefkv/wire"
 import { packKey } from "../key.ts"
@@ -12,14 +13,14 @@ import { queueKeys, serialOf } from "../messages.ts"
 import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
 import { queueKeyIn, type StoredMessage, storedMessage } from "./storedMessage.ts"
 
-/** A purge deletes a page in one transaction. */
+/** The limits of a page. They are small because a purge deletes a page in one transaction. */
 const pageRowsMax = 256
 const pageBytesMax = 2 ** 20
 
 export class GroupSearch {
   private readonly queue: string
   private readonly group: string
-  /** What is still to be read. */
+  /** The key ranges that are still to be read. */
   private readonly lanes: Array<Range>
   private promotions: Range | undefined
 
@@ -38,7 +39,9 @@ export class GroupSearch {
     return this.promotions === undefined
   }
 
-  /** A page can be empty before the search is done. It includes running jobs. */
+  /**
+   * Returns the next page of messages, including running jobs. A page can be empty even though the search is not done.
+   */
   *nextPage(nowMs: number): ReadPlan<ReadonlyArray<StoredMessage>> {
     const page: Array<StoredMessage> = []
     const add = (position: Uint8Array, bytes: Uint8Array): void => {

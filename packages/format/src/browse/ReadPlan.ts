@@ -1,6 +1,6 @@
 /**
- * A search that names its reads and leaves them to its caller. The tools run it with Effect and the package `reefkv` with promises, so
- * both get the same answer from the same code.
+ * A read plan is a generator that yields the reads it needs, and lets its caller execute them. The tools run a plan
+ * with Effect, and the package `reefkv` runs it with promises, so both get the same result from the same code.
  */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
@@ -19,7 +19,7 @@ export type PlannedRead =
 
 export type ReadPlan<A> = Generator<PlannedRead, A, void>
 
-/** Values can be large, so a search exceeds its bound on bytes by at most this many. */
+/** The number of keys that are read at once. A search can exceed its byte limit by at most this many values. */
 const keysAtOnce = 16
 
 /** Visits the keys that exist, until their values reach `bytesMax`. Returns how many of the keys it has read. */

@@ -17,16 +17,19 @@ import { unlessForeign } from "./storedRow.ts"
 
 /** The counters of `db.add` are shown as a collection with this name. */
 export const countersName = "(counters)"
-/** The search for collections ends after so many, with the keys of other programs that it meets. */
+/**
+ * The maximum number of steps in the search for collections. Each collection takes one step, and so does each unrelated
+ * key that the search meets.
+ */
 const stepsMax = 10_000
-/** Reads of different collections that run at the same time. */
+/** The maximum number of concurrent reads of different collections. */
 export const readsAtOnce = 16
 
 export interface StoredIndex {
   readonly name: string
   readonly fields: ReadonlyArray<string>
   readonly isUnique: boolean
-  /** Older rows are still being added, so a search can miss them. */
+  /** True while existing rows are still being added to the index, so that a search can miss them. */
   readonly isFilling: boolean
   /** The names of its options, if it has any. */
   readonly options?: ReadonlyArray<string>
@@ -37,7 +40,7 @@ export interface Shape {
   readonly key: ReadonlyArray<string>
   readonly unique: ReadonlyArray<string>
   readonly index: ReadonlyArray<string>
-  /** Those of `unique` and `index`, and those that are being filled. */
+  /** All indexes: the indexes named in `unique` and `index`, and any that are still being filled. */
   readonly indexes?: ReadonlyArray<StoredIndex>
 }
 
@@ -46,7 +49,7 @@ export interface ReferenceInfo {
   readonly parent: string
 }
 
-/** An empty list is left out. */
+/** A collection's references to and from other collections. A field is omitted if its list would be empty. */
 export interface Relations {
   readonly references?: ReadonlyArray<ReferenceInfo>
   /** The collections that refer to this one. */
@@ -57,9 +60,9 @@ type FoundShape = Required<Shape> & Relations
 
 export interface CollectionInfo extends Shape, Relations {
   readonly name: string
-  /** At most `countMax`, with expired ones that are not deleted yet. */
+  /** The number of rows, counted up to `countMax`. It includes expired rows that are not deleted yet. */
   readonly rows: number
-  /** Only a queue has it. */
+  /** The message counts. Present only if the collection is a queue. */
   readonly queue?: QueueCounts
 }
 
@@ -73,7 +76,7 @@ const storedIndex = (name: string, isUnique: boolean, isFilling: boolean): Store
   return { name, fields: fieldsIn(name), isUnique, isFilling, ...(options.length > 0 ? { options } : {}) }
 }
 
-/** The entries of a list in a shape that name an index. */
+/** Parses a list of index entries in a stored shape, and skips the entries that name no index. */
 const namedIn = (value: unknown) =>
   listIn(value).flatMap((entry) => {
     const { field, isWhole, state, unique }: Record<string, unknown> = Object(entry)
@@ -83,8 +86,11 @@ const namedIn = (value: unknown) =>
   })
 
 /**
- * A plain index becomes unique by a twin, whose name repeats the first field. Programs know both as one index, and search the plain one.
- * `stored` has the whole unique indexes first, then the whole plain ones, then those that are being filled.
+ * Merges each index with its twin. A plain index is made unique by adding a twin: a unique index whose name repeats the
+ * first field at the end. Programs see the pair as one index, and search the plain index.
+ *
+ * `stored` must list the complete unique indexes first, then the complete plain indexes, then the indexes that are
+ * being filled.
  */
 const withoutTwins = (stored: ReadonlyArray<StoredIndex>): ReadonlyArray<StoredIndex> => {
   const byFields = new Map<string, StoredIndex>()
@@ -108,7 +114,7 @@ const relationsIn = (stored: Record<string, unknown>): Relations => {
   return { ...(references.length > 0 && { references }), ...(referencedBy.length > 0 && { referencedBy }) }
 }
 
-/** Programs in other languages write shapes too, so no field is trusted. */
+/** Parses a stored shape. Every field is validated, because programs in other languages write shapes too. */
 const shapeIn = (bytes: Uint8Array): FoundShape | undefined => {
   const stored: Record<string, unknown> = Object(unlessForeign(() => decodeValue(bytes)))
   if (!Array.isArray(stored["key"])) return undefined
@@ -120,7 +126,7 @@ const shapeIn = (bytes: Uint8Array): FoundShape | undefined => {
     withOptions: namedIn(stored["withOptions"])
   }
   const shape = unlessForeign(() => withoutGuards(guarded)) ?? guarded
-  // An index that is being removed is in `adding` too.
+  // Leave out the indexes that are being dropped, which are listed in `adding` too.
   const dropped = namedIn(stored["dropped"])
   const adding = shape.adding.filter(
     ({ field, unique }) => !dropped.some((one) => one.field === field && one.unique === unique)
@@ -156,7 +162,10 @@ export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect
 
 const countersShape = { key: [], unique: [], index: [], indexes: [] }
 
-/** The strings with which stored tuples begin, in their order. */
+/**
+ * Returns, in ascending order, the distinct strings with which stored tuple keys begin. These are the candidates for
+ * collection names.
+ */
 export const findNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.Return<ReadonlyArray<string>, KvError> {
   const names: Array<string> = []
   // All tuples that begin with a string.
@@ -181,7 +190,7 @@ export const findShapes = Effect.fnUntraced(function* (
   return names.flatMap((name, at) => (shapes[at] === undefined ? [] : [[name, shapes[at]] as const]))
 })
 
-/** In the order of their names; queues are collections too. */
+/** Lists all collections, including queues, ordered by name. */
 export const listCollections = Effect.fnUntraced(function* (
   reads: Reads
 ): Effect.fn.Return<ReadonlyArray<CollectionInfo>, KvError> {
@@ -195,11 +204,17 @@ export const listCollections = Effect.fnUntraced(function* (
   return rows === 0 ? found : [...found, { name: countersName, ...countersShape, rows }]
 })
 
-/** The rest of the key can be damaged. A packed text ends with a zero byte that no 0xff follows. */
+/**
+ * Returns the first part of a packed key, which must be a string, without parsing the rest, which may be corrupt. A
+ * packed string ends at a zero byte that is not followed by 0xff.
+ */
 const firstPartOf = (key: Uint8Array): Uint8Array =>
   key.subarray(0, key.findIndex((byte, at) => byte === 0 && key[at + 1] !== 0xff) + 1)
 
-/** Fails with the names that exist if there is no such collection. `head` is what the keys of its rows begin with. */
+/**
+ * Returns a collection's shape, and in `head` the common prefix of its rows' keys. If the collection does not exist,
+ * fails with an error that lists the existing names.
+ */
 export const collectionNamed = Effect.fnUntraced(function* (
   reads: Reads,
   name: string
@@ -211,7 +226,10 @@ export const collectionNamed = Effect.fnUntraced(function* (
   return yield* invalidArgument(`there is no collection ${shown(name)}; available: ${names.join(", ") || "none"}`)
 })
 
-/** `wanted` is the name of the index, or its fields with commas. Of several indexes on the same fields, a whole one comes first. */
+/**
+ * Finds an index by `wanted`, which is either its name or its comma-separated fields. If several indexes have the same
+ * fields, a complete index is preferred to one that is being filled.
+ */
 export const indexNamed = Effect.fnUntraced(function* (
   reads: Reads,
   collection: string,

@@ -1,4 +1,7 @@
-/** The time at which a counter expires is in a key of its own, and these keys are in the order of the counters. */
+/**
+ * Reads the expiry times of counters. Each time is stored under a separate key, and these keys sort in the same order
+ * as the counters.
+ */
 
 import { compareBytes, hex, nextKey } from "@reefkv/wire"
 import type { KvError } from "@reefkv/wire/internal/KvError"
@@ -8,7 +11,10 @@ import { decodeValue } from "../values.ts"
 import type { Reads } from "./ranges.ts"
 import { type StoredRow, unlessForeign } from "./storedRow.ts"
 
-/** `counters` are neighbours, so that one scan finds all their times. */
+/**
+ * Adds `expiresMs` to each counter that expires. `counters` must be adjacent in key order, so that one scan finds all
+ * their expiry times.
+ */
 export const withExpiries = Effect.fnUntraced(function* (
   reads: Reads,
   counters: ReadonlyArray<StoredRow>

@@ -1,4 +1,4 @@
-/** Counts rows and messages, up to a bound: the store keeps no counts, so each one is a scan. */
+/** Counts rows and messages up to a limit. The store keeps no counts, so counting requires a scan. */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
@@ -7,16 +7,19 @@ import type { MessageState } from "../messages.ts"
 import type { Reads } from "./ranges.ts"
 import { storedMessage } from "./storedMessage.ts"
 
-/** Rows are counted up to it. */
+/** The limit up to which rows are counted. */
 export const countMax = 10_000
-/** Only the value of a message says whether it runs or is delayed. A count reads at most this many bytes of values. */
+/**
+ * The maximum bytes of values that one count reads. Values must be read because only a message's value shows whether it
+ * is running or delayed.
+ */
 export const countedBytesMax = 8 * 2 ** 20
 
 export interface Count {
   readonly count: number
-  /** There are more than `count`. */
+  /** True if there are certainly more than `count`. */
   readonly hasMore: boolean
-  /** Not all messages were read, so there can be more than `count`. */
+  /** True if not all messages were read, so that there may be more than `count`. */
   readonly isPartial: boolean
 }
 
@@ -25,7 +28,10 @@ export type QueueCounts = Readonly<Record<MessageState, Count>>
 export const countKeys = (reads: Reads, range: Range, limit = countMax): Effect.Effect<number, KvError> =>
   Stream.runCount(reads.scan({ ...range, limit, keysOnly: true }))
 
-/** Running and delayed messages share their range: the time in the key is the end of a lease, or when the message is due. */
+/**
+ * Returns the key range of the messages in a state. Running and delayed messages share one range, because both have a
+ * future time in their key: the end of the lease, or the due time.
+ */
 export const rangeOfState = (queue: string, state: MessageState, nowMs: number): Range => {
   const keyOf = (...parts: ReadonlyArray<string | number>) => join(rowsOf(queue), packKey(parts))
   if (state === "dead") return tuplesWith(keyOf("dead"))

@@ -4,17 +4,20 @@ import { hex, isBytes } from "@reefkv/wire"
 import { kindOf } from "../Copier.ts"
 import type { KeyPart } from "../key.ts"
 
-/** Longer texts are cut. JSON has everything. */
+/** The length at which `valueText` truncates. JSON output is never truncated. */
 const charsMax = 2_000
 const inspectOptions = { depth: 8, breakLength: Number.POSITIVE_INFINITY, compact: true, maxArrayLength: 200 }
 
-/** On one line, as a program would write it. */
+/** Formats a value on one line, in JavaScript syntax. */
 export const valueText = (value: unknown): string => {
   const text = isBytes(value) ? `0x${hex(value.subarray(0, charsMax))}` : inspect(value, inspectOptions)
   return text.length > charsMax ? `${text.slice(0, charsMax).toWellFormed()}…` : text
 }
 
-/** Bigints and numbers that JSON lacks become strings, bytes `0x…`, maps and sets arrays. */
+/**
+ * Converts a value to JSON-compatible data. Bigints and non-finite numbers become strings, bytes become `0x…` strings,
+ * and maps and sets become arrays.
+ */
 export const jsonOf = (value: unknown): unknown => {
   if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))) return String(value)
   if (typeof value !== "object" || value === null) return value ?? null
@@ -27,7 +30,7 @@ export const jsonOf = (value: unknown): unknown => {
   return Object.fromEntries(Object.entries(fields).map(([name, part]) => [name, jsonOf(part)]))
 }
 
-/** The fields of a plain object, for the columns of a table. Any other value is one cell with the empty name. */
+/** Returns the fields of a plain object as table cells. Any other value becomes a single cell with an empty name. */
 export const cellsOf = (
   value: unknown,
   textOf: (part: unknown) => string = valueText
@@ -36,7 +39,7 @@ export const cellsOf = (
     ? Object.entries(value).map(([name, part]) => [name, textOf(part)])
     : [["", textOf(value)]]
 
-/** A part of a key from the command line. Undefined if the text is not of that type. */
+/** Parses a key part that was given on the command line. Returns undefined if the text is not valid for `type`. */
 export const parsePart = (text: string, type: string): KeyPart | undefined => {
   switch (type) {
     case "number":
@@ -52,5 +55,5 @@ export const parsePart = (text: string, type: string): KeyPart | undefined => {
   }
 }
 
-/** ISO 8601. Undefined for Infinity, and for any other number that is no date. */
+/** Formats a time in ISO 8601. Returns undefined for Infinity, and for any other number that is not a valid date. */
 export const timeText = (ms: number): string | undefined => new Date(ms).toJSON() ?? undefined

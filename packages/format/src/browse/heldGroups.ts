@@ -1,4 +1,7 @@
-/** Finds the groups that `keepOrder` holds back. It follows the hold rows, so the number of other messages does not matter. */
+/**
+ * Finds the groups that are blocked because `keepOrder` makes them wait for an earlier message. It scans the hold rows,
+ * which name the blocking messages, so its cost does not depend on the number of other messages.
+ */
 import { packKey } from "../key.ts"
 import { laneStep, priorityStep } from "../lanes.ts"
 import { decodeRow, join, rowsOf } from "../layout.ts"
@@ -9,31 +12,34 @@ import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
 import { asSerial, queueKeyIn, storedMessage } from "./storedMessage.ts"
 import { unlessForeign } from "./storedRow.ts"
 
-/** The others are only counted. */
+/** The maximum number of groups that are listed by name. Further groups are only counted. */
 const namedGroupsMax = 10
-/** The other rows of the groups with the highest priority lie between the holds. */
+/**
+ * The number of rows that the scan may read per hold row. The holds are interleaved with other bookkeeping rows of the
+ * groups with the highest priority.
+ */
 const rowsPerHold = 4
 
 export interface HeldGroup {
   readonly group: string
-  /** The other fields describe the message that blocks the group. */
+  /** The id of the message that blocks the group. The following fields describe that message too. */
   readonly id: string
   readonly attempts: number
-  /** Absent if its job has postponed it. */
+  /** The error of the last attempt. Absent if the job has postponed the message. */
   readonly error?: string
   readonly isPostponed: boolean
-  /** The time until it runs again. 0 if it is due. */
+  /** The time until the message runs again, or 0 if it is due. */
   readonly dueInMs: number
 }
 
 /** Both fields are absent if a complete search has found nothing. */
 export interface Holds {
-  /** Those with the most attempts first. */
+  /** The blocked groups, sorted by the number of attempts, highest first. */
   readonly heldGroups?: ReadonlyArray<HeldGroup>
   readonly heldGroupCount?: Count
 }
 
-/** The stored keys of the messages that a hold names. A damaged hold names none. */
+/** Returns the stored keys of the messages that a hold row names. A corrupt hold row yields no keys. */
 const positionsIn = (queue: string, bytes: Uint8Array): ReadonlyArray<Uint8Array> => {
   const keys = unlessForeign(() => decodeValue(decodeRow(bytes).encoded))
   return (Array.isArray(keys) ? keys : []).flatMap((key: unknown) => {
@@ -66,7 +72,8 @@ export function* findHolds(
     }
   }
   const groups = new Map<string, HeldGroup>()
-  // An older package moves and deletes a message without its hold, so a hold counts only if its message is still there.
+  // Count a hold only if its message is still there, because older releases move and delete a message without updating
+  // its hold row.
   const read = yield* visitKeys(positions.slice(0, bounds.holds), bounds.bytes, (position, bytes) => {
     const { attempts, dueMs, error, group, id, isPostponed } = storedMessage(queue, position, bytes, nowMs)
     if (group === undefined) return

@@ -1,6 +1,7 @@
 /**
- * Finds the oldest waiting message by the beginning of each lane. It scans keys only, because a page asks for this again and again. A
- * message is not due before it was sent, which its key says, so most searches read one value or none.
+ * Finds the oldest waiting message of a queue, by looking at the first messages of each lane. It scans only keys,
+ * because the dashboard repeats this search often. A message's key says when it was sent, and the message cannot have
+ * been due earlier, so most searches need to read at most one value.
  */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
@@ -14,7 +15,7 @@ import { queueKeyIn, storedMessage } from "./storedMessage.ts"
 const pageKeysMin = 32
 const pageKeysMax = 1_024
 const keysMax = 16_384
-/** A queue may read so many keys even if other queues have used up the budget. */
+/** The number of keys that the search of one queue may always read, even if other queues have used up the budget. */
 const keysMin = 128
 const valuesMax = 64
 const valueBytesMax = 8 * 2 ** 20
@@ -26,9 +27,9 @@ export interface KeyBudget {
 export const makeKeyBudget = (): KeyBudget => ({ keys: 2 * keysMax })
 
 export interface OldestWaiting {
-  /** How long it has been due. 0 if no message waits. */
+  /** How long the oldest waiting message has been due, or 0 if no message is waiting. */
   readonly oldestWaitingMs: number
-  /** The search has met one of its bounds, so there can be an older message. */
+  /** True if the search has reached one of its limits, so that an older message may exist. */
   readonly isOldestPartial: boolean
 }
 
@@ -54,7 +55,8 @@ const firstsOfLanes = Effect.fnUntraced(function* (reads: Reads, queue: string, 
     }
     const next = (lanes.at(-1) ?? lanesEnd) + laneStep
     from = page.length < limit || next >= lanesEnd ? undefined : keyAt(queue, next)
-    // A long lane is passed by a seek, and many short ones by a longer page.
+    // Adapt the page size to the number of lanes per page. A long lane is skipped by the next seek, but many short
+    // lanes are cheaper to read in a larger page.
     limit = Math.min(pageKeysMax, Math.max(pageKeysMin, lanes.length * 4))
   }
   return { firsts: found.sort((a, b) => a.sentMs - b.sentMs), isWhole: from === undefined }

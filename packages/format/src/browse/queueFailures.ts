@@ -1,4 +1,4 @@
-/** The retries and the held groups of a queue, and how much of the queue is read to find them. */
+/** Finds the retried messages and the blocked groups of a queue, and limits how much of the queue is read for that. */
 import { countedBytesMax, countMax } from "./counts.ts"
 import { findHolds, type Holds } from "./heldGroups.ts"
 import type { ReadPlan } from "./ReadPlan.ts"
@@ -6,16 +6,19 @@ import { findRetries, type Retries } from "./retries.ts"
 
 const waitingRowsMax = 1_000
 const holdsMax = 1_000
-/** The queues of an overview share the bounds, but each one may read this much. */
+/** In an overview, all queues share the read limits, but each queue may read at least this many rows and bytes. */
 const rowsMin = 128
 const bytesMin = 2 ** 18
 
 export interface QueueFailures extends Retries, Holds {}
 
 export interface FailureSearch {
-  /** False saves the scans of the waiting messages, which pass the deleted rows of all recent jobs. */
+  /**
+   * Whether to scan the waiting messages too. These scans are costly, because they must skip the deleted rows of all
+   * recent jobs.
+   */
   readonly readsWaiting: boolean
-  /** How many queues share the bounds. */
+  /** The number of queues that share the read limits. */
   readonly queues?: number
 }
 

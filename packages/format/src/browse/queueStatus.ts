@@ -1,4 +1,7 @@
-/** What an operator wants to know of a queue first. Each read has a bound, so the length of a queue does not matter. */
+/**
+ * Summarizes the status of queues for an operator. Each read has a limit, so the cost does not depend on a queue's
+ * length.
+ */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
 import { packKey } from "../key.ts"
@@ -13,12 +16,15 @@ import { runPlan } from "./ReadPlan.ts"
 import { type Reads, valueAt } from "./ranges.ts"
 import { type SlotHolder, slowHolders } from "./slotHolders.ts"
 
-/** The queues of an overview share `countMax` for their dead letters, but each one is counted at least up to this. */
+/**
+ * In an overview, all queues share the limit `countMax` for counting dead letters, but each queue is counted at least
+ * up to this number.
+ */
 const deadCountedMin = 100
 
 export interface QueueProgress extends OldestWaiting {
   readonly paused: boolean
-  /** Absent if there are none. */
+  /** The hung or long-running handlers that occupy a slot of their group. Absent if there are none. */
   readonly holders?: ReadonlyArray<SlotHolder>
 }
 
@@ -42,7 +48,7 @@ export const progressOf = Effect.fnUntraced(function* (
   }
 })
 
-/** In ascending order. */
+/** Returns the names of all queues in ascending order. */
 export const queueNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.Return<ReadonlyArray<string>, KvError> {
   const queues = yield* Effect.filter(yield* findShapes(reads), ([name, shape]) => isQueue(reads, name, shape), {
     concurrency: readsAtOnce
