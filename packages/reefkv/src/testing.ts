@@ -42,12 +42,13 @@ interface Running {
  * For tests that run concurrently in one file, call `open()` in each of them instead.
  */
 export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, options?: OpenOptions): Database => {
-  // `node:test` runs the hooks for subtests too, while their parent is running. The last entry is that of the innermost test.
+  // A stack of the running tests, with the innermost test last. `node:test` also runs the hooks for subtests, while
+  // their parent is still running.
   const running: Array<Running> = []
   beforeEach(async () => {
     const entry: Running = {}
     running.push(entry)
-    // `open` refuses an empty path.
+    // An empty path is passed on unchanged, so that `open` refuses it.
     if (options?.directory && options.directory !== inMemory) {
       mkdirSync(options.directory, { recursive: true })
       entry.folder = mkdtempSync(join(resolve(options.directory), "test-"))
@@ -65,7 +66,7 @@ export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, option
     const message = `there is a database during a test only; ${String(name)} was used before or after it`
     throw new KvError({ reason: "closed", message })
   }
-  // The proxy has the methods of the current database, so it is one.
+  // The cast is safe, because the proxy forwards every member to the current database.
   return new Proxy({}, { get: find }) as Database
 }
 

@@ -66,7 +66,7 @@ export interface StorageDriver {
 }
 
 const driver = (options: DriverOptions = {}): StorageDriver => {
-  // Nitro passes on `driver`, the name of this module.
+  // Accept `driver` too, because Nitro passes it on with the name of this module.
   checkOptions("the driver", options, ["collection", "connect", "database", "directory", "driver", "endpoints", "ttl"])
   const { collection: name = "unstorage", database, directory, endpoints } = options
   if ([database, directory, endpoints].filter((one) => one !== undefined).length > 1) {
@@ -85,7 +85,7 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   let opening: Promise<Database> | undefined
   const instance = (): Promise<Database> => {
     if (database !== undefined) return Promise.resolve(database)
-    // `open` warns of a directory that is named and undefined.
+    // Pass the directory only if the option is present, because `open` warns about an explicitly undefined directory.
     const embedded = () => ("directory" in options ? open(directory) : open())
     opening ??= (endpoints === undefined ? embedded() : connect(endpoints, options.connect)).catch((error) => {
       opening = undefined
@@ -95,7 +95,9 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   }
   const table = async () => (await instance()).in(items)
   const read = async (key: string) => (await (await table()).get(key)) ?? null
-  /** All writes reach the database after the same wait, so they keep the order of their calls. */
+  /**
+   * Runs a write. Every write waits for the database in the same way, so writes reach it in the order of their calls.
+   */
   const inOrder = async (call: (db: Database) => Promise<unknown>): Promise<void> => {
     await call(database ?? (await instance()))
   }
@@ -151,6 +153,9 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
 
 export default driver
 
-/** Programs write `Infinity` for an item that does not expire. */
+/**
+ * Converts unstorage's TTL. A TTL above `msMax` means no expiry, because programs pass `Infinity` for an item that does
+ * not expire.
+ */
 const ttlOf = (seconds: number | undefined): PutOptions =>
   seconds === undefined || seconds <= 0 || seconds * 1_000 > msMax ? {} : { ttl: `${Math.ceil(seconds * 1_000)}ms` }

@@ -1,4 +1,7 @@
-/** Binds the statements for one copy, and refuses or reports the comparisons that SQLite would answer wrongly. */
+/**
+ * Binds the parameters of the statements for one SQLite copy. It also refuses or reports comparisons for which SQLite
+ * would return wrong rows.
+ */
 import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
@@ -15,7 +18,7 @@ import { StatementTexts } from "./text/StatementTexts.ts"
 import type { SqlStatement } from "./types.ts"
 
 export interface Binding {
-  /** The caller's text, which decides what tables are built. */
+  /** The SQL text as the caller wrote it, before any rewriting. It decides which tables are built. */
   readonly written: string
   readonly statement: BoundStatement
 }
@@ -30,12 +33,15 @@ const hasAnyName = (sql: string, names: ReadonlyArray<string>): boolean => {
 
 export class Binder {
   private readonly texts: StatementTexts
-  /** The order of JSON numbers depends on no parameter, so each text is checked once. */
+  /**
+   * The statements that have been checked for ordering by JSON numbers. That check does not depend on the parameters,
+   * so each text is checked once.
+   */
   private readonly orderChecked = new WeakSet<StatementText>()
   private readonly onEvent: OnEvent
   private readonly dateNames: ReadonlyArray<string>
   private readonly jsonNumberNames: ReadonlyArray<string>
-  /** At most two entries for each column. */
+  /** The mismatches that have been reported, by column and kind. The number of columns bounds this set. */
   private readonly reported = new Set<string>()
   private hasReportedInvalidDate = false
 
@@ -47,7 +53,10 @@ export class Binder {
     this.jsonNumberNames = namesOf(columns.filter(({ holdsNumbers }) => holdsNumbers))
   }
 
-  /** Only a template's list means membership. A query builder writes `in (?)` for one value, which can be an array. */
+  /**
+   * Binds each statement. A list in `in (…)` is expanded to its elements only in a template. In a batch it is not,
+   * because a query builder writes `in (?)` for a single value, which may be an array.
+   */
   bind(statements: ReadonlyArray<SqlStatement>, source: "template" | "batch"): Array<Binding> {
     if (!Array.isArray(statements)) throw errorIn("sql", `the statements must be an array, got ${shown(statements)}`)
     return Array.from(statements, (given: SqlStatement) => {
@@ -66,7 +75,8 @@ export class Binder {
     const hasJsonNumbers = hasAnyName(sql, this.jsonNumberNames)
     if (quoted.length === 0 && !hasLists && !hasDates && !hasJsonNumbers) return bound
 
-    // Only the rewriting of a list needs the offsets of this very statement.
+    // The analysis of a similar statement is enough, unless a list is rewritten, which needs the offsets in this exact
+    // text.
     const mayRewrite = hasLists && isTemplate
     const text = mayRewrite ? this.texts.of(sql) : this.texts.similarTo(sql)
     if (quoted.length > 0) checkQuoted(text, quoted)

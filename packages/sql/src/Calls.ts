@@ -1,5 +1,6 @@
 /**
- * The calls that wait for a result: their limit, timeouts and signals. A call can end before the work that it began.
+ * Tracks the calls that wait for a result: limits their number, and applies their timeouts and abort signals. A call
+ * can end before the work that it has started.
  */
 import { hold } from "@reefkv/client"
 import { checkOptions } from "@reefkv/client/internal"
@@ -33,7 +34,7 @@ export class Calls {
     this.clock = clock
   }
 
-  /** Keeps the process alive until the call ends. */
+  /** Runs `work` as a call, and keeps the process alive until the call ends. */
   async run<A>(work: (call: Call) => Promise<A>, options: SqlCallOptions = {}, defaultMs?: number): Promise<A> {
     this.admit(options)
     const { signal, timeoutMs = defaultMs } = options

@@ -1,6 +1,6 @@
 /**
- * Replaces the global sources of time and chance during a run, lets computations end, and refuses real I/O. Each substitute serves the process whose
- * step is running.
+ * Replaces the global sources of time and randomness during a run, tracks real computations, and refuses real I/O. Each
+ * replacement serves the simulated process whose step is running.
  */
 import nodeCrypto from "node:crypto"
 import nodeTimers from "node:timers"
@@ -20,10 +20,11 @@ const { Bun: bun } = globalThis as { Bun?: object }
 
 export const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => realTimers.setImmediate(resolve))
 
-/** The globals are restored however `run` ends. */
+/** Calls `run` with the globals replaced, and restores them however it ends. */
 export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patches) => Promise<void>): Promise<void> => {
   const modules = await modulesToUpdate()
-  // The test runner gets to run, and reports the rejections that are not ours.
+  // Let the event loop run first, so that the test runner reports earlier unhandled rejections, which are not the
+  // simulation's.
   await yieldToEventLoop()
   const restoreListeners = catchRejections(driver)
   const patches = new Patches(() => driver.current !== undefined)
@@ -83,7 +84,8 @@ const replaceTimers = (patches: Patches, { callbacks, promises, timeoutSignal }:
   patches.divert(AbortSignal, "timeout", timeoutSignal)
   patches.divert(bun, "sleep", (until) => promises.setTimeout(until instanceof Date ? +until - Date.now() : until))
   const { nextTick } = process
-  // Ticks stay real, because the runtime's own streams use them.
+  // Keep using the real `nextTick`, because the runtime's own streams depend on it. The driver only needs to know about
+  // each tick.
   patches.divert(process, "nextTick", (callback, ...args) => {
     const { current } = driver
     driver.onTick()
@@ -134,9 +136,9 @@ const replaceRandom = (patches: Patches, running: () => Running): void => {
     running().bytes.fillView(view)
     return view
   }
-  /** `offset` and `size` count elements. */
+  /** Implements `randomFillSync`. `offset` and `size` count elements, not bytes. */
   const fillPart = (buffer: NodeJS.ArrayBufferView | ArrayBuffer, offset = 0, size?: number) => {
-    // The real function checks the arguments.
+    // Call the real function only to validate the arguments.
     randomFillSync(buffer, offset, size)
     const view = ArrayBuffer.isView(buffer) ? buffer : new Uint8Array(buffer)
     const unit = "BYTES_PER_ELEMENT" in view ? view.BYTES_PER_ELEMENT : 1
@@ -147,7 +149,7 @@ const replaceRandom = (patches: Patches, running: () => Running): void => {
     "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (letter) =>
       (letter === "x" ? running().random.below(16) : 8 + running().random.below(4)).toString(16)
     )
-  /** These functions return their result, or pass it to a callback. */
+  /** Returns the result, or passes it to the callback if there is one, as the functions of node:crypto do. */
   const deliver = (result: unknown, callback: unknown): unknown =>
     typeof callback === "function" ? queueMicrotask(() => callback(null, result)) : result
   patches.divert(Math, "random", () => running().random.double())
@@ -167,20 +169,26 @@ const replaceRandom = (patches: Patches, running: () => Running): void => {
   })
 }
 
-/** It would end the test runner, and with the code 0 all tests would seem to have passed. */
+/** Refuses `process.exit`. It would end the test runner, and with exit code 0 all tests would seem to have passed. */
 const refuseExit = (patches: Patches, driver: Driver): void =>
   patches.divert(process, "exit", () => {
     throw driver.fail("not-simulated", `${driver.current?.name} has called process.exit. Return or throw instead`)
   })
 
-/** A listener that outlived its run would keep a signal such as SIGTERM from ending the test runner. */
+/**
+ * Removes the run's signal listeners when the run ends. A remaining listener would keep a signal such as SIGTERM from
+ * ending the test runner.
+ */
 const removeSignalListenersLater = (patches: Patches): void =>
   patches.intercept(process, ["addListener", "on", "once"], (add, self, args) => {
     if (/^SIG[A-Z]/.test(String(args[0]))) patches.afterUndo(() => Reflect.apply(process.off, process, args))
     return Reflect.apply(add, self, args)
   })
 
-/** Call it after the timers are replaced. Most fake timers replace them again, and those of Bun only mark `setTimeout`. */
+/**
+ * Fails the run if the application turns on fake timers. Call this after the timers are replaced. Most fake timers are
+ * detected because they replace our functions; Bun's fake timers only add a property to `setTimeout`.
+ */
 const refuseFakeTimers = (driver: Driver): void => {
   const timeFunctions = () => [setTimeout, setInterval, globalThis.setImmediate, Date, process.nextTick]
   const ours = timeFunctions()

@@ -18,14 +18,14 @@ export const allowComputations = (patches: Patches, computations: Computations):
   const subtle: object = Object.getPrototypeOf(crypto.subtle)
   const ofCrypto = [...asyncTwinsIn(nodeCrypto), ...words("sign verify diffieHellman encapsulate decapsulate")]
   patches.intercept(zlib, asyncTwinsIn(zlib), withCallback(computations))
-  // `randomFill` follows the seed.
+  // Leave out `randomFill`, which globals.ts replaces with a seeded version.
   const withoutRandom = ofCrypto.filter((name) => name !== "randomFill")
   patches.intercept(nodeCrypto, withoutRandom, withCallback(computations))
   const withPromise: Interceptor = (original, self, args) =>
     computations.withPromise(Reflect.apply(original, self, args))
   patches.intercept(subtle, methodsOf(subtle), withPromise)
   patches.intercept(password, asyncTwinsIn(password), withPromise)
-  // This also covers copies from before the run, such as `promisify(gzip)`.
+  // Intercepting the prototypes also covers functions that were saved before the run, such as `promisify(gzip)`.
   for (const name of zlibStreams) {
     patches.intercept(at(zlib, name, "prototype"), ["_transform"], (original, self, args) =>
       computations.withChunk(original, self as Transform, args)
@@ -43,10 +43,13 @@ const withCallback =
 /** The functions with which loggers write to a descriptor that is already open. */
 export const outputFunctions = words("write writev fsync fdatasync")
 
-/** A full pipe is tried again each millisecond, so many times. */
+/** How often a write to a full pipe is attempted, once per millisecond. */
 const fullPipeTriesMax = 10_000
 
-/** The write is synchronous, and its callback runs in the same step. So logging changes no run, and a kill leaves no logger waiting. */
+/**
+ * Makes asynchronous writes to open descriptors synchronous, and runs their callbacks in the same step. Logging
+ * therefore does not change a run, and a kill leaves no logger waiting for a callback.
+ */
 export const allowOutput = (patches: Patches): void => {
   for (const name of outputFunctions) {
     patches.intercept(fs, [name], (original, self, args) => {
@@ -63,7 +66,10 @@ export const allowOutput = (patches: Patches): void => {
   }
 }
 
-/** A logger would repeat the write with a timer, and then the run would depend on the reader of the pipe. */
+/**
+ * Retries a write to a full pipe, and blocks meanwhile. Otherwise a logger would retry with a timer, and the run would
+ * depend on the reader of the pipe.
+ */
 const whenPipeHasRoom = (write: () => unknown): unknown => {
   for (let tries = 1; ; tries++) {
     try {

@@ -11,7 +11,10 @@ const workModules = ["fs", "fs/promises", "child_process", "dns", "dns/promises"
   (name) => `node:${name}`
 )
 
-/** The modules whose bindings Bun must update. A module that the test has replaced with `mock.module` keeps that substitute. */
+/**
+ * Returns the modules whose bindings must be updated on Bun. A module that the test has replaced with `mock.module` is
+ * left out, so that it keeps its mock.
+ */
 export const modulesToUpdate = async (): Promise<ReadonlyArray<string>> => {
   if (process.versions["bun"] === undefined) return []
   const names = [...timeModules]
@@ -23,7 +26,7 @@ export const modulesToUpdate = async (): Promise<ReadonlyArray<string>> => {
   return names
 }
 
-/** Call it after the modules' properties are replaced. */
+/** Updates the named imports. Call this after the modules' properties are replaced. */
 export const updateNamedImports = (patches: Patches, timers: TimerFunctions, modules: ReadonlyArray<string>): void => {
   if (process.versions["deno"] !== undefined) {
     divertTimersOfDeno(patches, timers)
@@ -44,8 +47,9 @@ const updateInBun = (modules: ReadonlyArray<string>): void => {
 }
 
 /**
- * Deno cannot update the bindings. But its timer functions ask a private hook, which exists for the fake timers of `node:test`. Without
- * that hook the imported timers stay real, and a process that waits for one is reported as stuck.
+ * Diverts the imported timers on Deno, which cannot update the bindings. Its timer functions consult a private hook
+ * that exists for the fake timers of `node:test`. If that hook is missing, the imported timers stay real, and a process
+ * that waits for one is reported as stuck.
  */
 const divertTimersOfDeno = (patches: Patches, { callbacks }: TimerFunctions): void => {
   const timers = process.getBuiltinModule("node:timers")

@@ -1,6 +1,7 @@
 /**
- * Wraps a database, so that each call of the application appears in the story, and is a moment for faults. A call is told when it
- * ends, with its result. The wrapper knows only the methods that run a function of the application, and treats all others alike.
+ * Wraps a database, so that each call of the application appears in the story, and is an opportunity for faults. A call
+ * is added to the story when it ends, with its result. Only the methods that run a function of the application get
+ * special handling; all other methods are treated alike.
  */
 import { checkNotLazy } from "@reefkv/client/internal"
 import { defaultLease, type Messages, millisOf } from "@reefkv/database/internal"
@@ -16,7 +17,7 @@ interface Receiver {
   readonly incarnation: Incarnation
   /** What the story writes before the name of a method, such as `seats.` or `seats.list({ limit: 3 }).`. */
   readonly prefix: string
-  /** The same without arguments. */
+  /** Like `prefix`, but without the arguments. */
   readonly site: string
   readonly isInTransaction: boolean
   /** The messages of the queue, if the object gives access to one. */
@@ -78,12 +79,15 @@ const call = (receiver: Receiver, name: string, method: Method, args: ReadonlyAr
   if (isObject(result) && (name === "snapshot" || Symbol.asyncIterator in result)) {
     return wrap(result, { ...receiver, prefix: `${open.text}.`, site: `${open.site}.` })
   }
-  // The writes of `raw.transaction` return nothing.
+  // Add synchronous writes to the story at once. The writes within `raw.transaction` return no promise.
   if (writes.test(name)) incarnation.tell(open.text, open.site)
   return result
 }
 
-/** The story writes `db.in(seats)` as `seats`, and `tx.in(seats)` as `tx.seats`. */
+/**
+ * Wraps the table or queue that `in` has returned. The story writes `db.in(seats)` as `seats`, and `tx.in(seats)` as
+ * `tx.seats`.
+ */
 const access = (
   receiver: Receiver,
   table: object,
@@ -93,7 +97,10 @@ const access = (
   return wrap(table, { ...receiver, prefix, site: `${receiver.site}${name}.`, messages })
 }
 
-/** Returns a new promise, so that the runtime notices if the application does not handle its rejection. */
+/**
+ * Tracks a call until it settles, and then adds it to the story. Returns a new promise, so that the runtime notices if
+ * the application does not handle its rejection.
+ */
 const settled = <A>(incarnation: Incarnation, open: OpenCall, result: Promise<A>, outcome: (value: A) => string) => {
   const { moments } = incarnation.surroundings
   incarnation.calls.add(open)
@@ -147,7 +154,7 @@ const withBodies = (receiver: Receiver, name: string, open: OpenCall, args: Read
     }
     return [body, second]
   }
-  // The function of a list's `update` is its first argument, and runs for each row.
+  // This does not match a list's `update`, whose function is the first argument and runs once for each row.
   if ((name === "update" || name === "upsert") && isMethod(second)) {
     let runs = 0
     const change = (value: unknown) => {
@@ -239,7 +246,8 @@ const consume = (receiver: Receiver, method: Method, [handle, given]: ReadonlyAr
   }
   const consumer = method(isMethod(handle) ? handleJob : handle, given) as Consumer
   const forget = (): void => void incarnation.consumers.delete(consumer)
-  // A process can find the consumer of another in a module's variable. In production that variable would be empty.
+  // Ignore a `stop` from another process. That process can find this consumer in a module variable, which would be
+  // empty in production.
   const stop = (): Promise<void> =>
     incarnation.surroundings.driver.isInStepOf(incarnation.local) ? consumer.stop().then(forget) : Promise.resolve()
   if (messages !== undefined && options?.signal?.aborted !== true) incarnation.consumers.set(consumer, messages)

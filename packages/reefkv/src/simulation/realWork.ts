@@ -7,7 +7,10 @@ import { outputFunctions } from "./localWork.ts"
 import type { Patches } from "./Patches.ts"
 import { asyncTwinsIn, at, builtin, methodsOf, namesOf, words } from "./runtimeFunctions.ts"
 
-/** The functions `names` of `holder` start real work. Both may be missing in this runtime. */
+/**
+ * A group of functions that start real I/O: the `names` of `holder`. The holder and any of the functions may be missing
+ * in this runtime.
+ */
 type Row = readonly [
   holder: object | undefined,
   names: ReadonlyArray<string>,
@@ -31,10 +34,13 @@ const withSyncTwin = (holder: object | undefined, label: string, others: Readonl
   label
 ]
 
-/** `Bun.file` returns a Blob with a name. Other Blobs are in memory. */
+/** Whether a Blob is in memory, and not a file. `Bun.file` returns a Blob with a name. */
 const isInMemory = (blob: unknown): boolean => blob instanceof File || at(blob as Blob, "name") === undefined
 
-/** Node 22 reads the source of a dynamic import with the public `readFile`, and would remember an error for ever. */
+/**
+ * Detects a read by Node's module loader, which must be allowed. Node 22 reads the source of a dynamic import with the
+ * public `readFile`, and would cache an error for ever.
+ */
 const isLoadingModule = (): boolean => /\bgetSource \(node:internal\/modules\//.test(new Error().stack ?? "")
 
 const makeTable = (): ReadonlyArray<Row> => {
@@ -57,7 +63,7 @@ const makeTable = (): ReadonlyArray<Row> => {
     [builtin("node:fs", "realpath"), ["native"], "realpath.* of node:fs"],
     [fs, ofFs.filter((name) => !outputFunctions.includes(name)), "* of node:fs"],
     withSyncTwin(builtin("node:child_process"), "* of node:child_process", ["fork"]),
-    // This row also catches copies from before the run, such as `promisify(exec)`.
+    // This row also catches functions that were saved before the run, such as `promisify(exec)`.
     [builtin("node:child_process", "ChildProcess", "prototype"), ["spawn"], "* of node:child_process"],
     [builtin("node:worker_threads"), ["Worker"], "* of node:worker_threads"],
     [bun, words("$ connect listen serve spawn udpSocket write"), "Bun.*"],
@@ -84,7 +90,8 @@ export const refuseRealWork = (patches: Patches, driver: Driver): void => {
         if (isAllowed?.(self) === true) return true
         const what = label.replace("*", () => name)
         const error = driver.fail("not-simulated", `${driver.current?.name} has called ${what}. ${advice}`)
-        // Streams call such functions where nothing can catch an error. So the call is dropped, and its callback never runs.
+        // Drop a call with a callback instead of throwing, because streams make such calls where nothing can catch an
+        // error. The callback never runs.
         if (typeof args.at(-1) === "function") return false
         throw error
       })
@@ -93,12 +100,16 @@ export const refuseRealWork = (patches: Patches, driver: Driver): void => {
   if (process.versions["bun"] === undefined) noticePendingRequests(driver)
 }
 
-/** Timers, pipes and writes are not in this list, because `console.log` creates them. */
+/**
+ * The kinds of pending requests that indicate real I/O. Timers, pipes and writes are not listed, because `console.log`
+ * creates them.
+ */
 const requestKinds = /^(FSReq|GetAddrInfo|GetNameInfo)/
 
 /**
- * Node lists its pending requests, also those of a function that was saved before the run. Requests start and end outside of the
- * application only while the event loop runs, so each other new one is from the last step.
+ * Detects real I/O from Node's list of pending requests, which also covers functions that were saved before the run.
+ * Code outside the application starts and ends requests only while the event loop runs. Any other new request must
+ * therefore come from the last step.
  */
 const noticePendingRequests = (driver: Driver): void => {
   const pending = () => process.getActiveResourcesInfo().filter((kind) => requestKinds.test(kind))

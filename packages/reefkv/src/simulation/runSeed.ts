@@ -23,16 +23,19 @@ import { startCluster } from "./startCluster.ts"
 
 export interface SeedResult {
   readonly seed: number
-  /** Of every byte that the hosts have sent. */
+  /** A hash of every byte that the hosts have sent. */
   readonly hash: string
-  /** See `Driver.course`. */
+  /** The hash of `Driver.course`, which covers the calls and their times, but no values. */
   readonly courseHash: string
   readonly jobs: JobOutcomes
   readonly virtualMs: number
   readonly faults: FaultCounts
   readonly story: Story
   readonly failure: Failure | undefined
-  /** The state before `check`. Only runs in one process can be compared by this text. */
+  /**
+   * The state before `check`, as text with the times masked. The text can be compared only between runs in the same
+   * real process.
+   */
   readonly stateWithoutTimes: string | undefined
 }
 
@@ -76,7 +79,7 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
   }
 }
 
-/** A time near the start of a run: in seconds, in milliseconds or as a date. */
+/** Matches a time near the start of a run, written in seconds, in milliseconds or as a date. */
 const timePattern = /\b176\d{7}(?:\d{3})?(?:\.\d+)?|\b202[56]-\d\d-\d\dT[\d:.]+Z/g
 const stateLimits = { depth: 8, maxArrayLength: 1_000, breakLength: Number.POSITIVE_INFINITY, customInspect: false }
 
@@ -125,7 +128,7 @@ class Run<State> {
 
   private processOf(name: string, role: Role, main: ProcessFunction<State>): AppProcess {
     const withState: Main = (db, context) => {
-      // The first process creates the state, so that it is made with simulated time and chance.
+      // The first process creates the state, so that it is made with simulated time and randomness.
       this.created ??= { state: this.plan.state() }
       if (types.isPromise(this.created.state)) throw this.driver.fail("not-simulated", asyncStateProblem)
       return main(db, { ...context, ...this.created })
@@ -172,7 +175,7 @@ class Run<State> {
     const hasStopped = (one: AppProcess): boolean => {
       const { incarnation } = one
       if (incarnation === undefined) return false
-      // A worker can crash while it stops, and then it starts again.
+      // Ask each start of the process separately, because a worker can crash while it stops, and is then restarted.
       if (!asked.has(incarnation)) one.askToStop()
       asked.add(incarnation)
       const { bodies, consumers, ending, hasReturned } = incarnation

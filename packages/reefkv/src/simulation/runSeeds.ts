@@ -30,7 +30,8 @@ export const runSeeds = async <State>(options: SimulateOptions<State>): Promise<
     clockWarning ??= warning
     if (failure?.reason === "not-simulated" || failure?.reason === "stuck") throw errorOf(result, failure)
     const again = failure !== undefined || seed === first ? await checkRepeatable(verdict) : result
-    // State that grows from run to run can fail a later seed twice in the same way. Then the first seed has changed too.
+    // Run the first seed again too. State that grows from run to run can make a later seed fail twice in the same way,
+    // but it also changes the first seed's run.
     if (failure !== undefined && seed !== first) await checkRepeatable(firstVerdict)
     if (failure !== undefined) throw errorOf(result, failure, again.hash !== result.hash, advice)
     seeds.push({ seed, hash: courseHash })
@@ -42,12 +43,13 @@ export const runSeeds = async <State>(options: SimulateOptions<State>): Promise<
   return { seeds, faults }
 }
 
-/** Returns the second run. */
+/** Runs the seed again, and throws if the two runs differ. Returns the second run. */
 const checkRepeatable = async <State>({ plan, result: before }: Verdict<State>): Promise<SeedResult> => {
   const again = await runSeed(plan, before.seed)
   if (again.failure?.reason === "not-simulated") throw errorOf(again, again.failure)
   if (again.courseHash === before.courseHash && again.failure?.reason === before.failure?.reason) return again
-  // The first value that differs is often the cause. But it can be a harmless id, so the first change of the course is shown too.
+  // Show two differences. The first value that differs is often the cause, but it can be a harmless id, so the first
+  // difference in the sequence of calls is shown too.
   const differences = (["text", "course"] as const).flatMap((part) => {
     const lines = before.story.firstDifference(again.story, part)
     return lines === undefined ? [] : [`The first run:\n${lines[0]}\nThe second run:\n${lines[1]}`]
@@ -69,7 +71,7 @@ const errorOf = (
   hasOtherValues = false,
   advice = ""
 ): SimulationError => {
-  // Assertion libraries colour their messages.
+  // Strip the colour codes that assertion libraries put into their messages.
   const problem = terminalText(shortened(stripVTControlCharacters(message).trimEnd(), problemLengthMax))
   const repeat = `Repeat this run with the option { seed: ${seed} }, or with REEFKV_SEED=${seed}.`
   const values = hasOtherValues ? "Some values differ between the runs of this seed, such as the ids of a library." : ""

@@ -1,4 +1,4 @@
-/** Finds the functions of Node, Bun and Deno. Each holder may be missing in this runtime. */
+/** Helpers that look up functions of Node, Bun and Deno. Any object on a path may be missing in this runtime. */
 
 export const at = (holder: object | undefined, ...path: ReadonlyArray<string>): object | undefined =>
   path.reduce((object, name) => (object === undefined ? undefined : Reflect.get(object, name)), holder)
@@ -9,6 +9,8 @@ export const namesOf = (holder: object | undefined, pattern: RegExp): Array<stri
   Object.getOwnPropertyNames(holder ?? {}).filter((name) => pattern.test(name))
 export const methodsOf = (holder: object | undefined): Array<string> => namesOf(holder, /^(?!constructor$)[a-z]/)
 
-/** A function is asynchronous if it has a twin whose name ends with `Sync`. */
+/**
+ * Returns the names of the asynchronous functions, which are recognized by having a twin whose name ends with `Sync`.
+ */
 export const asyncTwinsIn = (holder: object | undefined): Array<string> =>
   namesOf(holder, /Sync$/).map((name) => name.slice(0, -"Sync".length))

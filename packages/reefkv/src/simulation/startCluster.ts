@@ -6,7 +6,10 @@ import type { Driver } from "./Driver.ts"
 const stores = 3
 const startMsMax = 60_000
 
-/** An election takes about as long as in production. Periodic work is rarer, so that waiting costs little real time. */
+/**
+ * The cluster's options. An election takes about as long as in production. Periodic work runs less often, so that
+ * virtual waiting costs little real time.
+ */
 const optionsOf = (seed: number, latencyMaxMs: number): ClusterOptions => ({
   seed,
   stores,
@@ -35,7 +38,7 @@ const optionsOf = (seed: number, latencyMaxMs: number): ClusterOptions => ({
     splitMergeIntervalMs: 20_000,
     schedulers: []
   },
-  // Only the workloads of the simulator's own tests read these.
+  // The remaining options are read only by the workloads of the simulator's own tests.
   clients: 0,
   keys: 0,
   troubleMs: 0,
@@ -52,7 +55,7 @@ const optionsOf = (seed: number, latencyMaxMs: number): ClusterOptions => ({
 export const startCluster = async (driver: Driver): Promise<Cluster> => {
   const { world } = driver
   const cluster = new Cluster(world, optionsOf(world.seed, world.rng("latency").pick([0.5, 2, 8])))
-  // They test ReefKV and not the application.
+  // Remove the invariant checkers, because they test ReefKV and not the application.
   cluster.checkers.length = 0
   cluster.startProcesses()
   const isReplicated = (): boolean =>

@@ -89,7 +89,7 @@ export class Timeout {
 const abortError = ({ reason }: AbortSignal): Error =>
   Object.assign(new Error("The operation was aborted", { cause: reason }), { name: "AbortError", code: "ABORT_ERR" })
 
-/** Far above the numbers of real timers. */
+/** The first id of a simulated timer. It is far above the ids of real timers, so that they cannot collide. */
 const firstId = 2 ** 30
 
 export type TimerFunctions = ReturnType<typeof makeTimerFunctions>
@@ -110,7 +110,8 @@ export const makeTimerFunctions = (running: () => Running, afterRun: (action: ()
   const clear = (timer: unknown): void => {
     const timeout = typeof timer === "object" ? timer : byId.get(Number(timer))
     if (timeout instanceof Timeout) timeout.close()
-    // A timer from before the run can only be cleared after it, because Deno would pass it to this function again.
+    // Clear a real timer from before the run only after the run. During the run, Deno would pass the call back to this
+    // function.
     else if (timer !== undefined && timer !== null) afterRun(() => realTimers.clearTimeout(timer as NodeJS.Timeout))
   }
 

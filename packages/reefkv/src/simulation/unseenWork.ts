@@ -1,31 +1,38 @@
 /**
- * Notices real work that no replaced function has started: that of a native addon, or of a copy from before the run, such as
- * `promisify(scrypt)` or the `setImmediate` that bcryptjs saves. Only work that ends by itself counts, and no timer or socket.
+ * Detects real asynchronous work that was not started through a replaced function. Such work comes from a native addon,
+ * or from a function that was saved before the run, such as `promisify(scrypt)` or the `setImmediate` that bcryptjs
+ * saves. Only work that ends by itself counts; timers and sockets do not.
  */
 import * as asyncHooks from "node:async_hooks"
 import { createRequire } from "node:module"
 
-/** An immediate ends in the next event-loop tick. A thread takes an unknown time. */
+/** The kind of pending work. An immediate ends in the next event-loop tick. Work in a thread takes an unknown time. */
 export type WorkKind = "immediate" | "thread"
 
 export interface UnseenWork {
-  /** What exists now is not the application's. */
+  /**
+   * Called when a step begins. Work that is already pending is ignored from now on, because it is not the
+   * application's.
+   */
   beginStep(): void
-  /** The work of this step that has not ended. `own` is an immediate of the driver. */
+  /**
+   * Returns the kind of this step's pending work, or undefined if there is none. `own` is the driver's own immediate,
+   * which is ignored.
+   */
   pending(own: unknown): WorkKind | undefined
   close(): void
 }
 
 export const watchUnseenWork = (isInStep: () => boolean): UnseenWork => {
   if (process.versions["bun"] !== undefined) return watchOnBun()
-  // Deno tells nothing about its pending work.
+  // Deno offers no way to observe pending work.
   if (process.versions["deno"] !== undefined) return { beginStep: () => {}, pending: () => undefined, close: () => {} }
   return watchOnNode(isInStep)
 }
 
 /**
- * Bun has no hooks, but protects the callback of pending work from the garbage collector. A protected promise does not count, because
- * it can as well be that of a saved `fetch`.
+ * Bun has no async hooks, so this looks at the objects that Bun protects from the garbage collector, which include the
+ * callbacks of pending work. A protected promise does not count, because it may belong to a saved `fetch`.
  */
 const watchOnBun = (): UnseenWork => {
   const jsc = createRequire(process.execPath)("bun:jsc") as {
@@ -53,10 +60,11 @@ const watchOnBun = (): UnseenWork => {
 
 const watchOnNode = (isInStep: () => boolean): UnseenWork => {
   const started = new Map<number, { readonly type: string; readonly resource: object }>()
-  // Node's own types are in capitals. An addon names its work, and node-addon-api calls that a worker.
+  // The async resource types of work that ends by itself. Node's own request types are in capitals. An addon chooses
+  // the name for its work, which with node-addon-api ends in "Worker" or is "generic".
   const mayEnd = /^Immediate$|^[A-Z0-9]+REQUEST$|[a-z].*Worker$|^generic$/
   const callbacks = {
-    // Promises would make a run slow. Older versions of Node ignore this option.
+    // Tracking promises would make a run slow. Older versions of Node ignore this option.
     trackPromises: false,
     init: (id: number, type: string, _: number, resource: object): void => {
       if (type !== "PROMISE" && isInStep() && mayEnd.test(type)) started.set(id, { type, resource })
@@ -72,7 +80,8 @@ const watchOnNode = (isInStep: () => boolean): UnseenWork => {
         if (type === "Immediate") {
           if (resource !== own && Reflect.get(resource, "_destroyed") !== true) return "immediate"
         } else if (resource instanceof asyncHooks.AsyncResource) continue
-        // The synchronous functions of node:crypto create requests too, but without a callback.
+        // Count a request only if it has a callback, because the synchronous functions of node:crypto create requests
+        // too.
         else if (!type.endsWith("REQUEST") || typeof Reflect.get(resource, "ondone") === "function") kind = "thread"
       }
       return kind
