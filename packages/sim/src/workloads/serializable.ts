@@ -1,12 +1,14 @@
 /**
- * Serializable transactions on lists, while the cluster has faults, regions split and merge, old versions are collected and
- * clients are killed. The checker refuses every circle of dependencies, including those through real time.
+ * Runs serializable transactions on lists, while the cluster has faults, regions split and merge, old versions are
+ * collected and clients are killed. The checker rejects every dependency cycle, including cycles through real-time
+ * order.
  *
- * A key gets only a few values before a new one takes its place. So many reads find no key and many ranges are empty, and another
- * transaction creates the key soon afterwards.
+ * A key gets only a few values before a new key takes its place. As a result, many reads find no key or an empty range
+ * shortly before another transaction creates the key.
  *
- * Some writers use snapshot isolation, with one-phase and async commit. They read only keys that they write or lock, so they
- * cannot cause a circle by themselves. A serializable transaction must notice their writes without any help from them.
+ * Some writers use snapshot isolation, with one-phase and async commit. These writers read only keys that they write or
+ * lock, so they cannot cause a cycle by themselves. A serializable transaction must detect their writes although they
+ * take no part in its checks.
  */
 import type { Isolation } from "@reefkv/client"
 import type { KvError, Transaction } from "@reefkv/client/parts"
@@ -23,7 +25,10 @@ import { trouble } from "./trouble.ts"
 const longKeys = 0.1
 /** Share of transactions that use snapshot isolation. */
 const snapshotWriters = 0.25
-/** Share of transactions that lock keys, and the share of their steps that do. */
+/**
+ * `lockingTransactions` is the share of transactions that lock keys. `lockingSteps` is the share of those transactions'
+ * steps that take a lock.
+ */
 const lockingTransactions = 0.3
 const lockingSteps = 0.5
 /** Share of locks that follow a read, which often covers the same key. */
@@ -58,11 +63,17 @@ const draw = (seed: number): RunOptions => {
 
 type Step = Effect.Effect<unknown, KvError>
 
-/** Many runs read in only one way. A circle often needs the same mistake in two transactions, and other reads would hide it. */
+/**
+ * The kinds of read. Many runs use only one kind, because a cycle often needs the same bug in two transactions, and
+ * other kinds of read would hide it.
+ */
 const readKinds = ["keys", "ranges", "limits", "reverse limits"] as const
 const drawReadKinds = (rng: Rng) => (rng.chance(0.6) ? [rng.pick(readKinds)] : readKinds)
 
-/** `shared` draws what all clients of a run have in common. */
+/**
+ * Builds the operations of the clients. `shared` is the random source for the choices that all clients of a run have in
+ * common.
+ */
 export const serializableOperations = (
   shared: Rng,
   isolation: Isolation,
@@ -106,7 +117,10 @@ const operationsOf = (
     return Effect.map(found, (values) => reading.append(txn, key, values, value))
   }
 
-  /** The steps of a transaction, in their order. Most read first and write last, as write skew needs it. */
+  /**
+   * The possible sequences of steps in a transaction. Most read first and write last, because write skew needs that
+   * order.
+   */
   const shapes = [
     [readOrLock, write],
     [readOrLock, write],
@@ -133,7 +147,10 @@ const operationsOf = (
   }
 }
 
-/** The history is always checked for strict serializability. With `"snapshot"`, the checker must therefore find circles. */
+/**
+ * Builds the workload with transactions of the given isolation level. The history is always checked for strict
+ * serializability, so with `"snapshot"` the checker must find cycles.
+ */
 export const serializableWith = (isolation: Isolation): Workload => ({
   name: "serializable",
   what: "serializable transactions on keys and ranges beside snapshot writers, checked for strict serializability",

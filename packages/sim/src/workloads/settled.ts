@@ -1,6 +1,10 @@
 /**
- * A cluster has settled when its regions cover the key space without gaps, each region has a leader and the configured number
- * of voters and learners, all with the same applied index, and no store has a peer that the region does not list.
+ * A cluster has settled when:
+ *
+ * - its regions cover the key space without gaps;
+ * - each region has a leader and the configured number of voters and learners;
+ * - all replicas of a region have the same applied index;
+ * - no store has a peer that its region does not list.
  */
 import { votersAmong } from "@reefkv/scheduler"
 import type { Cluster } from "@reefkv/sim-world/internal"

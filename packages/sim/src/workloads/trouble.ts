@@ -1,4 +1,4 @@
-/** Clients, admin requests, faults and requests for timestamps, all at once. The options set their intervals. */
+/** Runs clients, admin requests, faults and timestamp requests concurrently. The run's options set their intervals. */
 import type { Run } from "../Run.ts"
 import { Admin, type Permits, type SplitKey } from "./admin.ts"
 import { type Acting, beginLoad } from "./load.ts"
@@ -7,13 +7,13 @@ import { type Acting, beginLoad } from "./load.ts"
 const timestampEveryMs = 100
 
 export interface TroubleOptions {
-  /** Creates a client. The first one has number 1. */
+  /** Creates the client with the given number. Numbers start at 1. */
   readonly acting?: (client: number) => Acting
   readonly permits?: Permits
   readonly splitKey?: SplitKey
 }
 
-/** Runs until `stop` is called. */
+/** Starts the clients, admin requests and faults. They run until `stop` is called. */
 export const beginTrouble = (
   run: Run,
   { acting = (i) => run.client(`c${i}`), permits, splitKey }: TroubleOptions = {}
@@ -40,7 +40,7 @@ export const beginTrouble = (
   }
 }
 
-/** Runs for `options.troubleMs`. */
+/** Runs the clients, admin requests and faults for `options.troubleMs`. */
 export const trouble = (run: Run, options?: TroubleOptions): void => {
   const { stop } = beginTrouble(run, options)
   run.forMs(run.options.troubleMs)

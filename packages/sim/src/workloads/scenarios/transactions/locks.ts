@@ -1,4 +1,7 @@
-/** What transactions promise when clients stop and leaders and regions change in the middle. */
+/**
+ * Scenarios that check the guarantees of transactions when clients stop, and when leaders and regions change during a
+ * transaction.
+ */
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
@@ -6,12 +9,18 @@ import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 import { Transacting, textOfValue, writeAll } from "./transacting.ts"
 
-/** How soon a request that waits for a lock must continue after the lock is gone. Its longest wait is a second. */
+/**
+ * How soon a request that waits for a lock must continue after the lock is gone. Without a wake-up it would wait for up
+ * to a second.
+ */
 const wokenMs = 500
-/** Within this time a deadlock must be found, and both transactions done. Without a detector each wait takes a second. */
+/**
+ * The time within which a deadlock must be detected and both transactions must finish. Without a detector, each lock
+ * wait would take a second.
+ */
 const deadlockMs = 900
 
-/** A fault that transactions must survive, at a random moment of the next `ms`. */
+/** Restarts a leader's store or transfers a leader, at a random moment within the next `ms`. */
 const troubleWithin = (s: Steps, ms: number): void => {
   s.forMs(s.rng.double() * ms)
   const { store } = s.leader(s.rng.pick(["!", "z"]))
@@ -19,7 +28,10 @@ const troubleWithin = (s: Steps, ms: number): void => {
   else s.transferLeader("z", s.followers("z")[0])
 }
 
-/** Two transactions read both keys, and each deletes one of them if both exist. */
+/**
+ * Runs two transactions that both read two keys. Each deletes a different key if both keys exist. Returns the values
+ * that remain.
+ */
 const leaveOne = (
   s: Steps,
   read: (txn: Transaction, key: string) => Effect.Effect<Uint8Array | undefined, KvError>
@@ -56,7 +68,10 @@ const add = (
     txn.put(key, String(Number(textOfValue(value)) + 1))
   })
 
-/** A transaction holds a lock for which another one waits, while `change` runs. Then the other one must continue soon. */
+/**
+ * Runs `change` while one transaction holds a lock and a second transaction waits for that lock. The waiter must
+ * continue soon after the holder ends.
+ */
 const waitDuring = (s: Steps, change: (t: Transacting) => void): void => {
   const t = new Transacting(s)
   const lock = { isHeld: false, isFree: false }
@@ -76,7 +91,7 @@ const waitDuring = (s: Steps, change: (t: Transacting) => void): void => {
   const waiter = t.begin("the waiter", (client) => client.transaction((txn) => add(txn, "m")))
   t.untilWaiting(1)
   change(t)
-  // The request waits again, after the change.
+  // The request must be waiting again after the change.
   t.untilWaiting(1)
   lock.isFree = true
   t.end("the holder", holder)
@@ -117,7 +132,7 @@ export const transactions: Scenarios = {
         const tookMs = s.world.nowMs - startedMs
         s.assert(tookMs < deadlockMs, `two transactions in a deadlock needed ${tookMs.toFixed(0)} ms`)
         s.assert(t.read("a", "z").join() === `${2 * round},${2 * round}`, "an addition was lost")
-        // The leader of the first region finds deadlocks.
+        // Move the deadlock detector, which runs on the leader of the first region.
         s.transferLeader("!", s.followers("!")[0])
       }
     }
@@ -255,7 +270,7 @@ export const transactions: Scenarios = {
       s.isolate(s.followers("k")[0])
       t.do("a delete", (client) => client.transaction((txn) => Effect.sync(() => txn.delete("k"))))
       const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp)
-      // Each of them reads from a random replica.
+      // Repeat the read, because each snapshot reads from a random replica.
       for (let i = 0; i < 6; i++) {
         const read = t.openSnapshot("k", { timestamp, fromReplicas: true })
         s.assert(t.end("a stale read", read("k")) === "", "a replica that lags has served a stale read")
@@ -270,7 +285,7 @@ export const transactions: Scenarios = {
       for (let i = 0; i < 12; i++) {
         const key = `k${i}`
         const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(300, 0)
-        // Each of them reads from a random replica.
+        // With `fromReplicas`, each read goes to a random replica.
         t.do("a read", (client) => {
           const future = client.snapshot({ timestamp, fromReplicas: i > 1 })
           return i % 2 === 0 ? Effect.asVoid(future.get(key)) : Stream.runDrain(future.scan({ prefix: key }))
@@ -288,7 +303,8 @@ export const transactions: Scenarios = {
     plot: (s) => {
       const t = new Transacting(s)
       t.splitOverStores("m")
-      // The distances fall, because the first timestamp that is near makes all later commits use two phases.
+      // Go from the farthest timestamp to the nearest. Once a store has seen a future timestamp that counts as near,
+      // all later commits use two phases.
       for (let aheadMs = 60_500; aheadMs > 59_800; aheadMs -= s.rng.between(50, 150)) {
         const key = `k${aheadMs}`
         const followers = s.followers(key).map(({ host }) => host)
@@ -308,7 +324,7 @@ export const transactions: Scenarios = {
         s.cluster.network.release()
         t.end("the slow write", slow)
         t.end("the read", read)
-        // A store's limit for calculated timestamps rises once a second.
+        // Wait until the store has raised its limit for calculated timestamps, which it does once a second.
         s.forMs(1_100)
         t.do("a write", (client) => client.transaction(writeAll([`${key} later`])))
         s.assert(t.read(key, `${key} later`).join() === "new,new", "an acknowledged commit is invisible")
@@ -321,7 +337,7 @@ export const transactions: Scenarios = {
       const t = new Transacting(s)
       const [left] = t.splitOverStores("m")
       const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp) + composeTimestamp(30_000, 0)
-      // After this read the transaction commits in two phases.
+      // This read in the future makes the following transaction commit in two phases.
       t.do("a read", (client) => client.snapshot({ timestamp }).batchGet(["a", "z"]))
       let isCommitting = false
       s.hand(({ label, to }) => {
@@ -370,7 +386,7 @@ export const transactions: Scenarios = {
         )
       )
       s.until("the first key is locked", () => lock.isHeld)
-      // Ends all transactions that began before.
+      // Garbage collection aborts all transactions that began earlier, so the reader loses its lock.
       t.do("collect garbage", (client) => client.collectGarbage({ historyMs: 0 }))
       t.do("a write of both keys", (client) => client.transaction(writeAll(["a", "z"])))
       lock.isLost = true

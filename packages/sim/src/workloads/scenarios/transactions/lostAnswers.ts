@@ -1,4 +1,7 @@
-/** A request that can commit a transaction gets no answer, and its repetition is refused. The first one may still be the end. */
+/**
+ * Scenarios in which a request that can commit a transaction gets no answer, and its retry is refused. The first
+ * request may still have committed the transaction.
+ */
 import type { KvError } from "@reefkv/client/parts"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"
@@ -6,7 +9,7 @@ import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 import { type RunningCall, Transacting, writeAll } from "./transacting.ts"
 
-/** The client commits a transaction with two such keys in two phases. */
+/** Pads a key so that the client commits a transaction with two such keys in two phases. */
 const longKey = (key: string): string => key.padEnd(2_100, ".")
 const once = { attempts: 1 }
 
@@ -107,7 +110,7 @@ export const lostAnswers: Scenarios = {
       s.kill(left)
       isLocking = false
       t.end("an older lock", older)
-      // Time for the second lock, but not for an election.
+      // Wait long enough for the transaction to get its second lock, but not long enough for an election.
       s.forMs(40)
       s.isolate(right)
       const end = endOf(s, writer)

@@ -1,4 +1,7 @@
-/** A deletion that bypasses transactions ends the watches of its keys, also those that come later from an older revision. */
+/**
+ * A range deletion bypasses transactions, so it must make the watches of its keys fail. This includes watches that
+ * start later from an older revision.
+ */
 import { services } from "@reefkv/wire"
 import { Stream } from "effect"
 import type { Scenarios } from "../calm.ts"
@@ -9,12 +12,14 @@ import { Transacting, writeAll } from "./transacting.ts"
 const deleted = "too-old: watch: a range deletion"
 const changed = "a change"
 
-/** The keys `k1` and `k7` exist, and `before` is a timestamp after their commit. */
+/** Writes the keys `k1` and `k7`, and returns helpers for the scenarios. `before` is a timestamp after that write. */
 const setUp = (s: Steps) => {
   const t = new Transacting(s)
   const now = () => t.do("a timestamp", (client) => client.snapshot().timestamp)
   const write = (...keys: ReadonlyArray<string>) => t.do("a write", (client) => client.transaction(writeAll(keys)))
-  /** Starts a watch. The returned function waits for its first change or its error, and checks that. */
+  /**
+   * Starts a watch. The returned function waits for the watch's first change or error, and compares it with `expected`.
+   */
   const watch = (prefix: string, since: bigint) => {
     const process = t.process()
     const what = `a watch of ${prefix}`
@@ -89,7 +94,7 @@ export const rangeDeletions: Scenarios = {
       s.hand(({ label }) => (label.endsWith("Tso") ? "lose" : "pass"))
       deleteRange(() => {})
       s.until("the leader has deleted the keys", () => !hasKeys())
-      // After a graceful stop, a store does not apply the deletion again.
+      // Sometimes stop the stores gracefully first. They then do not apply the deletion again after the restart.
       if (s.rng.chance(0.5)) for (const one of s.stores) s.stop(one)
       s.restartAll()
       s.hand(undefined)

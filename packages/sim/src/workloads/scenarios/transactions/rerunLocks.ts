@@ -1,4 +1,8 @@
-/** The rerun lock: what it guarantees, and that it does no harm when it is lost, or when its function waits for others. */
+/**
+ * Scenarios of the rerun lock, which a transaction takes on the conflicting key when it is retried. They check the
+ * lock's guarantees, and that it does no harm when it is lost or when the transaction's function waits for other
+ * transactions.
+ */
 import type { TransactionOptions } from "@reefkv/client"
 import type { KvError, Transaction } from "@reefkv/client/parts"
 import { Effect, Result } from "effect"
@@ -17,7 +21,10 @@ const failureOf = (s: Steps, begun: RunningCall<unknown>): KvError | undefined =
   return begun.result !== undefined && Result.isFailure(begun.result) ? begun.result.failure : undefined
 }
 
-/** Begins a transaction whose first run loses at "k" to `winner`, in another process. `rerun` is its function from then on. */
+/**
+ * Begins a transaction whose first attempt conflicts on "k" with `winner`, which runs in another process. All later
+ * attempts run the function `rerun`.
+ */
 const beginRerun = (
   s: Steps,
   t: Transacting,

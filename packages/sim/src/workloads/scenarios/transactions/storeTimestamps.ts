@@ -1,5 +1,6 @@
 /**
- * Commits whose timestamp a store takes. Each scenario disturbs step 3 of this history:
+ * Scenarios of commits for which a store, rather than the client, obtains the timestamp. Each scenario disturbs step 3
+ * of this history:
  *
  * 1. T1 reads its keys.
  * 2. A snapshot takes its timestamp, and then T2 commits another key.
@@ -17,7 +18,7 @@ import { type RunningCall, Transacting, textOfValue, writeAll } from "./transact
 import { deposeScheduler, leadBesideScheduler, nodes, nodesInGroup } from "./withNodes.ts"
 
 interface Shape {
-  /** Regions are split at "m". */
+  /** The two keys that T1 writes. The regions are split at "m". */
   readonly keys: readonly [string, string]
   readonly isolation?: "serializable"
   readonly locks?: boolean
@@ -29,7 +30,7 @@ const inOneRegion: ReadonlyArray<Shape> = [
 ]
 const inTwoRegions: ReadonlyArray<Shape> = [{ keys: ["d", "w"] }, { keys: ["e", "x"], locks: true }]
 
-/** T1. The constructor runs step 1. */
+/** Drives the transaction T1 through the steps in the header comment. The constructor runs step 1. */
 class Commit {
   readonly keys: Shape["keys"]
   readonly prewrites: Array<kvrpcpb.PrewriteRequest> = []
@@ -52,7 +53,7 @@ class Commit {
     let hasRead = false
     const body = (txn: Transaction) =>
       Effect.gen({ self: this }, function* () {
-        // A serializable transaction has to check the key that it does not write.
+        // Also read a key that is not written, which a serializable transaction has to check at its commit.
         yield* txn.batchGet([...keys, `${keys[0]} only read`])
         if (locks === true) yield* txn.lock(keys)
         hasRead = true
@@ -64,7 +65,10 @@ class Commit {
     s.until("T1 has read", () => hasRead)
   }
 
-  /** Step 2. The snapshot reads nothing yet, so no store learns its timestamp. */
+  /**
+   * Step 2: takes the snapshot's timestamp and commits T2. The snapshot reads nothing yet, so no store learns its
+   * timestamp.
+   */
   overtake(): void {
     const { keys, t } = this
     const other = t.process()
@@ -101,7 +105,7 @@ class Commit {
     this.t.end(`the commit of ${this.keys}`, this.call)
   }
 
-  /** Step 4. */
+  /** Step 4: waits for T1's commit, and checks what the earlier snapshot and a new snapshot see. */
   check(): void {
     const { keys, s, t } = this
     this.end()
@@ -132,7 +136,7 @@ const forEachShape = (
   plot: (s) => {
     const t = new Transacting(s)
     t.splitOverStores("m")
-    // The scheduler's window must outlast each disturbance.
+    // Let the scheduler's reserved timestamp window grow, so that it outlasts each disturbance.
     s.forMs(600)
     for (const shape of shapes) {
       const commit = new Commit(s, t, shape)
@@ -143,7 +147,10 @@ const forEachShape = (
   }
 })
 
-/** Stores decline meanwhile, and clients get no timestamp either. */
+/**
+ * Runs `steps` while the scheduler is paused. Meanwhile stores decline to obtain timestamps, and clients get no
+ * timestamps either.
+ */
 const withoutScheduler = (s: Steps, steps: () => void): void => {
   s.cluster.scheduler.host.pause()
   steps()
@@ -271,7 +278,8 @@ export const storeTimestamps: Scenarios = {
       resume()
       commit.release()
       commit.check()
-      // A slow election outlasts the window.
+      // Both outcomes are valid. The store declines if the election was so slow that the old leader's timestamp window
+      // has ended.
       s.run.count(commit.hasFallenBack ? "declined" : "timestampsAfterPause")
       s.assert(t.end("a snapshot", readLater(...commit.keys)) === ",", "a snapshot sees a later write")
     }

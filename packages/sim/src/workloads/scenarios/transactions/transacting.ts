@@ -1,4 +1,7 @@
-/** Steps of scenarios with transactions: clients in processes of their own, and regions that are split at transactional keys. */
+/**
+ * Helpers for scenarios with transactions. They run clients in their own processes, and split regions at transactional
+ * keys.
+ */
 import type { ClientOptions, KvError, Transaction, TxnClientService } from "@reefkv/client/parts"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { compareBytes, encodeMemcomparable } from "@reefkv/wire"
@@ -6,13 +9,13 @@ import { Effect, Result } from "effect"
 import { TxnProcess } from "../../TxnProcess.ts"
 import { bytesOf, type Steps } from "../steps.ts"
 
-/** Longer than the life of a lock whose client has stopped. */
+/** The timeout of a call. It is longer than the TTL of a lock whose client has stopped. */
 const timeoutMs = 10_000
-/** Longer than a store lets a request wait for a lock. */
+/** The timeout of one attempt. It is longer than a store lets a request wait for a lock. */
 const attemptTimeoutMs = 2_500
 
 type Use<A> = (client: TxnClientService) => Effect.Effect<A, KvError>
-/** A call that goes on while the plot does. */
+/** A call that runs in the background while the scenario continues. */
 export interface RunningCall<A> {
   result: Result.Result<A, KvError> | undefined
   endedMs: number
@@ -39,7 +42,7 @@ export class Transacting {
     })
     return begun
   }
-  /** Waits for its end, which must be a success. */
+  /** Waits until the call has ended, and returns its result. Fails the run if the call has failed. */
   end<A>(what: string, begun: RunningCall<A>): A {
     this.s.until(`${what} ends`, () => begun.result !== undefined, 2 * timeoutMs)
     const result = begun.result as Result.Result<A, KvError>
@@ -49,7 +52,7 @@ export class Transacting {
   do<A>(what: string, use: Use<A>, process?: TxnProcess): A {
     return this.end(what, this.begin(what, use, process))
   }
-  /** The values of the keys in a snapshot of now; "" for a key that does not exist. */
+  /** Reads the keys in a new snapshot. Returns "" for a key that does not exist. */
   read(...keys: ReadonlyArray<string>): ReadonlyArray<string> {
     const values = this.do(`read ${keys.join(" ")}`, (client) => client.snapshot().batchGet(keys))
     return values.map((value) => textOfValue(value))
@@ -79,7 +82,7 @@ export class Transacting {
     }
   }
 
-  /** The transactional key becomes the start of a region. */
+  /** Splits a region so that the transactional key becomes the start of a region. */
   split(key: string): void {
     const at = encodeMemcomparable(bytesOf(key))
     this.s.mustAdmin(
@@ -89,7 +92,10 @@ export class Transacting {
       ({ startKey }) => compareBytes(startKey, at) === 0
     )
   }
-  /** Two regions, led by different stores. Returns the leaders of the region before `key` and of the one that begins with it. */
+  /**
+   * Splits at `key`, and makes different stores lead the two regions. Returns the leader stores of the left and the
+   * right region.
+   */
   splitOverStores(key: string): readonly [SimStore, SimStore] {
     const { s } = this
     this.split(key)
@@ -111,14 +117,14 @@ export const textOfValue = (value: Uint8Array | undefined): string =>
 
 export const numberOf = (value: Uint8Array | undefined): number => Number(textOfValue(value))
 
-/** Adds one to the key without a lock, and returns the number before. */
+/** Adds one to the key without locking it, and returns the previous number. */
 export const increment = (txn: Transaction, key: string): Effect.Effect<number, KvError> =>
   Effect.map(txn.get(key), (value) => {
     txn.put(key, String(numberOf(value) + 1))
     return numberOf(value)
   })
 
-/** The body of a transaction. */
+/** Returns a transaction body that writes the value "new" to all the keys. */
 export const writeAll =
   (keys: ReadonlyArray<string>) =>
   (txn: Transaction): Effect.Effect<void> =>

@@ -1,4 +1,7 @@
-/** Watches and scans while a store is half broken: they go on at another store, and keep their versions until then. */
+/**
+ * Scenarios of watches and scans while a store is partly broken. They must continue on another store, and GC must keep
+ * their versions in the meantime.
+ */
 import { defaultStoreConfig } from "@reefkv/core"
 import type { Host, SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
@@ -6,17 +9,20 @@ import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 import { Transacting, textOfValue, writeAll } from "./transacting.ts"
 
-/** The times of production, because the promise is in seconds. */
+/** Uses production timeouts, because the guarantees are stated in real seconds. */
 const production = { store: defaultStoreConfig, scheduler: { storeDisconnectedMs: 20_000 } }
 const lifeMs = 2_500
 const collecting = { ...production, scheduler: { ...production.scheduler, gcLifeTimeMs: lifeMs, gcHoldMaxMs: 60_000 } }
-/** As long as the pings of a real connection need to find a silent store. */
+/** The time that the keepalive pings of a real connection need to detect a silent store. */
 const keepaliveMs = 13_000
 const lateMsMax = 1_000
-/** A watch needs all its regions, and those that hibernate elect their leaders up to a second after the written one. */
+/**
+ * The allowed delay of a change when other regions are idle. A watch needs all its regions, and hibernating regions
+ * elect their leaders up to a second later than the region that is written.
+ */
 const lateBesideIdleMsMax = 2_000
 
-/** Watches of all keys in one client, and a writer in another. */
+/** Runs watches of all keys in one client, and writes from another client. */
 class Watching {
   readonly host: Host
   private readonly s: Steps
@@ -47,7 +53,7 @@ class Watching {
     this.write("k", "the first write")
   }
 
-  /** Each watch must have exactly the written values soon after the commit. */
+  /** Commits a value, and checks that each watch has received exactly the written values within `boundMs`. */
   write(key: string, value: string, boundMs = lateMsMax): void {
     const { s, seen, t, written } = this
     t.do(value, (client) => client.transaction((txn) => Effect.sync(() => txn.put(key, value))))

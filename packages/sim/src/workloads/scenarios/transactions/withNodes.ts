@@ -3,15 +3,21 @@ import type { SimStore } from "@reefkv/sim-world/internal"
 import type { CalmChange } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 
-/** A store declines after the end of the scheduler's window of timestamps, which grows to this with the age of the term. */
+/**
+ * The maximum length of the scheduler's reserved timestamp window, which grows with the age of the term. After the
+ * window's end, a store declines to obtain timestamps.
+ */
 const windowMs = 2_000
 
-/** Every store takes timestamps, unless the single scheduler is paused. */
+/** Options for nodes with a single scheduler. Every store can obtain timestamps, unless the scheduler is paused. */
 export const nodes: CalmChange = { storeKinds: ["node", "node", "node"], scheduler: { tsoSaveIntervalMs: windowMs } }
-/** Only one store takes timestamps. */
+/** Options for nodes with a scheduler group. Only the store beside the group's leader can obtain timestamps. */
 export const nodesInGroup: CalmChange = { ...nodes, members: 3 }
 
-/** Moves the leader of the key's region to the store that has the scheduler's leader, whose window then outlasts an election. */
+/**
+ * Moves the leader of the key's region to the store beside the scheduler group's leader. First waits until that
+ * scheduler's timestamp window is long enough to outlast an election.
+ */
 export const leadBesideScheduler = (s: Steps, key: string): SimStore => {
   s.forMs(windowMs)
   const find = () => s.stores.find((store) => store.localTso() !== undefined)
@@ -27,7 +33,8 @@ export const deposeScheduler = (s: Steps): (() => void) => {
   const { network, scheduler } = s.cluster
   const { host } = scheduler
   const others = scheduler.hosts.filter((one) => one !== host)
-  // With a correct clock, the successor would wait until the old leader's window has ended.
+  // Set the other members' clocks ahead. With a correct clock, the successor would wait until the old leader's
+  // timestamp window has ended.
   for (const other of others) other.wallSkewMs += windowMs
   network.partition([[host], others])
   host.pause()
