@@ -1,7 +1,9 @@
 /**
- * One copy of one collection: a snapshot, and then its commits. After `advance(ts)`, the table has exactly the rows
- * that `list` returns at `ts`. Any doubt ends the mirror for good. Its last write drops the table, so a successor
- * starts afresh.
+ * Keeps the SQLite table of one collection up to date: it copies a snapshot, and then applies the commits from a change
+ * feed. After `advance(ts)`, the table has exactly the rows that `list` returns at `ts`.
+ *
+ * If the table might have become wrong, the mirror ends permanently. Its last write drops the table, so that the next
+ * mirror starts afresh.
  */
 import { KvError } from "@reefkv/client"
 import { type CommitFeed, type Commits, openClients, openCommitFeedOf, yieldToEventLoop } from "@reefkv/client/internal"
@@ -15,7 +17,10 @@ import { type Change, pageOf } from "./cells.ts"
 import type { Table } from "./layout.ts"
 import type { Write } from "./SqlThread.ts"
 
-/** Changes are applied without a query once they take this much memory. The feed has the hard limit. */
+/**
+ * Once the pending changes take this much memory, they are applied without waiting for a query. The hard limit is in
+ * the feed.
+ */
 const backlogBytes = 2 ** 20
 const pageRowsMax = 512
 const pageBytesMax = 2 ** 20
@@ -31,9 +36,9 @@ export interface MirrorParts {
   readonly host: Host
   readonly table: Table
   readonly write: Write
-  /** What has ended the previous copy of the table. */
+  /** Why the previous mirror of this table has ended. */
   readonly previous: Ending | undefined
-  /** Advances the mirror in turn with the queries. */
+  /** Advances the mirror without a query. It waits for its place among the queries' rounds (Rounds.ts). */
   readonly catchUp: (mirror: Mirror, signal: AbortSignal) => Promise<void>
 }
 
@@ -65,7 +70,7 @@ export class Mirror {
   private snapshotTs = 0n
   /** The table has no change or expiry after this timestamp. */
   private targetTs = 0n
-  /** Taken from the feed, and newer than `targetTs`. The next `advance` applies them. */
+  /** Changes that were taken from the feed, but are newer than `targetTs`. A later `advance` applies them. */
   private later: Commits["changes"] = []
   private nextExpiryMs = Number.POSITIVE_INFINITY
 
@@ -75,24 +80,31 @@ export class Mirror {
     this.build().catch((error) => this.end("copy-failed", error))
   }
 
-  /** A mirror that was refused before it began to copy does not count as a build. */
+  /**
+   * The cause to report for the next build. If this mirror failed before it began to copy, it does not count as a
+   * build, and passes on its predecessor's cause.
+   */
   get causeOfNextBuild(): Ending | undefined {
     return this.hasBegun ? this.ended : this.parts.previous
   }
 
-  /** The signal ends only the wait. */
+  /** Waits until the table is built. The signal ends only the wait, not the build. */
   built(signal: AbortSignal): Promise<void> {
     return this.until(() => this.isBuilt, signal)
   }
 
-  /** One call at a time. An aborted call leaves a prefix of the commits applied, from which the next call continues. */
+  /**
+   * Brings the table to the timestamp `ts`. Only one call may run at a time. An aborted call leaves a prefix of the
+   * commits applied, and the next call continues from there.
+   */
   async advance(ts: bigint, signal: AbortSignal): Promise<void> {
-    // Only a database that was replaced by an older copy goes back in time.
+    // An earlier timestamp means that the database was replaced by an older copy.
     if (ts < this.targetTs) this.onLostStore()
     this.targetTs = ts
-    // A collection that did not exist during the build can have been created with another definition.
+    // Check the definition again. A collection that did not exist during the build may since have been created with
+    // another definition.
     await this.parts.host.shapes.check(this.parts.table.definition)
-    // A full feed delivers the commits in several parts.
+    // Loop, because a full feed delivers the commits in several parts.
     for (let takenTs = 0n; takenTs < ts; ) {
       await this.reach(ts, signal)
       const { changes, untilTs } = await this.take()
@@ -100,11 +112,14 @@ export class Mirror {
       this.throwIfEnded()
       takenTs = untilTs
     }
-    // An expiry is not a commit, so the feed does not report it.
+    // Delete expired rows separately. An expiry is not a commit, so the feed does not report it.
     if (this.nextExpiryMs <= msOf(ts)) this.nextExpiryMs = await this.write("expire", this.name, msOf(ts))
   }
 
-  /** Reads from the region that the feed waits for. No row has the key, so no lock delays the answer. */
+  /**
+   * Tests whether the store that the feed waits for still answers, by reading a key in its region. No row has that key,
+   * so no lock can delay the answer.
+   */
   async probe(): Promise<void> {
     const start = this.feed?.slowestKey() ?? tuplesWith(rowsOf(this.name)).start
     await this.parts.host.store.snapshot().get(Uint8Array.from([...start, 0]))
@@ -118,9 +133,9 @@ export class Mirror {
     if (this.ended !== undefined) return
     this.ended = { cause, error }
     this.later = []
-    // If the drop fails, the thread has ended, and the whole file is gone.
+    // Ignore a failed drop. It means that the thread has ended, and the whole file is gone.
     void Promise.allSettled([this.parts.write("drop", this.name)])
-    // The feed itself can be the caller.
+    // Release the feed later, because the feed's own callback may be the caller.
     queueMicrotask(() => this.releaseFeed())
     this.wake()
   }
@@ -136,21 +151,24 @@ export class Mirror {
     this.targetTs = this.snapshotTs
     this.nextExpiryMs = await held(snapshot, async () => {
       await this.openFeed()
-      // The feed's positions must cover the snapshot before the scan begins, or a store could lose its commits unnoticed.
+      // Wait until the feed has passed the snapshot before scanning. Otherwise a store could lose commits of the
+      // snapshot without the feed noticing.
       const servedTs = await host.store.snapshot().timestamp()
       await this.awaitFeed(servedTs)
       this.reportBuild()
       return buildTable(host, table, snapshot, this.write)
     })
-    // An interruption of the feed must be noticed while it still counts.
+    // Check for an interruption of the feed before setting `isBuilt`, because an interruption is fatal only during the
+    // build.
     this.onProgress()
     this.isBuilt = true
     this.onProgress()
   }
 
   /**
-   * A store reads all keys of the collection before it serves a new feed. That can take longer than any timeout, and the
-   * next build would start the same scan again. So the timeout applies only to a feed that has not found its stores.
+   * Waits until the feed has reached `ts`. The timeout applies only while the feed has not registered with its stores.
+   * After that, a store reads all keys of the collection before it serves the feed. That can take longer than any
+   * timeout, and a new build would only start the same scan again.
    */
   private async awaitFeed(ts: bigint): Promise<void> {
     for (;;) {
@@ -165,7 +183,8 @@ export class Mirror {
   private async checkDefinition(): Promise<void> {
     const { host, previous, table } = this.parts
     await host.shapes.check(table.definition)
-    // That check passes once and for all. After an upgrade, each query would copy the rows up to the first newer one.
+    // `shapes.check` caches its success, so read the shape again after a failure with `other-shape`. Otherwise, after
+    // another process has upgraded the collection, each query would copy rows until it failed at the first newer row.
     if (!(previous?.error instanceof CollectionError && previous.error.reason === "other-shape")) return
     const shape = await readShape(host.store.snapshot(), this.name)
     if (shape !== undefined) checkFit(shape, table.definition)
@@ -203,7 +222,8 @@ export class Mirror {
     const { feed } = this
     if (feed === undefined || this.ended !== undefined) return
     if (feed.hasFailed()) runCall(feed.take).catch((error) => this.onFeedError(error))
-    // The stores prove only what the feed has read. The scan may have read from another copy in the meantime.
+    // During the build, any interruption ends the mirror. The stores can confirm only what the feed has read, and the
+    // scan may have read from another copy of the data in the meantime.
     else if (this.isBuilt ? feed.hasLostStore() : feed.wasInterrupted()) this.onLostStore()
     else {
       this.wake()
@@ -216,14 +236,14 @@ export class Mirror {
     this.end(error instanceof KvError && error.code === "history-restored" ? "store-lost" : "feed-failed", error)
   }
 
-  /** The store may come back from an older copy, which lacks commits that the table has. */
+  /** Ends the mirror, because the store may come back from an older copy, which lacks commits that the table has. */
   private onLostStore(): void {
     this.end("store-lost", errorIn("sql", `the connection to a store of ${this.name} was lost`, "unavailable"))
   }
 
   private async applyBacklog(): Promise<void> {
     this.isCatchingUp = true
-    // An error that lasts fails the next query too, which has a caller to tell.
+    // Ignore errors here. A lasting error also fails the next query, which reports it to its caller.
     const [{ status }] = await Promise.allSettled([this.withinTimeout((signal) => this.parts.catchUp(this, signal))])
     this.isCatchingUp = false
     if (status === "fulfilled" && this.feed?.isFull()) this.onProgress()
@@ -245,7 +265,8 @@ export class Mirror {
 
   private async applyUpTo(ts: bigint, taken: Commits["changes"]): Promise<void> {
     const all = this.later.concat(taken)
-    // The feeds of two tables run ahead of `ts` by different amounts, so a newer change could be half of a transaction.
+    // Hold back changes that are newer than `ts`. The feeds of two tables run ahead of `ts` by different amounts, so a
+    // query could otherwise see half of a transaction.
     this.later = all.filter(({ commitTs }) => commitTs > ts)
     const due = all.filter(({ commitTs }) => commitTs > this.snapshotTs && commitTs <= ts)
     for (const changes of inPages(due)) {
@@ -254,7 +275,7 @@ export class Mirror {
     }
   }
 
-  /** For a wait that belongs to no query. */
+  /** Applies the database's timeout to a wait that is not part of a query. */
   private withinTimeout(wait: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const { background, timeoutMs } = this.parts.host
     const ended = new AbortController()

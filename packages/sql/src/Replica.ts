@@ -1,4 +1,7 @@
-/** The thread and the mirrors of one `openSql`. Only a waiting call starts or replaces them. */
+/**
+ * Owns the SQLite thread and the mirrors of one `openSql`. They are started, or replaced after a failure, only when a
+ * call needs them.
+ */
 import { KvError } from "@reefkv/client"
 import { errorIn } from "@reefkv/database/internal"
 import type { Host } from "@reefkv/database/internal/rows"
@@ -32,8 +35,8 @@ export class Replica {
   }
 
   /**
-   * Calls `use` once, when the tables are at a timestamp that was taken after this call. Only `ready` passes
-   * `retryUntilMs`. Until then its unanswered attempts do not count.
+   * Brings the tables to a timestamp that is taken after this call, and then calls `use` once. Only `ready` passes
+   * `retryUntilMs`: until that time, attempts that get no answer from the cluster do not count against `attemptsMax`.
    */
   async read<A>(
     tables: ReadonlyArray<Table>,
@@ -62,7 +65,8 @@ export class Replica {
           return use(thread, ts)
         })
       } catch (error) {
-        // An older mirror can fail on a row or a disk that was repaired before this call. A newer one would fail again.
+        // Retry if the failed mirror predates this call, because the row or the disk that made it fail may have been
+        // repaired since. A mirror that was started for this call is retried only after a transient failure.
         const failed = mirrors.find(({ ended }) => ended !== undefined && ended.error === error)
         const mayPass = failed !== undefined && (older.includes(failed) || isPassing(failed))
         // One request of a build can time out on a busy cluster. A query reports that, but `ready` has more time.
@@ -74,7 +78,10 @@ export class Replica {
     }
   }
 
-  /** A feed waits for a dead store as for a slow one. So this fails when an ordinary read gets no answer. */
+  /**
+   * Waits until all tables are built and current. A feed cannot distinguish a dead store from a slow store, so this
+   * also probes with ordinary reads, and fails if a probe gets no answer.
+   */
   ready(call: Call, retryForMs = 0): Promise<void> {
     const untilMs = this.host.background.clock.nowMs() + retryForMs
     return Promise.race([this.read(this.tables, call, async () => {}, untilMs), this.probeUntilEnd(call, untilMs)])
@@ -93,7 +100,8 @@ export class Replica {
       signal.throwIfAborted()
       if (clock.nowMs() < retryUntilMs) continue
       const probes = await Promise.allSettled(Array.from(this.mirrors.values(), (mirror) => mirror.probe()))
-      // Any other error is an answer. The build reports it if it concerns the rows.
+      // Only a missing answer fails the wait. Any other error shows that the store is alive, and the build reports it
+      // if it concerns the rows.
       for (const probe of probes) if (probe.status === "rejected" && isUnanswered(probe.reason)) throw probe.reason
     }
   }
@@ -126,6 +134,9 @@ export class Replica {
 const isUnanswered = (error: unknown): boolean =>
   error instanceof KvError && (error.reason === "deadline" || error.reason === "unavailable")
 
-/** True if the mirror has lost a store or a part of the history, which a new snapshot does not need. */
+/**
+ * True if the mirror's failure is transient: it has lost a store, or a part of the history that a new snapshot does not
+ * need.
+ */
 const isPassing = ({ ended }: Mirror): boolean =>
   ended?.cause === "store-lost" || (ended?.error instanceof KvError && ended.error.reason === "too-old")

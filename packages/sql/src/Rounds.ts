@@ -16,7 +16,7 @@ interface Member {
 interface Round {
   readonly mirrors: ReadonlyArray<Mirror>
   readonly members: Set<Member>
-  /** Aborted when all members have left a round that has begun. */
+  /** Aborted when all queries have left a round that has already begun. */
   readonly deserted: AbortController
 }
 
@@ -29,7 +29,10 @@ export class Rounds {
     this.timestamp = timestamp
   }
 
-  /** The mirrors must be built. `use` must queue its statements before it awaits anything. */
+  /**
+   * Joins a round for these mirrors, and calls `use` when they are at the round's timestamp. The mirrors must be built.
+   * `use` must queue its statements before it awaits anything.
+   */
   join<A>(mirrors: ReadonlyArray<Mirror>, signal: AbortSignal, use: (ts: bigint) => Promise<A>): Promise<A> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted()
@@ -58,7 +61,8 @@ export class Rounds {
     const { deserted, members, mirrors } = round
     this.joinable.delete(round)
     if (members.size === 0) return
-    // Node warns of many listeners on one signal, and its `setMaxListeners` refuses a signal of jsdom.
+    // Give each mirror its own signal. Node warns about many listeners on one signal, and its `setMaxListeners` refuses
+    // jsdom's signals.
     const stops = mirrors.map(() => new AbortController())
     deserted.signal.addEventListener("abort", () => {
       for (const stop of stops) stop.abort(deserted.signal.reason)
@@ -68,7 +72,8 @@ export class Rounds {
       const ts = await this.timestamp()
       advances = mirrors.map((mirror, i) => mirror.advance(ts, stops[i]!.signal))
       await Promise.all(advances)
-      // One mirror can have ended while another was advancing, and its successor can be half built.
+      // Check the mirrors again. One mirror may have ended while another was advancing, and its table may now be half
+      // rebuilt.
       for (const mirror of mirrors) mirror.throwIfEnded()
       for (const { start } of members) start(ts)
     } catch (error) {

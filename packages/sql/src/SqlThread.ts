@@ -1,6 +1,7 @@
 /**
- * Sends requests to the SQLite thread in the order of the calls. Only one is in the thread at a time, so a statement
- * whose caller has given up never starts. A failed write ends the thread, so no later request sees what it has left.
+ * Sends requests to the SQLite thread in the order of the calls. Only one request is sent at a time, so a queued
+ * statement whose caller has given up never starts. A failed write ends the thread, so that no later request sees a
+ * partial write.
  */
 import type { Worker } from "node:worker_threads"
 import { errorIn } from "@reefkv/database/internal"
@@ -14,10 +15,11 @@ import { findThreadProgram, threadAdvice } from "./threadProgram.ts"
 import type { SqlResult } from "./types.ts"
 
 /**
- * Other queries wait for an abandoned statement until it has run this long. Cancelling a short one must not fail them.
+ * How long a statement whose caller has given up may run before the waiting queries fail. The grace period ensures that
+ * cancelling a short statement does not fail other queries.
  */
 const abandonedMsMax = 500
-/** The thread keeps nothing of a request, so a small young generation is enough. */
+/** The thread retains no objects between requests, so a small young generation is enough for its garbage collector. */
 const resourceLimits = { maxYoungGenerationSizeMb: 6 }
 const ofTheDisk = /^SQLITE_(?:FULL|IOERR|CANTOPEN|CORRUPT|NOTADB)/
 const cannotStop = "SQLite cannot interrupt a statement, and Node cannot exit while it runs"
@@ -29,7 +31,7 @@ export type Write = <M extends Exclude<keyof FileCalls, "select" | "close">>(
 
 export interface ThreadOwner {
   readonly clock: Clock
-  /** An abandoned statement holds up the thread, perhaps for ever. */
+  /** Called when a statement whose caller has given up keeps blocking the thread, perhaps for ever. */
   readonly onBlocked: (error: Error) => void
   readonly onEnd?: (error: unknown) => void
 }
@@ -60,7 +62,7 @@ const startWorker = (workerData: FileOptions): Worker => {
 }
 
 export class SqlThread {
-  /** Set until the abandoned statement ends. */
+  /** The error for new queries while an abandoned statement blocks the thread. */
   blocked: Error | undefined
   private readonly worker: Worker
   private readonly owner: ThreadOwner
@@ -83,7 +85,7 @@ export class SqlThread {
     )
     this.worker.on("error", (error) => this.onDeath(error))
     this.worker.on("exit", (code) => this.onDeath(`exit code ${code}`))
-    // Only a waiting call keeps the process alive.
+    // The thread must not keep the process alive. A waiting call does that by itself.
     this.worker.unref()
   }
 
@@ -114,7 +116,8 @@ export class SqlThread {
   private sendNext(): void {
     const [task] = this.waiting
     if (task === undefined || this.running !== undefined) return
-    // SQLite chooses the folder only when its cache is full, which any request can cause.
+    // Check the temporary folder before each request. SQLite chooses the folder only when its cache overflows, which
+    // any request can cause.
     const refusal = this.folderError()
     if (refusal !== undefined) {
       this.end(refusal)
@@ -172,7 +175,7 @@ export class SqlThread {
     this.ended = { error }
     for (const task of [this.running, ...this.waiting]) task?.reject(error)
     this.waiting.clear()
-    // `terminate` would not stop a statement either.
+    // Ask the thread to close instead of terminating it, because `terminate` cannot stop a running statement either.
     this.worker.postMessage(["close"] satisfies Request)
     this.owner.onEnd?.(error)
   }

@@ -24,7 +24,7 @@ export const buildTable = async (
     const page = await pageOf(host, table, rows)
     await loading
     loading = write("load", name, page)
-    // It may fail before it is awaited, which is not an unhandled rejection.
+    // Mark the promise as handled, because it may reject before it is awaited.
     void Promise.allSettled([loading])
     count += rows.length
     onProgress?.(name, count)

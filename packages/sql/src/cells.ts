@@ -9,7 +9,7 @@ import type { ColumnType } from "./types.ts"
 /** A stored key, and its row or undefined for a delete. */
 export type Change = readonly [key: Uint8Array, row: Row | undefined]
 
-/** Unlike `instanceof`, these accept values of another realm, such as a Buffer in jest. */
+/** Unlike `instanceof`, `isBytes` and `isDate` accept values from another realm, such as a Buffer in jest. */
 export const isBytes = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && kindOf(value) === "Uint8Array"
 const isDate = (value: object): value is Date => kindOf(value) === "Date"
@@ -17,7 +17,7 @@ const isDate = (value: object): value is Date => kindOf(value) === "Date"
 function inJson(this: Record<string, unknown>, name: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value)
   if (typeof value !== "object" || value === null) return value
-  // For a Buffer, `value` is the result of its `toJSON`.
+  // Look at the original value, because for a Buffer, `value` is already the result of its `toJSON`.
   const original = this[name]
   if (isBytes(original)) return Buffer.from(original).toString("hex")
   const kind = kindOf(value)
@@ -25,7 +25,10 @@ function inJson(this: Record<string, unknown>, name: string, value: unknown): un
   return kind === "Map" || kind === "Set" ? [...(value as Iterable<unknown>)] : value
 }
 
-/** Converts both stored values and parameters, so that they compare as equal. */
+/**
+ * Converts a value to a SQLite cell. Stored values and query parameters both use this function, so that they compare as
+ * equal.
+ */
 export const cellOf = (value: unknown, type: ColumnType = "any"): Cell => {
   if (value === undefined || value === null) return null
   if (type !== "json") {
@@ -33,13 +36,13 @@ export const cellOf = (value: unknown, type: ColumnType = "any"): Cell => {
     if (typeof value === "boolean") return value ? 1 : 0
     if (typeof value === "bigint") return BigInt.asIntN(64, value) === value ? value : String(value)
     if (isDate(value)) return Number.isNaN(value.getTime()) ? null : value.toISOString()
-    // A view would take its whole buffer to the thread.
+    // Copy the bytes, because sending a view to the thread would copy its whole buffer.
     if (isBytes(value)) return new Uint8Array(value)
   }
   return JSON.stringify(value, inJson) ?? null
 }
 
-/** A numeric column turns a value that it cannot hold into the nearest float. */
+/** Throws if a numeric column cannot hold the bigint exactly. SQLite would round it to the nearest float. */
 const checkExact = (layout: Layout, { name, type }: Column, value: bigint): void => {
   const isRounded =
     type === "number" ? !Number.isSafeInteger(Number(value)) : type === "integer" && BigInt.asIntN(64, value) !== value
@@ -61,7 +64,7 @@ const addFields = (layout: Layout, value: unknown, cells: Array<Cell>): void => 
   }
 }
 
-/** Applies migrations and defaults as `list` does. */
+/** Converts changed rows to a page for the SQLite thread. Migrations and defaults are applied as in `list`. */
 export const pageOf = async (
   { shapes }: Host,
   { definition, layout }: Table,

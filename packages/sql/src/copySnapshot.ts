@@ -1,4 +1,7 @@
-/** A copy of one snapshot, for `ctl sql`. It needs no change feed, and outlives its database. */
+/**
+ * Copies one snapshot into SQLite, for `ctl sql`. The copy needs no change feed, and stays usable after its database is
+ * closed.
+ */
 import { hold } from "@reefkv/client"
 import { errorIn } from "@reefkv/database/internal"
 import type { Database } from "@reefkv/database/internal/api"
@@ -24,9 +27,9 @@ export interface CopyOptions {
 
 export interface SnapshotCopy {
   readonly timestamp: bigint
-  /** Has no timeout unless `options` sets one. */
+  /** Runs statements on the copy. There is no timeout unless `options` sets one. */
   select(statements: ReadonlyArray<SqlStatement>, options?: SqlCallOptions): Promise<Array<SqlResult>>
-  /** Does not wait for a running statement. */
+  /** Closes the copy, without waiting for a running statement. */
   close(): Promise<void>
 }
 

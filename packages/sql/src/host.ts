@@ -1,4 +1,4 @@
-/** Finds the parts of a database, and refuses the places where SQL cannot keep its promise. */
+/** Finds the internals of a database that SQL needs, and refuses SQL in contexts where it cannot work correctly. */
 import { isInsideTransaction, localProcess } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import type { Database } from "@reefkv/database/internal/api"
@@ -19,7 +19,10 @@ export const findHost = (db: Database): Host => {
   )
 }
 
-/** Neither a transaction nor a live query could track what a statement reads. */
+/**
+ * Refuses SQL inside a simulation, a transaction or a live query. Transactions and live queries could not track what a
+ * statement reads.
+ */
 export const checkCaller = ({ queries }: Host): void => {
   refuseSimulation()
   queries.checkOutside("SQL")

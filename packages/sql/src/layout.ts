@@ -20,7 +20,7 @@ export interface Table {
   readonly layout: Layout
 }
 
-/** SQLITE_MAX_COLUMN */
+/** SQLite's limit on the columns of a table (SQLITE_MAX_COLUMN). */
 const columnsMax = 2_000
 const columnTypes: ReadonlyArray<ColumnType> = [
   "string",
@@ -50,7 +50,10 @@ const columnOf = (name: string, type: ColumnType, outputs: ReadonlyArray<Output>
   return type === "json" && mayBeNumber ? { name, type, holdsNumbers: true } : { name, type }
 }
 
-/** A union of objects has the fields of all its members. A union with other values has none, or those would be lost. */
+/**
+ * Returns the fields that the schema states. A union of objects has the fields of all its members. A union that also
+ * allows other values has no fields, because those values would be lost in field columns.
+ */
 const statedFieldsOf = (outputs: ReadonlyArray<Output>): Map<string, ReadonlyArray<Output>> => {
   if (basicTypesOf(outputs).some((type) => type !== "object" && !absentTypes.includes(type))) return new Map()
   const objects = outputs.filter((output) => output.type === "object")
@@ -100,7 +103,7 @@ const optionsOf = (given: SqlCollection | SqlTable): Required<SqlTable> => {
   return { collection, columns, index, search, tokenize }
 }
 
-/** An integer column also keeps a fraction, so it fits every numeric key. */
+/** Returns the key columns. A numeric key gets an integer column, in which SQLite also stores fractions unchanged. */
 const keysOf = ({ keyFields, keyTypes }: AnyCollection): Array<Column> =>
   keyTypes.map((type, i) => ({
     name: keyFields?.[i] ?? (keyTypes.length === 1 ? "_key" : `_key${i}`),
@@ -113,7 +116,7 @@ const fieldsOf = (
 ): Pick<Layout, "fields" | "isWhole"> => {
   const outputs = statedOutputsOf(definition.schema)()
   const stated = statedFieldsOf(outputs)
-  // A misspelt name would leave the field in the copy.
+  // Check the names of excluded fields, because a misspelt name would silently leave the field in the copy.
   const leftOut = Object.keys(columns).filter((name) => columns[name] === false)
   if (stated.size > 0) checkKnown(`sql: ${definition.name}`, leftOut, [...stated.keys()])
   const statedTypes = Array.from(stated, ([name, ofField]) => [name, typeOf(ofField)] as const)
@@ -125,7 +128,10 @@ const fieldsOf = (
   return { fields, isWhole: false }
 }
 
-/** None is unique, because the table passes through states that no query sees. */
+/**
+ * Returns the table's indexes. No index is unique, because between queries the table passes through intermediate states
+ * that may have duplicates.
+ */
 const indexesOf = (
   { index, unique }: AnyCollection,
   columns: ReadonlyArray<Column>,
@@ -157,7 +163,7 @@ export const layoutOf = (given: SqlCollection | SqlTable): Table => {
   return { definition, layout: { name, keys, fields, isWhole, indexes, search: [...search], tokenize } }
 }
 
-/** For the tables of one file. */
+/** Returns the layouts of all tables of one SQLite file, and checks that their names do not collide. */
 export const layoutsOf = (given: ReadonlyArray<SqlCollection | SqlTable>): ReadonlyArray<Table> => {
   if (!Array.isArray(given)) throw errorIn("sql", `the tables must be an array of collections, got ${shown(given)}`)
   const tables = Array.from(given, layoutOf)

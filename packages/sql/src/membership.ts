@@ -10,8 +10,11 @@ import type { StatementText } from "./text/StatementText.ts"
 import { isSyntax } from "./text/tokens.ts"
 
 /**
- * JSON has no bytes, so they are passed as hex in an array. Like a parameter, and unlike the column `value`, the result
- * of `iif` has no affinity. So SQLite converts it to the type of the left operand, and can use that operand's index.
+ * The subquery that yields a list's members. JSON cannot hold bytes, so bytes are passed as a hex string inside an
+ * array.
+ *
+ * The result of `iif` has no type affinity, like a parameter and unlike the column `value`. SQLite therefore converts
+ * it to the type of the left operand, and can use that operand's index.
  */
 const members = "select /* list */ iif(type = 'array', unhex(value ->> 0), value) from json_each(?)"
 
@@ -21,14 +24,21 @@ const memberOf = (value: unknown): string => {
   return json.startsWith("[") ? JSON.stringify(json) : json
 }
 
-/** The whole list is a member too, because JSON or a string can equal its text. */
+/**
+ * Returns the list's members as JSON. The text of the whole list is added as a member, because a JSON column or a
+ * string can equal that text.
+ */
 const membersOf = (list: Iterable<unknown>, whole: Cell, column: Column | undefined): string => {
   const all = [...Array.from(list, memberOf), JSON.stringify(whole)]
-  // A NULL would make `tags not in (${[1, null]})` reject the rows with other lists too.
+  // Leave out nulls for a JSON column. A NULL would make `tags not in (${[1, null]})` also reject the rows with other
+  // lists.
   return `[${(column?.type === "json" ? all.filter((json) => json !== "null") : all).join()}]`
 }
 
-/** `given` has the parameters before their conversion. `lists` has the indexes of those that now mean membership. */
+/**
+ * Rewrites each `in (?)` whose parameter is a list into a membership test. `given` holds the parameters before their
+ * conversion. In the result, `lists` holds the indexes of the rewritten parameters.
+ */
 export const withMembership = (
   bound: BoundStatement,
   given: ReadonlyArray<unknown>,
@@ -51,5 +61,5 @@ export const withMembership = (
   return { statement: { sql, params }, lists: new Set(listsByOffset.values()) }
 }
 
-/** SQLite names a result column without an alias after its text. */
+/** Undoes the rewriting in the name of a result column. SQLite names a column without an alias after its SQL text. */
 export const nameAsWritten = (column: string): string => column.replaceAll(members, "?")

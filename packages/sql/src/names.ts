@@ -1,7 +1,7 @@
 /** How SQLite reads names. */
 import type { Layout } from "./protocol.ts"
 
-/** SQLite ignores the case of ASCII letters in names. */
+/** Lower-cases the ASCII letters of a name, because SQLite ignores their case. */
 export const folded = (name: string): string => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 
 export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
@@ -17,11 +17,17 @@ const searchSuffixes = ["", "_config", "_content", "_data", "_docsize", "_idx"]
 export const reservedNamesOf = ({ name, search }: Layout): Array<string> =>
   search.length === 0 ? [name] : [name, ...searchSuffixes.map((suffix) => searchTableOf(name) + suffix)]
 
-/** True if the text names one of SQLite's own tables that describe or sample the others, and so need all of them. */
+/**
+ * True if the text names one of SQLite's own tables that describe the other tables, such as `sqlite_schema`. Such a
+ * statement needs all tables to be built.
+ */
 export const mentionsSchema = (text: string): boolean =>
   /\b(?:sqlite_(?:master|schema|stat\d)|dbstat|pragma_(?:table|index)_\w+)\b/i.test(text)
 
-/** Inside a quoted name, one kind of quote is doubled. */
+/**
+ * Normalizes text for the search for a name. It folds the case, and collapses the doubled quotes with which a quoted
+ * name escapes a quote.
+ */
 const comparable = (text: string): string => folded(text).replace(/(["'`])\1+/g, "$1")
 
 /**

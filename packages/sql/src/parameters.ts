@@ -17,10 +17,14 @@ const checkParameter = (name: string, value: unknown): void => {
   if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
 }
 
-/** `json_each` must return each number and bigint as its column holds it, or the list would match no row. */
+/**
+ * Converts an element of a list to JSON. `json_each` must return each number and bigint exactly as a column holds it,
+ * or the list would match no row.
+ */
 export const elementOf = (value: unknown): Cell => {
   if (Number.isSafeInteger(value)) return String(value)
-  // JSON would have null for an infinity, and for 2^60 rounded digits, which SQLite reads as another integer.
+  // Write large numbers with an exponent. JSON.stringify would write null for an infinity, and rounded digits for a
+  // number such as 2^60, which SQLite reads as another integer.
   if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
     return value.toExponential().replace("Infinity", "9e999")
   return typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")

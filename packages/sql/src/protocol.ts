@@ -1,4 +1,6 @@
-/** What passes between the calling thread and the SQLite thread. The latter loads no other package of ReefKV. */
+/**
+ * The messages between the calling thread and the SQLite thread. The SQLite thread loads no other package of ReefKV.
+ */
 import type { ColumnType, SqlResult } from "./types.ts"
 
 export type Cell = string | number | bigint | Uint8Array | null
@@ -14,7 +16,7 @@ export interface Layout {
   readonly name: string
   readonly keys: ReadonlyArray<Column>
   readonly fields: ReadonlyArray<Column>
-  /** The only field is the whole value. */
+  /** True if the table has a single field column, which holds the row's whole value. */
   readonly isWhole: boolean
   readonly indexes: ReadonlyArray<ReadonlyArray<string>>
   readonly search: ReadonlyArray<string>
@@ -22,7 +24,7 @@ export interface Layout {
 }
 
 export interface Page {
-  /** The keys and fields of all rows, because one flat array is the cheapest to send. */
+  /** The keys and fields of all rows in one flat array, which is the cheapest form to send to the thread. */
   readonly cells: Array<Cell>
   /** For each row: its expiry, Infinity without a TTL, or 0 for a delete. */
   readonly expiresMs: Float64Array
@@ -37,11 +39,11 @@ export interface FileOptions {
   readonly layouts: ReadonlyArray<Layout>
   /** The tables receive changes after their build, so they need triggers and a record of expiries. */
   readonly followsChanges: boolean
-  /** By default the file has no name. */
+  /** The path of the SQLite file. By default it is an unnamed temporary file. */
   readonly path?: string | undefined
 }
 
-/** `finish`, `apply` and `expire` return the table's next expiry. */
+/** The operations of the SQLite thread. `finish`, `apply` and `expire` return the time of the table's next expiry. */
 export interface FileCalls {
   /** Writes the header, so that even a file without tables is a SQLite file. */
   open(): void
@@ -60,7 +62,7 @@ export type Request = readonly [method: keyof FileCalls, ...args: Array<unknown>
 
 export interface Failure {
   readonly message: string
-  /** Such as SQLITE_FULL. It is empty if the error is not SQLite's. */
+  /** SQLite's error code, such as SQLITE_FULL. Empty if the error does not come from SQLite. */
   readonly code: string
 }
 

@@ -1,4 +1,7 @@
-/** An object whose `toJSON` returns a string is bound as JSON, with quotes. That is right only where JSON is expected. */
+/**
+ * Detects parameters that would be compared with unintended quotes. An object whose `toJSON` returns a string is bound
+ * as JSON text, including the quotes. That is right only where the statement expects JSON.
+ */
 import { errorIn } from "@reefkv/database/internal"
 import type { Cell } from "./protocol.ts"
 import type { StatementText } from "./text/StatementText.ts"
@@ -35,7 +38,10 @@ const parametersIn = (tokens: ReadonlyArray<Token>): ReadonlySet<number> =>
     )
   )
 
-/** `quoted` has the indexes of such parameters. */
+/**
+ * Throws if a quoted parameter is used where a plain value is expected. `quoted` holds the indexes of the parameters
+ * for which `isQuoted` is true.
+ */
 export const checkQuoted = (text: StatementText, quoted: ReadonlyArray<number>): void => {
   const unquoted = parametersIn([
     ...argumentsOf(text, unquotingFunctions),

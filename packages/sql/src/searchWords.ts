@@ -21,7 +21,7 @@ const isOptions = (value: unknown): value is SearchWordsOptions => {
  * `texts.map(searchWords)` or `z.string().transform(searchWords)`.
  */
 export function searchWords(text: string): string
-/** The same, with options. A number as `options` is ignored. */
+/** Turns typed text into an FTS5 query, with options. A number as `options` is ignored. */
 export function searchWords(text: string, options?: SearchWordsOptions | number): string
 export function searchWords(text: string, options?: unknown): string {
   if (typeof text !== "string") throw errorIn("searchWords", `the text must be a string, got ${shown(text)}`)
@@ -29,7 +29,8 @@ export function searchWords(text: string, options?: unknown): string {
   checkOptions("searchWords", given, ["prefix"])
   const { prefix = false } = given
   if (typeof prefix !== "boolean") throw errorIn("searchWords", `prefix must be a boolean, got ${shown(prefix)}`)
-  // FTS5 splits each quoted string as it splits the rows, and skips a string without words. A NUL would end the query.
+  // FTS5 tokenizes each quoted string as it tokenizes the rows, and skips a string without words. NULs are replaced,
+  // because a NUL would end the query.
   const words = new Set(text.replaceAll("\0", " ").split(/[\s"]+/))
   words.delete("")
   return Array.from(words, (word) => `"${word}"${prefix ? "*" : ""}`).join(" ") || '""'

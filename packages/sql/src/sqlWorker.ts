@@ -13,7 +13,7 @@ const answer = ([method, ...args]: Request): Answer => {
     return { value: Reflect.apply(file[method], file, args) }
   } catch (error) {
     const { code = "", message } = error as Error & { readonly code?: string }
-    // The native library cannot be loaded, so the thread has failed to start.
+    // Rethrow if the native library cannot be loaded, so that the caller sees a thread that has failed to start.
     if (file === undefined && !code.startsWith("SQLITE_") && workerData.path === undefined) throw error
     return { code, message }
   }

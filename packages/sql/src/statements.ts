@@ -15,7 +15,8 @@ export const boundStatementOf = (statement: SqlStatement | undefined): BoundStat
     throw errorIn("sql", `a statement must be { sql: string, params?: array }, got ${shown(statement)}`)
   if (!Array.isArray(params)) throw errorIn("sql", `the params of a statement must be an array, got ${shown(params)}`)
   if (sql.includes("\0")) throw errorIn("sql", "the statement contains a NUL, after which SQLite would ignore it")
-  // A PRAGMA acts while it is prepared, and SQLite calls ATTACH and BEGIN read-only. So they must not reach the thread.
+  // Check the first word here, because SQLite's own read-only check is not enough. A PRAGMA takes effect while it is
+  // prepared, and SQLite reports ATTACH and BEGIN as read-only.
   const text = sql.replace(spaceAndComments, "")
   if (!readingStart.test(text)) throw errorIn("sql", `only SELECT is allowed, got ${shown(text.split(/\s/, 1)[0])}`)
   return { sql: text, params: Array.from(params, parameterOf) }
@@ -34,7 +35,8 @@ export const objectsOf = ({ columns: names, rows }: SqlResult): Array<Record<str
   const columns = names.map(nameAsWritten)
   const twice = columns.find((name, i) => columns.indexOf(name) < i)
   if (twice !== undefined) throw errorIn("sql", `the result has two columns named ${twice}. Rename one with AS`)
-  // Each copy already has its own properties, so a column named __proto__ is assigned like any other.
+  // Copy each row from a template that already has all columns as own properties. A column named __proto__ is then
+  // assigned like any other.
   const empty: Record<string, unknown> = Object.fromEntries(columns.map((name) => [name, null]))
   return rows.map((row) => {
     const object = { ...empty }

@@ -1,4 +1,7 @@
-/** For `reefkv/sql`, `reefkv/drizzle` and `ctl sql`. Only the names that `reefkv` exports are offered to users. */
+/**
+ * Internal exports for `reefkv/sql`, `reefkv/drizzle` and `ctl sql`. Only the names that `reefkv` re-exports are
+ * public.
+ */
 
 export { cellOf } from "../cells.ts"
 export { type CopyOptions, copySnapshot, type SnapshotCopy } from "../copySnapshot.ts"

@@ -1,4 +1,7 @@
-/** What the text of a statement shows about its columns. It has no scopes, so a name with two meanings is unknown. */
+/**
+ * Analyzes which columns the text of a statement refers to. The analysis ignores scopes, so a name with two meanings
+ * counts as unknown.
+ */
 import { folded } from "../names.ts"
 import type { Column, Layout } from "../protocol.ts"
 import { type Comparison, comparisonsOf } from "./comparisons.ts"
@@ -10,10 +13,10 @@ export interface TableColumn extends Column {
 
 const columnsOfJsonEach = ["key", "value", "type", "atom", "id", "parent", "fullkey", "path"]
 
-/** The names that the token gives to something else than a table's column. */
+/** Returns the names that this token defines, such as an alias, which then need not mean a table's column. */
 const namesDefinedBy = ({ inner, kind, text }: Token, at: number, level: Tokens): ReadonlyArray<string> => {
   if (inner !== undefined) {
-    // As in `with recent(id, at) as (…)`.
+    // Detect the column list of a common table expression, as in `with recent(id, at) as (…)`.
     const isColumnList = isSyntax(level[at + 1], "as") && /^(?:\(|not|materialized)$/.test(level[at + 2]?.text ?? "")
     return isColumnList ? inner.map((name) => name.text) : []
   }
@@ -46,7 +49,8 @@ export class StatementText {
       this.tables.set(layout, alias?.kind === "name" ? names.add(alias.text) : names)
     }
     this.aliases = new Set(this.levels.flatMap((level) => level.flatMap(namesDefinedBy)))
-    // Within one SELECT, a table's column has precedence over an alias.
+    // Aliases can shadow columns only in a statement with subqueries. Within one SELECT, a table's column has
+    // precedence over an alias.
     const hasSubquery = tokens.filter((token) => isSyntax(token, "select", "values")).length > 1
     this.redefined = hasSubquery ? this.aliases : new Set()
     this.hasJsonEach = tokens.some(({ text }) => /^jsonb?_(?:each|tree)$/.test(text))
@@ -62,7 +66,10 @@ export class StatementText {
     )
   }
 
-  /** Undefined unless the operand is only a column, and has one possible type. */
+  /**
+   * Returns the column that the operand names. Returns undefined if the operand is more than a column name, or if the
+   * column's type is ambiguous.
+   */
   columnOf(operand: Tokens): TableColumn | undefined {
     const name = operand.at(-1)
     const isPath = operand.every((token, at) => (at % 2 === 0 ? token.kind === "name" : isSyntax(token, ".")))

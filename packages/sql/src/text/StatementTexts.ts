@@ -15,7 +15,10 @@ export class StatementTexts {
     this.layouts = layouts
   }
 
-  /** Only for checks, because its literals and offsets may be those of another statement. */
+  /**
+   * Returns the analysis of a statement that differs from `sql` at most in its literals. Use it only for checks,
+   * because its literals and offsets may belong to another statement.
+   */
   similarTo(sql: string): StatementText {
     return this.bySql.get(sql) ?? this.of(withSameLiterals(sql))
   }

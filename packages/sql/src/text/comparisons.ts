@@ -1,4 +1,4 @@
-/** Finds the comparisons among the tokens of one level. */
+/** Finds the comparisons among the tokens of one nesting level of parentheses. */
 import { endsValue, isSyntax, splitAtCommas, type Token, type Tokens } from "./tokens.ts"
 
 export interface Comparison {

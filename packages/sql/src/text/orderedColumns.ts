@@ -3,7 +3,10 @@ import { operandFrom } from "./comparisons.ts"
 import type { StatementText, TableColumn } from "./StatementText.ts"
 import { isSyntax, splitAtCommas, type Tokens } from "./tokens.ts"
 
-/** Beside a numeric column, SQLite converts text to a number. */
+/**
+ * Returns the operands of `<`, `<=`, `>` and `>=`. Comparisons with a numeric column are left out, because SQLite
+ * converts the text to a number there.
+ */
 const comparedIn = (text: StatementText): ReadonlyArray<Tokens> =>
   text.comparisons
     .filter(({ operator }) => ["<", "<=", ">", ">="].includes(operator))

@@ -1,4 +1,7 @@
-/** Gives statements that differ only in compared literals the same text, so that they are parsed once for all warnings. */
+/**
+ * Normalizes the literals that a statement compares. Statements that differ only in those literals then have the same
+ * text, and are parsed only once for the warnings.
+ */
 
 const string = "(?:'[^']*')+"
 const single = String.raw`([=<>]|\b(?:like|between|and|limit|offset)\s)\s*(${string}|\d+(?:\.\d+)?(?![\w.]))`
@@ -7,7 +10,10 @@ const list = String.raw`\bin\s*\((\d[\d\s,]*|(?:'[^']*'[\s,]*)+)\)`
 const kept = String.raw`--[^\n]*|/\*.*?(?:\*/|$)|'[^']*'|"[^"]*"|\x60[^\x60]*\x60|\[[^\]]*\]`
 const pattern = new RegExp(`${single}|${list}|${kept}`, "gis")
 
-/** The warning about dates asks only whether a number has five digits. */
+/**
+ * Returns a placeholder for literals. It preserves whether a number has five or more digits, which is all that the
+ * warning about dates needs.
+ */
 const exampleOf = (literals: string): string => {
   if (literals.startsWith("'")) return "''"
   return /(?:^|[\s,])0*[1-9]\d{4}/.test(literals) ? "10000" : "0"

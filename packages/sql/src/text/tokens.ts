@@ -4,12 +4,15 @@ import { folded } from "../names.ts"
 export interface Token {
   /** A `mark` is the `?` of a parameter, and a `group` is a pair of parentheses. */
   readonly kind: "name" | "keyword" | "string" | "number" | "mark" | "symbol" | "group"
-  /** In lower case and without quotes. */
+  /** The token's text, in lower case and without quotes. */
   readonly text: string
   readonly offset: number
   /** The index of a mark's parameter. */
   readonly parameter?: number
-  /** Query builders write thousands of marks in `(?, ?, …)`. A long list is one mark, with the number of its parameters. */
+  /**
+   * Set if this mark stands for a long list `(?, ?, …)`: the number of its parameters. Such a list becomes one token,
+   * because query builders write thousands of marks.
+   */
   readonly count?: number
   /** The tokens of a group. */
   readonly inner?: Tokens

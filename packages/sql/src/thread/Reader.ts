@@ -10,7 +10,7 @@ const preparedMax = 256
 /** Both limits apply to all results of a batch together. */
 const resultRowsMax = 1_000_000
 const resultMibMax = 256
-/** What a cell counts in addition to the length of its text or blob. */
+/** The bytes that each cell counts towards the result's size, in addition to the length of its text or blob. */
 const cellBytes = 8
 
 type Select = Statement<[ReadonlyArray<Cell>], Array<Cell>>
@@ -60,7 +60,7 @@ export class Reader {
       if (error instanceof Error) error.message += this.knownNames(sql, error.message)
       throw error
     }
-    // WITH can also begin a write.
+    // The first word is not enough, because a statement that begins with WITH can also write.
     if (!statement.readonly) throw new Error("only SELECT is allowed, and this statement writes")
     if (this.prepared.size === preparedMax) this.prepared.clear()
     this.prepared.set(sql, statement.raw().safeIntegers())
