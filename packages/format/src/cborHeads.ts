@@ -1,4 +1,4 @@
-/** How an item of CBOR begins, in the terms of RFC 8949, section 3. */
+/** Constants for the head of a CBOR item, named as in RFC 8949, section 3. */
 
 /** The high three bits of an item's initial byte. */
 export const majorTypes = { positive: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5 } as const
@@ -14,6 +14,9 @@ export const initialBytes = {
   single: 0xfa,
   double: 0xfb
 } as const
-/** From this value on, the low five bits say that 1, 2 or 4 bytes follow. */
+/**
+ * If the low five bits of the initial byte have this value or one of the next two, the argument follows in 1, 2 or 4
+ * bytes.
+ */
 export const argumentFollows = 24
 export const headBytesMax = 9

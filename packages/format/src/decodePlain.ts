@@ -1,7 +1,8 @@
 /**
- * Decodes what most rows are: values of objects, arrays, text, bytes, numbers and dates. `cbor-x` builds each string and each
- * property name character by character, which is slow for lists. The library decodes all other values from their start, and reports
- * damage. The tests compare both. Objects of the shapes that occur often take a faster path; see objectShapes.ts.
+ * A fast CBOR decoder for the types that most rows consist of: objects, arrays, strings, bytes, numbers and dates. The
+ * `cbor-x` library builds each string and property name character by character, which is slow for lists. For any other
+ * value this decoder gives up, and the library decodes the value from its start and reports any corruption. The tests
+ * compare both decoders. Objects of frequent shapes take an even faster path; see objectShapes.ts.
  */
 import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
 import { latin1Of } from "./latin1Of.ts"
@@ -9,31 +10,52 @@ import { addReader, firstFieldOf, onUnknownShape, shapeNameBytesMax } from "./ob
 import type { ShapeField } from "./ShapeField.ts"
 import type { DecoderParts } from "./shapeReaders.ts"
 
-/** The result for a value that the library has to decode. No value is a symbol, and loops test that faster than equality. */
+/**
+ * The result for a value that the library has to decode. It is a symbol because no decoded value is one, and `typeof`
+ * is faster in loops than an equality test.
+ */
 export const notPlain: unique symbol = Symbol("notPlain")
 
-/** The size of a short value, and the most text that a decoded string keeps alive besides its own. */
+/**
+ * The maximum size of a short value. The strings of a short value are slices of one shared string, so this also bounds
+ * the memory that a decoded string keeps alive.
+ */
 export const plainBytesMax = 1_024
 /** The size of the longest value that can be decoded here. */
 export const longBytesMax = 32_768
 const depthMax = 256
-/** A power of two. */
+/** The size of the cache of property names. It must be a power of two. */
 const namesMax = 1_024
 
-/** Bundlers turn the constants of a module into variables, which V8 checks at each use. In a function they stay constants. */
+/**
+ * Creates the decoder. Its state is inside a function because bundlers turn module-level constants into variables,
+ * which V8 checks at each use.
+ */
 const makeDecoder = () => {
-  /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
+  /**
+   * The input buffer. Decoding is synchronous, so one buffer is enough. It has extra bytes, because a CBOR head may be
+   * read past the end of the value.
+   */
   const bytes = Buffer.alloc(longBytesMax + headBytesMax)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const latin1 = latin1Of(bytes)
   let at = 0
   let end = 0
-  /** The bytes of a short value as characters. A slice of them is quicker to make than a new string, but keeps them all alive. */
+  /**
+   * The whole of a short value as one Latin-1 string. Slicing it is faster than creating each string separately, but
+   * each slice keeps the whole string alive.
+   */
   let characters: string | undefined
 
-  /** A cache of property names, by a hash of their bytes. A hash has two places, or two names of a row could replace each other. */
+  /**
+   * A cache of property names, indexed by a hash of their bytes. Each hash has two slots, so that two names of the same
+   * row do not keep evicting each other.
+   */
   const names: Array<string> = Array.from({ length: namesMax }, () => "")
-  /** For each hash, that of the name which came next the last time. Rows mostly have the same names in the same order. */
+  /**
+   * For each name's slot, the slot of the name that followed it last time. This predicts the next name, because rows
+   * mostly have the same names in the same order.
+   */
   const followers = new Uint16Array(namesMax)
   let lastHash = 0
 
@@ -75,7 +97,10 @@ const makeDecoder = () => {
     return new Uint8Array(bytes.subarray(at - length, at))
   }
 
-  /** A number or a length. -1 if it has 64 bits, or for an indefinite length. */
+  /**
+   * Reads the argument of a CBOR head, which is a number or a length. Returns -1 for a 64-bit argument and for an
+   * indefinite length.
+   */
   const argumentOf = (initial: number): number => {
     const bits = initial & 0x1f
     if (bits < argumentFollows) return bits
@@ -114,7 +139,7 @@ const makeDecoder = () => {
     }
   }
 
-  /** Decoders differ in what they make of invalid UTF-8. */
+  /** Decodes UTF-8. Invalid UTF-8 is left to the library, because decoders differ in how they handle it. */
   const utf8At = (start: number, to: number): string | typeof notPlain => {
     const found = bytes.toString("utf8", start, to)
     return found.includes("\ufffd") ? notPlain : found
@@ -159,7 +184,7 @@ const makeDecoder = () => {
     if (isAt(known, start, length)) return known
     const found = utf8At(start, at)
     if (found === notPlain || found === "__proto__") return notPlain
-    // The comparison above works only for ASCII, and long names would make the cache large.
+    // Cache only short ASCII names: `isAt` works only for ASCII, and long names would make the cache large.
     if (found.length !== length || length > shapeNameBytesMax) return found
     if (known !== "") names[hash ^ 1] = known
     names[hash] = found
@@ -186,7 +211,10 @@ const makeDecoder = () => {
     return fieldsAfter(first, values, 1, depth)
   }
 
-  /** Follows the known shapes as far as the names match. No byte is decoded twice if they stop matching. */
+  /**
+   * Decodes the remaining fields along the known shapes, for as long as the names match. At a mismatch it continues
+   * with `withFields`, without decoding any byte twice.
+   */
   const fieldsAfter = (last: ShapeField, values: Array<unknown>, decoded: number, depth: number): unknown => {
     let matched = last
     let count = decoded
@@ -210,7 +238,7 @@ const makeDecoder = () => {
     return withFields(properties, count, values.length, depth)
   }
 
-  /** Reads the remaining fields of an object that has `count` of them. */
+  /** Decodes the remaining fields of an object with `size` fields, of which `count` are already in `properties`. */
   const withFields = (properties: Record<string, unknown>, count: number, size: number, depth: number): unknown => {
     for (let i = count; i < size; i++) {
       const key = name()
@@ -241,5 +269,5 @@ const makeDecoder = () => {
   return decode
 }
 
-/** Decodes the bytes from `from` up to `to`. The result refers to nothing of `source`. */
+/** Decodes the bytes from `from` up to `to`, or returns `notPlain`. The result shares no memory with `source`. */
 export const decodePlain = makeDecoder()

@@ -1,7 +1,8 @@
 /**
- * Checks and encodes what most rows are in one pass: short values of plain objects, arrays, text, numbers and dates. `putMany`
- * encodes all its rows within the call, so this decides how long it holds the event loop. `Copier` and the library
- * handle all other values from their start, and report errors. The bytes are the library's, and the tests compare both.
+ * A fast CBOR encoder that validates and encodes in one pass. It handles what most rows are: short values made of plain
+ * objects, arrays, strings, numbers and dates. Its speed decides how long `putMany` blocks the event loop, because that
+ * call encodes all its rows synchronously. For any other value this encoder gives up, and `Copier` and the CBOR library
+ * start again and report errors. Both encoders produce the same bytes, which the tests check.
  */
 import { kindOf } from "./Copier.ts"
 import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
@@ -9,16 +10,19 @@ import { plainBytesMax } from "./decodePlain.ts"
 
 export const plainDepthMax = 8
 
-/** `Copier` refuses the first of these names, and the library looks at the others. */
+/**
+ * True for a property name that needs the slow path. `Copier` refuses `__proto__`, and the library treats `constructor`
+ * and `toJSON` specially.
+ */
 const isSpecialName = (name: string): boolean => name === "__proto__" || name === "constructor" || name === "toJSON"
 
 const chunkBytes = 8 * 1024
 
-/** Results are views of this chunk. The longest head may be written past `end`. */
+/** The output buffer; results are views of it. It has extra bytes, because a CBOR head may be written past `end`. */
 let chunk = Buffer.alloc(0)
 let at = 0
 let end = 0
-/** A trap of a proxy can encode another value. */
+/** Guards against reentry: a Proxy's trap can start encoding another value. */
 let isEncoding = false
 
 /** Returns undefined if the library has to encode the value. */
@@ -52,7 +56,7 @@ const item = (value: unknown, depth: number): boolean => {
   return true
 }
 
-/** The argument has at most 32 bits. */
+/** Writes a CBOR head. `argument` must fit into 32 bits. */
 const head = (majorType: number, argument: number): void => {
   const initial = majorType << 5
   if (argument < argumentFollows) {
@@ -68,7 +72,7 @@ const number = (value: number): boolean => {
   if (Object.is(value, -0) || Number.isNaN(value)) return false
   if (value >>> 0 === value) head(majorTypes.positive, value)
   else if (value >> 0 === value) head(majorTypes.negative, ~value)
-  // The library has a rule of its own for the other integers.
+  // Leave the remaining integers up to 2^32 to the library, which encodes them by its own rule.
   else if (Number.isInteger(value) && Math.abs(value) <= 2 ** 32) return false
   else {
     chunk[at++] = initialBytes.double
@@ -100,10 +104,16 @@ const text = (value: string): boolean => {
   return true
 }
 
-/** It allocates nothing, unlike `getOwnPropertyDescriptor`. TypeScript does not declare it. */
+/**
+ * Returns a property's getter. Unlike `getOwnPropertyDescriptor`, it allocates nothing. The cast is needed because
+ * TypeScript does not declare it.
+ */
 const { __lookupGetter__: getterOf } = Object.prototype as { __lookupGetter__(name: PropertyKey): unknown }
 
-/** A getter is left to `Copier`. It would run twice if a later part of the value is not plain. */
+/**
+ * Encodes a property, but leaves a getter to `Copier`. The getter would otherwise run twice if a later part of the
+ * value needs the slow path.
+ */
 const property = (owner: object, name: string | number, depth: number): boolean =>
   getterOf.call(owner, name) === undefined && item((owner as Record<string, unknown>)[name], depth)
 
@@ -118,7 +128,7 @@ export const isPlainDate = (value: object): value is Date => {
 const date = (value: object): boolean => {
   if (!isPlainDate(value)) return false
   const seconds = value.getTime() / 1_000
-  // The library has a rule of its own for whole seconds.
+  // Leave whole seconds to the library, which encodes them by its own rule.
   if (Number.isInteger(seconds)) return false
   chunk[at++] = initialBytes.time
   return number(seconds)
@@ -138,7 +148,7 @@ const container = (value: object, depth: number): boolean => {
     for (let i = 0; i < length; i++) if (!(i in value && property(value, i, depth))) return false
     return true
   }
-  // The library gives each object a size of 16 bits.
+  // Always write the object's size in 16 bits, as the library does.
   chunk[at++] = initialBytes.map16
   chunk[at++] = names.length >> 8
   chunk[at++] = names.length

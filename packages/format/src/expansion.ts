@@ -1,12 +1,13 @@
 /**
- * A small value that has the same part many times can stand for terabytes. A schema would visit every occurrence, so such a value
- * must be found before its schema runs. The Copier cannot do that, because the input of a schema need not be storable.
+ * Detects a small value that repeats a shared part so often that it would expand to terabytes. A schema would visit
+ * every occurrence, so such a value must be rejected before its schema runs. The Copier cannot make this check, because
+ * the input of a schema need not be storable.
  */
 import { sharedBytesMin, untrackedBytesMax, valueLimits } from "./Copier.ts"
 
 /**
- * True if the repetitions of shared parts alone take more than a value may. False for a cycle, which the Copier
- * reports. With `fields`, the other top-level fields are skipped.
+ * True if the repetitions of shared parts alone exceed the size limit of a value. Returns false for a cycle, which the
+ * Copier reports. If `fields` is given, only these top-level fields are examined.
  */
 export const expandsBeyond = (value: unknown, fields: ReadonlySet<string> | null = null): boolean => {
   if (typeof value !== "object" || value === null) return false
@@ -19,7 +20,7 @@ class Expansion {
   repeatedBytes = 0
   hasCycle = false
   private readonly parents: Array<object> = []
-  /** At most the size of the encoding so far. */
+  /** A lower bound on the encoded size so far. */
   private bytes = 0
   private sizes: Map<object, number> | undefined
   /** The top-level fields to visit, or null for all. */
@@ -35,7 +36,7 @@ class Expansion {
     const known = this.sizes?.get(value)
     if (known !== undefined) {
       this.repeatedBytes += known
-      // The sum of the parents must not lose its small terms, as it would near 2^53.
+      // Cap the amount, so that `bytes` stays far below 2^53, where small additions would be lost.
       this.bytes += Math.min(known, 2 ** 30)
       return
     }

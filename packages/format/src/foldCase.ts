@@ -1,14 +1,17 @@
 /**
- * The form of a text in an index that ignores case: the canonical caseless match of Unicode 14 (section 3.13, D145), with Cherokee in
- * lower case. These bytes are stored, so they must never change.
+ * Converts a string to the form in which a case-insensitive index stores it. The form is the canonical caseless match
+ * of Unicode 14 (section 3.13, D145), with Cherokee in lower case. These bytes are stored, so the conversion must never
+ * change.
  *
- * A runtime has the tables of its own Unicode version, and a later version gives new characters a case or a decomposition. So only the
- * characters of `ranges` reach the runtime. Unicode keeps their decompositions and their case pairs stable.
+ * Each runtime has the tables of its own Unicode version, and a later version can give a new character a case or a
+ * decomposition. Only the characters in `ranges` are therefore passed to the runtime's functions. Unicode guarantees
+ * that their decompositions and case pairs stay stable.
  */
 
 /**
- * Each character of Unicode 14 that has a case folding, a canonical decomposition or a combining class. A range also has characters
- * that no step changes, but no unassigned one. The dotless i (131) is left out, because its upper case is I.
+ * The code points of Unicode 14 that have a case folding, a canonical decomposition or a combining class. A range may
+ * also include characters that folding does not change, but never an unassigned code point. The dotless i (U+0131) is
+ * left out, because its upper case is I.
  */
 const ranges = `
 41-5a b5-130 132-24e 300-376 37e-37f 385-38a 38c 38e-3a1 3a3-52e 531-556 587 591-5c7 610-6ed 711-74a 7eb-7f3 7fd-82d
@@ -31,15 +34,19 @@ fe20-fe2f ff21-ff3a 101fd 102e0 10376-1037a 10400-10427 104b0-104d3 10570-1057a 
 const isAscii = /^[\0-\x7f]*$/
 let foldable: RegExp | undefined
 
-/** Lower case first, because the upper case of ẞ is itself and that of ß is SS. Only the final sigma depends on its neighbours. */
+/**
+ * Folds a run of characters. It converts to lower case first, because the upper case of ẞ is ẞ, while the upper case of
+ * ß is SS. The final sigma is replaced because it is the only letter whose case mapping depends on its neighbours.
+ */
 const foldRun = (run: string): string =>
   run.normalize("NFD").toLowerCase().toUpperCase().toLowerCase().replaceAll("ς", "σ")
 
 /**
- * `ß` becomes `ss`, and `ς` becomes `σ`. `I` becomes `i`, `İ` becomes `i` with a combining dot, and `ı` stays.
+ * Folds the case of a string. For example, `ß` becomes `ss`, and `ς` becomes `σ`. `I` becomes `i`, `İ` becomes `i` with
+ * a combining dot, and `ı` is unchanged.
  *
- * The result is decomposed. So the fold of a prefix is a prefix of the fold, unless the text is cut between two combining marks that
- * are not in their canonical order.
+ * The result is in decomposed form. Folding a prefix of a string therefore gives a prefix of the folded string, unless
+ * the cut is between two combining marks that are not in canonical order.
  */
 export const foldCase = (text: string): string => {
   if (isAscii.test(text)) return text.toLowerCase()

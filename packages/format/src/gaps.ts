@@ -1,31 +1,40 @@
 /**
- * Index entries are made of rows as they are stored, but a read gives an absent field the default of the reader's schema. So for
- * each such field the collection has a list of gaps: the rows that a writer without the default has stored without the field.
- * A search reads the listed rows beside its index. A writer with the default later stores it in them.
+ * Keeps index searches correct for fields with a default. Index entries are built from rows as they are stored, but a
+ * read fills an absent field with the default from the reader's schema. The index alone would therefore miss such rows.
+ *
+ * For each such field, the collection keeps a list of gaps: the rows that were stored without the field, by a writer
+ * whose schema has no default. A search reads the listed rows in addition to its index. A writer that has the default
+ * later stores it in those rows.
  */
 
 import { eachElement, stepsOf } from "./indexPaths.ts"
 import { copyOf } from "./values.ts"
 
-/** A default that is the same for every row, at the field or at one of its parents. */
+/** A default that is the same for every row. It applies to the indexed field itself or to one of its parents. */
 export interface ConstantDefault {
   readonly steps: ReadonlyArray<string>
   readonly value: unknown
 }
 
-/** A field for which writers list the gaps, as the shape stores it. */
+/** The shape's record of a field for which writers must list the gaps. */
 export interface DefaultedField {
   readonly field: string
-  /** Names for the defaults and transforms by which some definition can give the field a value. */
+  /**
+   * Identifiers of the defaults and transforms through which any definition of the collection can give the field a
+   * value.
+   */
   readonly sources: ReadonlyArray<string>
-  /** The rows from before the newest source have been visited. */
+  /** True once the rows written before the newest source was added have been scanned for gaps. */
   readonly isListed: boolean
-  /** Programs have written the collection before it had the newest source. */
+  /** True if programs had already written to the collection before the newest source was added. */
   readonly isLate: boolean
-  /** The next two fields keep unique indexes unique. They apply to rows of this version. */
+  /** The row version to which `constants` and `isComputed` apply. These two fields serve to enforce unique indexes. */
   readonly version: number
   readonly constants: ReadonlyArray<ConstantDefault>
-  /** Only the schema can compute the value, and the existing rows have not shown that it leaves the field absent. */
+  /**
+   * True if only the schema can compute the value, and the existing rows have not shown that the schema leaves the
+   * field absent.
+   */
   readonly isComputed: boolean
 }
 
@@ -37,13 +46,16 @@ const lacks = (value: unknown, steps: ReadonlyArray<string>, at: number): boolea
   return Array.isArray(value) && value.some((element) => lacks(element, steps, at + 1))
 }
 
-/** Whether the field or a parent is absent, in any element on its path. A read never replaces null. */
+/**
+ * True if the field or one of its parents is absent, in any array element along its path. Null does not count as
+ * absent, because a read never replaces null with a default.
+ */
 export const lacksField = (row: unknown, field: string): boolean =>
   typeof row === "object" &&
   row !== null &&
   lacks(row, Object.hasOwn(row, field) ? [field] : (stepsOf(field) ?? [field]), 0)
 
-/** Puts the default wherever its parent exists and it is absent. Returns whether that has changed `row`. */
+/** Sets the default wherever the field is absent but its parent exists. Returns whether `row` was changed. */
 export const addConstant = (row: unknown, { steps: [step, ...steps], value }: ConstantDefault): boolean => {
   if (step === undefined || typeof row !== "object" || row === null) return false
   if (step === eachElement) {

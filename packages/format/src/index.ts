@@ -1,4 +1,4 @@
-/** The bytes of collections. `@reefkv/format/browse` shows them to people. */
+/** The storage format of collections. `@reefkv/format/browse` reads that format for display in tools. */
 export { Copier, kindOf, type Limits, noLimits, tags, Unstorable, valueLimits } from "./Copier.ts"
 export * from "./key.ts"
 export {

@@ -1,4 +1,4 @@
-/** The ranges of stored keys that typed parts stand for, and a scan of several ranges that can go on after a key. */
+/** Converts the key parts that a user has entered into ranges of stored keys, and scans several ranges with paging. */
 
 import { compareBytes } from "@reefkv/wire"
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
@@ -16,34 +16,40 @@ export interface Reads {
   ) => Stream.Stream<readonly [key: Uint8Array, value: Uint8Array], KvError>
 }
 
-/** Tools show dates, which are the database's time minus this clock offset. */
+/** Returns the offset of the database's clock. Tools subtract it from a database time to show a date. */
 export const clockOffsetOf = ({ leadMs = Effect.succeed(0), timestamp }: Reads): Effect.Effect<number, KvError> =>
   Effect.andThen(timestamp, leadMs)
 
 export interface Paging {
-  /** The `position` of the last row of the page before. */
+  /** The `position` of the last row of the previous page. */
   readonly after?: Uint8Array | undefined
   readonly reverse?: boolean
 }
 
-/** A search follows at most this many combinations of meanings that have rows. */
+/**
+ * An entered key part can have several meanings, such as a number or a string. A search follows at most this many
+ * combinations of meanings that match rows.
+ */
 const combinationsMax = 64
 
 export const isIn = ({ end, start }: Range, key: Uint8Array): boolean =>
   compareBytes(key, start) >= 0 && compareBytes(key, end) < 0
 
-/** A key that the store would refuse has no value. */
+/** Reads a value. A key that is too long for the store yields undefined instead of an error. */
 export const valueAt = (reads: Reads, key: Uint8Array): Effect.Effect<Uint8Array | undefined, KvError> =>
   key.length > keyBytesMax ? Effect.undefined : reads.get(key)
 
-/** Whether a page can begin after this key, among the tuples that begin with `head`. */
+/** True if `key` is a valid paging position among the tuple keys that begin with `head`. */
 export const isPositionIn = (head: Uint8Array, key: Uint8Array): boolean =>
   key.length <= keyBytesMax && isIn(tuplesWith(head), key)
 
 export const firstKeyIn = (reads: Reads, range: Range): Effect.Effect<Uint8Array | undefined, KvError> =>
   Effect.map(Stream.runCollect(reads.scan({ ...range, limit: 1, keysOnly: true })), (found) => found[0]?.[0])
 
-/** The ascending ranges of the tuples that begin with `head`, and go on with one meaning of each part. */
+/**
+ * Returns, in ascending order, the ranges of the tuple keys that consist of `head` followed by any one meaning of each
+ * part.
+ */
 export const rangesOf = Effect.fnUntraced(function* (
   reads: Reads,
   head: Uint8Array,
@@ -56,7 +62,7 @@ export const rangesOf = Effect.fnUntraced(function* (
     const exact = meanings.flatMap((one) => (one.exact === undefined ? [] : [one.exact]))
     if (exact.length === 0) return yield* invalidArgument("only the last value of a search can end with *")
     const longer = starts.flatMap((start) => exact.map((part) => join(start, part)))
-    // Otherwise the combinations would multiply with each part.
+    // Keep only the prefixes that have rows, because the combinations would otherwise multiply with each part.
     starts = yield* Effect.filter(
       longer.filter((start) => start.length <= keyBytesMax),
       (start) => Effect.map(firstKeyIn(reads, tuplesWith(start)), (key) => key !== undefined)

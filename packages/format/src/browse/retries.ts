@@ -1,9 +1,10 @@
 /**
- * Finds the messages whose last attempt has failed. Only the value of a message says so, and a stored count would be one key that all
- * consumers write. So this reads a bounded part of the queue, where retries are most likely:
+ * Finds the messages whose last attempt has failed. Only a message's value shows that. No count is stored, because it
+ * would be a single key that all consumers write. The search therefore samples the parts of the queue where retries are
+ * most likely:
  *
- * - the delayed and running messages, from the next one on;
- * - both ends of the waiting messages. A due retry joins the end of a backlog, or the front of its lane.
+ * - The delayed and running messages, starting with the earliest.
+ * - Both ends of the waiting messages, because a due retry joins either the end of a backlog or the front of its lane.
  */
 import { nextKey } from "@reefkv/wire"
 import type { Range } from "../layout.ts"
@@ -11,16 +12,22 @@ import { type Count, rangeOfState } from "./counts.ts"
 import type { ReadPlan } from "./ReadPlan.ts"
 import { type StoredMessage, storedMessage } from "./storedMessage.ts"
 
-/** Unrelated failures seldom hit one message this often. */
+/**
+ * A message with this many failed attempts counts as failing repeatedly. Unrelated failures seldom hit one message this
+ * often.
+ */
 const repeatedAttempts = 3
-/** A healthy queue with many jobs has some retries at all times, so only a share of them shows that it fails. */
+/**
+ * The fraction of messages from which a queue counts as failing. A fraction is used because a busy, healthy queue
+ * always has some retries.
+ */
 const failingShare = 0.1
 const failingDueMin = 10
 
 export interface RetryBounds {
   readonly delayedRows: number
   readonly waitingRows: number
-  /** For the values of each scan. */
+  /** The maximum bytes of values that each scan reads. */
   readonly bytes: number
 }
 
@@ -32,14 +39,22 @@ export interface Retries {
   readonly retriesDue?: Count
   /** The most frequent error of the failed messages. */
   readonly retryError?: string
-  /** A tenth of the failed messages have failed three times, or a tenth of a backlog, and at least ten messages, are retries. */
+  /**
+   * Set if the queue seems to be failing, for either of two reasons:
+   *
+   * - At least a tenth of the failed messages have failed three times.
+   * - At least ten waiting messages are retries, and they make up at least a tenth of the sampled backlog.
+   */
   readonly isFailing?: true
 }
 
 const hasFailed = ({ attempts, error, isPostponed }: StoredMessage): boolean =>
   attempts > 0 && error !== undefined && !isPostponed
 
-/** A stored message spells out the names of its fields. This saves decoding the many that have never failed. */
+/**
+ * A cheap test that avoids decoding the many messages that have never failed. It works because a stored message
+ * contains its field names as text.
+ */
 const mayHaveError = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
   Buffer.from(buffer, byteOffset, length).includes("error")
 
@@ -59,7 +74,10 @@ export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds):
     errors.set(error, (errors.get(error) ?? 0) + 1)
   }
 
-  /** Returns the last key that it has counted, if more follow. */
+  /**
+   * Counts the failed messages among the first rows of a range. Returns the last counted key if more rows follow, and
+   * otherwise undefined.
+   */
   function* sample(range: Range, rowsMax: number, reverse = false): ReadPlan<Uint8Array | undefined> {
     let [rows, bytes, isCut] = [0, 0, false]
     let last: Uint8Array | undefined

@@ -1,4 +1,4 @@
-/** Finds the rows of a collection by their key, by its first parts, or by an index. */
+/** Finds the rows of a collection by key, by key prefix, or through an index. */
 
 import { compareBytes } from "@reefkv/wire"
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
@@ -19,13 +19,13 @@ import { packedIn, type RowSpace, type StoredRow, storedRow } from "./storedRow.
 import { meaningsOf, typedKey, typedValue } from "./typedInput.ts"
 
 export interface RowsOptions extends Paging {
-  /** The first parts of the key, as people type them. */
+  /** The leading parts of the key, as entered by a user. */
   readonly prefix?: ReadonlyArray<string>
-  /** The same as one text: `["ada", 7]`, `ada` or `ad*`. */
+  /** An alternative to `prefix`, with all parts in one string: `["ada", 7]`, `ada` or `ad*`. */
   readonly find?: string | undefined
-  /** The name of an index, or its fields with commas. The rows are in its order. */
+  /** The index to search, given by its name or its comma-separated fields. The rows are returned in index order. */
   readonly index?: string | undefined
-  /** The values of the first fields of the index, as people type them. */
+  /** The values of the index's leading fields, as entered by a user. */
   readonly values?: ReadonlyArray<string>
 }
 
@@ -43,7 +43,7 @@ const prefixOf = (name: string, types: ReadonlyArray<string>, texts: ReadonlyArr
       : Effect.fail(wrongPart(name, types, at, text))
   })
 
-/** The meanings of each part of a typed key. */
+/** Parses an entered key, and returns the possible meanings of each part. */
 const partsOf = (name: string, types: ReadonlyArray<string>, input: string) =>
   Effect.flatMap(typedKey(input, types), (parts) =>
     Effect.forEach(parts, (typed, at) => {
@@ -95,7 +95,8 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
     head,
     values.map((text) => meaningsOf(typedValue(text), undefined, fold))
   )
-  // An index on an array has an entry for each element. As for programs, the row is at the lowest of them that the search covers.
+  // An index on an array has an entry for each element, so a row can match several times. Show the row only at its
+  // lowest matching entry, as the library does for programs.
   const isRepeated = ({ position, storedKey, value }: StoredRow): boolean =>
     fields.some(hasElements) &&
     sortKeysOf(name, { field: index.name }, value, storedKey.subarray(space.head.length)).some(
@@ -114,7 +115,7 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
   )
 })
 
-/** In the order of their keys, or of the index. Expired rows that are not deleted yet are among them. */
+/** Streams rows in key order, or in index order. Expired rows that are not deleted yet are included. */
 export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
   Stream.unwrap(
     Effect.flatMap(collectionNamed(reads, name), (collection) => {
@@ -124,7 +125,7 @@ export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}):
     })
   )
 
-/** The same without those that have expired, and with `expiresMs` as a date. */
+/** Like `scanRows`, but leaves out expired rows, and converts `expiresMs` from database time to a date. */
 export const rowsIn = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
   Stream.unwrap(
     Effect.zipWith(reads.timestamp, clockOffsetOf(reads), (now, clockOffsetMs) =>
@@ -140,12 +141,15 @@ export interface Search {
   readonly values: ReadonlyArray<string>
 }
 
-/** An index on the elements of an array gives a row at most this many searches. */
+/**
+ * The maximum number of searches that are suggested for one row and one index. An index on an array's elements can
+ * yield many.
+ */
 const searchesPerIndexMax = 10
-/** A search is part of a URL. */
+/** The maximum length of a value in a suggested search, which must fit into a URL. */
 const valueCharsMax = 200
 
-/** The values of a field as people type them; only those that an index can have. */
+/** Returns the indexable values of a row's field, formatted as a user would enter them. */
 const typedValuesAt = (row: unknown, field: string): ReadonlyArray<string> => {
   try {
     const steps = stepsOf(field)
@@ -160,10 +164,13 @@ const typedValuesAt = (row: unknown, field: string): ReadonlyArray<string> => {
   }
 }
 
-/** The searches that find other rows with the values of this one. They end before the first field that the row lacks. */
+/**
+ * Returns the index searches that find other rows with the same values as this row. Each search uses the index's fields
+ * up to the first field that the row lacks.
+ */
 const searchesFor = (row: unknown, { fields, isUnique, name }: StoredIndex): ReadonlyArray<Search> => {
   let found: ReadonlyArray<ReadonlyArray<string>> = [[]]
-  // No other row has all values of a unique index.
+  // Leave out the last field of a unique index, because no other row can match all its fields.
   for (const field of isUnique ? fields.slice(0, -1) : fields) {
     const texts = typedValuesAt(row, field).slice(0, searchesPerIndexMax)
     if (texts.length === 0) break
@@ -179,7 +186,7 @@ const keyNamed = Effect.fnUntraced(function* (name: string, { head, key: types }
   }
   let key = head
   for (const meanings of parts) {
-    // A counter's key has no types. Then the text means what it means to a program: 7 is a number, and 7n a bigint.
+    // A counter's key has no declared types, so read the text as JavaScript would: 7 is a number, and 7n is a bigint.
     const { exact } = meanings.find(({ type }) => type !== "string") ?? meanings[0] ?? {}
     if (exact === undefined)
       return yield* invalidArgument(`${shown(id)} names no single row; put a text with * in quotes`)

@@ -1,4 +1,7 @@
-/** The handlers that hold the slots of groups. A slot can outlast its message, so the list of running messages misses some. */
+/**
+ * Finds the slow handlers that occupy the concurrency slots of groups. A slot can outlast its message, so the list of
+ * running messages would miss some of these handlers.
+ */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
@@ -15,11 +18,11 @@ export interface SlotHolder {
   readonly group: string
   readonly process: string
   readonly runningMs: number
-  /** Its attempt has ended by a timeout or a stop. */
+  /** True if the attempt has ended through a timeout or a stop, but the handler has not returned. */
   readonly isHung: boolean
 }
 
-/** Hung handlers first, then those that have run longest. */
+/** Returns the hung handlers first, and then the handlers that have run longest. */
 export const slowHolders = Effect.fnUntraced(function* (
   reads: Reads,
   queue: string,

@@ -1,16 +1,22 @@
-/** Keys and values as a program writes them: `["ada", 7]`, `{ at: new Date("…"), cents: 5n }`. The text is the same on every runtime. */
+/**
+ * Formats keys and values as JavaScript source: `["ada", 7]`, `{ at: new Date("…"), cents: 5n }`. The text is the same
+ * on every runtime.
+ */
 import { hex, isBytes } from "@reefkv/wire"
 import { kindOf } from "../Copier.ts"
 
 export interface SourceText {
   readonly text: string
-  /** The value goes on after the end of the text. */
+  /** True if the text was truncated. */
   readonly isCut: boolean
 }
 
 /** An object or array that fits into this many characters stays on one line. */
 const lineCharsMax = 72
-/** Programs cannot store deeper values. The bytes of another program can be deeper, or refer to themselves. */
+/**
+ * The depth at which formatting stops. ReefKV's library cannot store deeper values, but a value written by other
+ * software can be deeper, or contain a cycle.
+ */
 const depthMax = 300
 
 /** These characters are invisible, or reorder the text around them. */
@@ -18,7 +24,10 @@ const invisible = /[\p{Cc}\p{Bidi_Control}\u200b\u2028\u2029\ufeff]/gu
 const escaped = (letter: string): string => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`
 const quoted = (text: string): string => JSON.stringify(text).replace(invisible, escaped)
 
-/** Undefined for a value that has parts. Of long texts and bytes, only a little more than `charsMax` is written. */
+/**
+ * Formats a value that has no parts, and returns undefined for a container. Long strings and byte arrays are truncated
+ * a little beyond `charsMax`.
+ */
 const leafText = (value: unknown, charsMax: number): string | undefined => {
   if (typeof value === "string") return quoted(value.slice(0, charsMax))
   if (typeof value === "bigint") return `${value}n`
@@ -48,7 +57,10 @@ const containerOf = (value: object): readonly [open: string, parts: Iterable<Par
   return ["Error {", fieldsOf(value, [...new Set(["name", "message", ...Object.keys(value), ...hidden])]), "}"]
 }
 
-/** The work is bounded by `charsMax`, not by the size of the value. */
+/**
+ * Formats a value and truncates the text at `charsMax`. The work is bounded by `charsMax`, not by the size of the
+ * value.
+ */
 const written = (whole: unknown, charsMax: number, layout: "line" | "indented"): SourceText => {
   let text = ""
   const write = (value: unknown, depth: number): void => {
@@ -76,14 +88,14 @@ const written = (whole: unknown, charsMax: number, layout: "line" | "indented"):
   return { text: isCut ? `${text.slice(0, charsMax).toWellFormed()}…` : text, isCut }
 }
 
-/** On one line. A text that is cut ends with `…`. */
+/** Formats a value on one line. A truncated text ends with `…`. */
 export const sourceLine = (value: unknown, charsMax = Number.POSITIVE_INFINITY): string =>
   written(value, charsMax, "line").text
 
-/** A row or a message "in full" is shown up to this many characters. */
+/** The maximum number of characters that `sourceInFull` shows. */
 const fullCharsMax = 200_000
 
-/** On several lines, with indentation. */
+/** Formats a value on several lines, with indentation. */
 export const sourceInFull = (value: unknown): SourceText & { readonly charsMax: number } => ({
   ...written(value, fullCharsMax, "indented"),
   charsMax: fullCharsMax

@@ -1,4 +1,4 @@
-/** Decodes the messages of queues. A damaged one keeps its place in the list, with what its key says. */
+/** Decodes the messages of queues. A corrupt message is still listed, with the information that its key provides. */
 import { compareBytes, hex } from "@reefkv/wire"
 import { packKey, problemOf, unpackKey } from "../key.ts"
 import { dueMsOf } from "../lanes.ts"
@@ -26,30 +26,36 @@ export interface StoredMessage {
   readonly state: MessageState
   /** NaN if the key is damaged. */
   readonly sentMs: number
-  /** When it is or was due, or when its lease ends. NaN for a dead letter, and if the key is damaged. */
+  /** When the message is or was due, or when its lease ends. NaN for a dead letter, and if the key is corrupt. */
   readonly dueMs: number
-  /** Of a running job, if its consumer has stored them. Otherwise `startedMs` is NaN. */
+  /**
+   * `process` and `startedMs` say where and when a running job started. If the job is not running or its consumer has
+   * not stored them, they are undefined and NaN.
+   */
   readonly process: string | undefined
   readonly startedMs: number
   readonly priority: number
   readonly group: string | undefined
   readonly attempts: number
   readonly error: string | undefined
-  /** Its job has postponed it. Only a message with a priority or a group stores this. */
+  /** True if the job has postponed the message. Only a message with a priority or a group stores this. */
   readonly isPostponed: boolean
-  /** These three are those of a dead letter, unless an older package has made it. Then `failedMs` is NaN. */
+  /**
+   * `stack`, `causes` and `failedMs` describe the failure of a dead letter. Older releases do not store them, and
+   * `failedMs` is then NaN.
+   */
   readonly stack: string | undefined
   readonly causes: ReadonlyArray<string>
   readonly failedMs: number
   readonly value: unknown
   readonly version: number
-  /** The row is no message, so `value` has the stored bytes. */
+  /** True if the row could not be decoded as a message. `value` then contains the stored bytes. */
   readonly isDamaged: boolean
 }
 
 const keyTypes = ["string", "number", "bigint", "number"]
 
-/** Undefined if the stored key is not one of this queue. */
+/** Parses a stored key. Returns undefined if it is not a valid key of this queue. */
 export const queueKeyIn = (queue: string, storedKey: Uint8Array): QueueKey | undefined => {
   const head = rowsOf(queue)
   if (compareBytes(storedKey.subarray(0, head.length), head) !== 0) return undefined
@@ -69,7 +75,7 @@ export const asSerial = (value: unknown): Serial | undefined => {
     : undefined
 }
 
-/** The process and the start that a stored lease or slot names. */
+/** Extracts the process and the start time from a stored lease or slot. */
 export const startIn = (lease: unknown, clockOffsetMs = 0): Pick<StoredMessage, "process" | "startedMs"> => {
   const { process, taken }: Record<string, unknown> = Object(lease)
   return {
@@ -78,7 +84,7 @@ export const startIn = (lease: unknown, clockOffsetMs = 0): Pick<StoredMessage, 
   }
 }
 
-/** The fields of any row of a queue; none if it is damaged. */
+/** Decodes the fields of any row of a queue. Returns an empty object if the row is missing or corrupt. */
 export const fieldsIn = (bytes: Uint8Array | undefined): Readonly<Record<string, unknown>> => ({
   ...(bytes && unlessForeign(() => Object(decodeValue(decodeRow(bytes).encoded))))
 })
@@ -98,7 +104,10 @@ const messageIn = (bytes: Uint8Array): Message | undefined => {
   return isMessage ? (fields as unknown as Message) : undefined
 }
 
-/** The message is whole without these fields, so one of another type is only left out. */
+/**
+ * Extracts the failure details of a dead letter. A field of the wrong type is left out, and does not make the message
+ * count as corrupt.
+ */
 const failureIn = ({ causes, failedMs, stack }: Message) => ({
   stack: typeof stack === "string" ? stack : undefined,
   causes: Array.isArray(causes) ? causes.filter((cause): cause is string => typeof cause === "string") : [],

@@ -1,4 +1,4 @@
-/** Decodes rows. What another program has written, or what is damaged, is shown as bytes. */
+/** Decodes rows for display. A key or value that is corrupt, or that other software has written, is shown as bytes. */
 import { compareBytes, fromHex, hex } from "@reefkv/wire"
 import { type KeyPart, packKey, unpackKey } from "../key.ts"
 import { decodeRow, join } from "../layout.ts"
@@ -7,29 +7,37 @@ import { sourceLine } from "./sourceText.ts"
 
 export interface StoredRow {
   readonly storedKey: Uint8Array
-  /** For `after`: the stored key, or the entry of the index that has led to the row. */
+  /** The paging position to pass as `after`: the stored key, or the index entry through which the row was found. */
   readonly position: Uint8Array
   readonly key: ReadonlyArray<KeyPart>
-  /** What `rowAt` takes: the key as a program writes it, or `packed:` and its bytes if that text would not lead to the row. */
+  /**
+   * The id to pass to `rowAt`. It is the key in JavaScript syntax, or `packed:` followed by the key's bytes in hex if
+   * that syntax would not identify the row.
+   */
   readonly id: string
   readonly value: unknown
-  /** The value cannot be decoded, so `value` has the stored bytes. */
+  /** True if the value cannot be decoded. `value` then contains the stored bytes. */
   readonly isDamaged: boolean
   /** Infinity if the row does not expire. */
   readonly expiresMs: number
-  /** How many migrations the value has behind it. */
+  /** The number of migrations that have been applied to the value. */
   readonly version: number
   /** The size of the stored value. */
   readonly bytes: number
 }
 
-/** Where the rows of a collection are, and the types of their keys. Counters have keys of any types, so they have none. */
+/**
+ * The key prefix of a collection's rows, and the types of its key parts. For counters the list of types is empty,
+ * because their keys can have any types.
+ */
 export interface RowSpace {
   readonly head: Uint8Array
   readonly key: ReadonlyArray<string>
 }
 
-/** The keys and values of other programs can be anything. */
+/**
+ * Runs `decode`, and returns undefined if it throws. Keys and values written by other software can contain anything.
+ */
 export const unlessForeign = <A>(decode: () => A): A | undefined => {
   try {
     return decode()
@@ -46,10 +54,16 @@ export const packedIn = (head: Uint8Array, id: string): Uint8Array | undefined =
   return /^([0-9a-f]{2})*$/i.test(digits) ? join(head, fromHex(digits)) : undefined
 }
 
-/** An id is part of a URL, where one character can take nine. */
+/**
+ * The maximum length of an id in JavaScript syntax. An id is part of a URL, where one character can take nine after
+ * percent-encoding.
+ */
 const idCharsMax = 800
 
-/** Without the types of a key, small bigints are unpacked as numbers. Numbers are stored as doubles, so the first byte tells them apart. */
+/**
+ * Restores the bigints in a key that was unpacked without types, which turns small bigints into numbers. A real number
+ * is stored as a double, so the first byte of each packed part distinguishes the two.
+ */
 const withBigints = (parts: ReadonlyArray<KeyPart>, packed: Uint8Array): ReadonlyArray<KeyPart> => {
   let at = 0
   return parts.map((part) => {

@@ -1,6 +1,7 @@
 /**
- * What people type to find keys and indexed values. An index does not store the types of its fields, so a text without quotes
- * stands for every value that it can mean: `7` is the number, the bigint and the text. In quotes it is only the text.
+ * Parses what users enter to search for keys and indexed values. An index does not store the types of its fields, so an
+ * unquoted text stands for every value that it can mean: `7` matches the number, the bigint and the string. In quotes
+ * it matches only the string.
  */
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
@@ -10,17 +11,20 @@ import { shown } from "../shown.ts"
 import { parsePart } from "./forPeople.ts"
 
 export interface Typed {
-  /** Without its quotes and escapes. */
+  /** The text with its quotes removed and its escapes resolved. */
   readonly text: string
   readonly isQuoted: boolean
 }
 
-/** One meaning of a typed text. */
+/** One interpretation of an entered text. */
 export interface Meaning {
   readonly type: string
-  /** The packed part. Undefined if the text names no single value. */
+  /** The value as a packed key part. Undefined if the text does not name a single value, such as `ad*`. */
   readonly exact: Uint8Array | undefined
-  /** The packed parts that match if no other part follows: a day matches all its times. */
+  /**
+   * The range of packed values that match if this is the last part of the search. For example, a date matches all times
+   * of that day.
+   */
   readonly range: Range
 }
 
@@ -39,11 +43,14 @@ export const typedValue = (input: string): Typed => {
   return onlyQuoted.test(text) ? { text: unescaped(text.slice(1, -1)), isQuoted: true } : { text, isQuoted: false }
 }
 
-/** The parts of `["ada", 7]` or `ada, 7`. `types` are those of the key; there are none for counters. */
+/**
+ * Splits an entered key, such as `["ada", 7]` or `ada, 7`, into its parts. `types` are the types of the collection's
+ * key, and are empty for counters.
+ */
 export const typedKey = (input: string, types: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<Typed>, KvError> => {
   const text = input.trim()
   const isList = text.startsWith("[")
-  // A key of one text can contain commas.
+  // If the key is a single string, do not split the input, because the string can contain commas.
   if (!isList && text !== "" && types.join() === "string") return Effect.succeed([typedValue(text)])
   const parts: Array<Typed> = []
   for (let rest = isList ? text.slice(1).replace(/\]$/, "") : text; rest.trim() !== ""; ) {
@@ -65,12 +72,15 @@ const ofPart = (type: string, part: KeyPart | undefined): ReadonlyArray<Meaning>
 
 const isoTime = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(\.\d{1,3})?(Z|[+-]\d\d:\d\d)?)?$/
 
-/** Indexes have dates as their milliseconds. A time without a zone is in UTC, as the rows are shown. */
+/**
+ * Interprets a text as an ISO date or time, which an index stores as milliseconds. A time without a zone is read as
+ * UTC, the zone in which rows are shown.
+ */
 const ofTime = (text: string): ReadonlyArray<Meaning> => {
   const [, day, minute, second, fraction, zone = "Z"] = isoTime.exec(text.replace(/^new Date\("(.*)"\)$/, "$1")) ?? []
   if (day === undefined) return []
   const ms = Date.parse(`${day}T${minute ?? "00:00"}${second ?? ":00"}${fraction ?? ""}${zone}`)
-  // `Date` takes February 30 for a day in March.
+  // Reject an invalid day. `Date` would silently turn February 30 into a day in March.
   if (Number.isNaN(ms) || !new Date(day).toISOString().startsWith(day)) return []
   const lengthMs = fraction ? 1 : second ? 1_000 : minute ? 60_000 : 86_400_000
   return [{ type: "number", exact: packKey([ms]), range: { start: packKey([ms]), end: packKey([ms + lengthMs]) } }]
@@ -79,16 +89,20 @@ const ofTime = (text: string): ReadonlyArray<Meaning> => {
 /** `ad*` matches the texts that begin with `ad`. */
 const ofText = ({ isQuoted, text }: Typed): ReadonlyArray<Meaning> => {
   if (isQuoted || !text.endsWith("*") || !text.isWellFormed()) return ofPart("string", text)
-  // A packed text ends with a zero byte, and UTF-8 has no byte 0xff.
+  // Drop the zero byte that ends a packed string, to get a prefix. Appending 0xff gives an upper bound, because UTF-8
+  // never contains that byte.
   const start = packKey([text.slice(0, -1)]).subarray(0, -1)
   return [{ type: "string", exact: undefined, range: { start, end: join(start, Uint8Array.of(0xff)) } }]
 }
 
 const decimal = /^[+-]?((\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?|Infinity)$/i
-/** The null of the tuple layer. An index of several fields has it for a field that the row lacks. */
+/** The tuple encoding of null. An index on several fields stores it for a field that the row lacks. */
 const absent = exactly("null", Uint8Array.of(0))
 
-/** With `type`, only the meanings of that type. Their ranges do not overlap. `fold` gives the form in which an index has a text. */
+/**
+ * Returns the possible meanings of an entered text, whose ranges do not overlap. If `type` is given, returns only the
+ * meanings of that type. `fold` converts a string to the form in which the index stores it.
+ */
 export const meaningsOf = (typed: Typed, type?: string, fold = (text: string) => text): ReadonlyArray<Meaning> => {
   const { isQuoted, text } = typed
   const asText = ofText({ isQuoted, text: fold(text) })

@@ -4,17 +4,25 @@ import type { KeyPart } from "../key.ts"
 /** A difference between a row and an index. */
 export interface IndexFault {
   /**
-   * `missing`: searches do not find the row. `stale`: an entry belongs to no value of a row. `duplicate`: another row has the
-   * same unique value. `missing-expiry`: the row would never be deleted after its TTL. `generated`: the row lacks a field whose
-   * default differs at each read. `invalid`: the row cannot be read, its value cannot be indexed, or its migrations
-   * leave a required field missing or with the wrong basic type.
+   * The kind of fault:
+   *
+   * - `missing`: searches do not find the row.
+   * - `stale`: an index entry matches no value of any row.
+   * - `duplicate`: another row has the same value in a unique index.
+   * - `missing-expiry`: the row would never be deleted after its TTL.
+   * - `generated`: the row lacks a field whose default differs at each read.
+   * - `invalid`: the row cannot be read, its value cannot be indexed, or its migrations leave a required field missing
+   *   or with the wrong basic type.
    */
   readonly type: "missing" | "stale" | "duplicate" | "missing-expiry" | "generated" | "invalid"
   /** The key of the row. */
   readonly key: ReadonlyArray<KeyPart>
   /** The name of the index or field, if the fault concerns one. */
   readonly field?: string | undefined
-  /** A repair leaves duplicate and invalid rows, because only you know their right values. */
+  /**
+   * Whether the fault was repaired. Duplicate and invalid rows are never repaired, because only you know their right
+   * values.
+   */
   readonly isRepaired: boolean
 }
 
@@ -29,7 +37,7 @@ export interface IndexReport {
   readonly faults: number
   /** How many of the faults were repaired. */
   readonly repaired: number
-  /** Up to 100 of the faults. Those that are not repaired come first. */
+  /** Up to 100 of the faults, with the unrepaired faults first. */
   readonly examples: ReadonlyArray<IndexFault>
   /**
    * The rows that lack a required top-level field, with up to 100 of their keys. They need a default or a migration, and

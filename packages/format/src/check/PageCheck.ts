@@ -1,6 +1,7 @@
 /**
- * Compares rows with index entries within one transaction. A repair writes only entries. A concurrent write that changes whether
- * an entry should exist writes the same entry, so one of the two transactions runs again.
+ * Compares one page of rows with their index entries, within one transaction. A repair writes only index entries. It is
+ * safe beside other writers: a concurrent write that changes whether an entry should exist also writes that entry, so
+ * one of the two transactions conflicts and is retried.
  */
 import { equalBytes, startsWith } from "@reefkv/wire"
 import { unlessForeign } from "../browse/storedRow.ts"
@@ -36,14 +37,16 @@ interface Shape {
 
 export class PageCheck {
   readonly faults: Array<IndexFault> = []
-  /** The rows that lack an indexed field for which only the program knows the default. */
+  /**
+   * The number of rows that cannot be checked, because they lack an indexed field whose default only the program knows.
+   */
   undecided = 0
-  /** The keys and bytes that were read beside the page itself. */
+  /** The number of keys and bytes that were read in addition to the page itself. */
   readonly work = { keys: 0, bytes: 0 }
   private readonly txn: CheckTransaction
   private readonly collection: string
   private readonly shape: Required<Shape>
-  /** Only the whole ones. The others are being filled or removed. */
+  /** The complete indexes. Indexes that are being filled or dropped are not checked. */
   private readonly indexes: ReadonlyArray<Index>
   private readonly nowMs: number
   private readonly repairs: boolean
@@ -62,7 +65,9 @@ export class PageCheck {
     }))
   }
 
-  /** The index entries, gaps and expiry that the row can have. */
+  /**
+   * Returns the keys that can be derived from a row: its index entries, its gap entries (gaps.ts) and its expiry entry.
+   */
   keysOfRow(packed: Uint8Array, bytes: Uint8Array): ReadonlyArray<Uint8Array> {
     const { collection, indexes, shape } = this
     const { encoded, expiresMs } = decodeRow(bytes)
@@ -74,13 +79,17 @@ export class PageCheck {
     ]
   }
 
-  /** Returns the row if it is alive and readable. */
+  /**
+   * Checks that a row has its expiry entry and its index entries. Returns the row, unless it has expired or cannot be
+   * read.
+   */
   async checkRow(packed: Uint8Array, bytes: Uint8Array): Promise<Row | undefined> {
     const { collection, txn } = this
     const row = decodeRow(bytes)
     const decoded = Number.isNaN(row.expiresMs) ? undefined : unlessForeign(() => [decodeValue(row.encoded)])
     if (decoded === undefined) return void this.note("invalid", packed)
-    // An expiry entry without its row is no fault: writes may leave it, and it is deleted when it is due.
+    // Only a missing expiry entry is a fault. An expiry entry without its row is harmless: writes may leave it behind,
+    // and it is deleted when it is due.
     const expiry = Number.isFinite(row.expiresMs) ? expiryKey(row.expiresMs, collection, packed) : undefined
     if (expiry !== undefined && (await txn.get(expiry)) === undefined) {
       this.note("missing-expiry", packed, undefined, () => txn.put(expiry, packed))
@@ -94,7 +103,10 @@ export class PageCheck {
     return row
   }
 
-  /** Without the schema, a gap is known to be missing only where the shape has the default. */
+  /**
+   * Checks that a row which lacks a defaulted field has its gap entry (gaps.ts). Without the program's schema, that can
+   * be decided only if the stored shape contains the default.
+   */
   async checkGaps(packed: Uint8Array, { encoded, version }: Row): Promise<void> {
     const { collection, indexes, shape, txn } = this
     const filled = shape.fresh.filter(
@@ -135,7 +147,10 @@ export class PageCheck {
     }
   }
 
-  /** The row with this key, if the entry belongs to it. A row that cannot be read keeps its entries. */
+  /**
+   * Returns the row with the key `packed` if `entry` is one of its index entries. An unreadable row is returned too, so
+   * that its entries are not deleted as stale.
+   */
   private async rowWith(index: Index, entry: Uint8Array, packed: Uint8Array): Promise<Row | undefined> {
     const key = join(rowsOf(this.collection), packed)
     const bytes = key.length > keyBytesMax ? undefined : await this.txn.get(key)

@@ -1,12 +1,12 @@
-/** The stored keys that may be lost or wrong, where all others are known to be right. */
+/** A set of key ranges whose stored keys may be lost or wrong. All keys outside these ranges are known to be right. */
 import { compareBytes, compareEnds, keyInRange, rangesOverlap } from "@reefkv/wire"
 import type { Range } from "../layout.ts"
 
 export class Suspects {
-  /** None is inside another one, so the ends are sorted too. */
+  /** The ranges, sorted by start. No range lies inside another, so their ends are sorted too. */
   private readonly ranges: Array<Range> = []
 
-  /** The ranges are sorted by their starts. An empty end is no bound. */
+  /** `ranges` must be sorted by start. An empty end means unbounded. */
   constructor(ranges: ReadonlyArray<Range>) {
     for (const range of ranges) {
       const last = this.ranges.at(-1)
@@ -25,7 +25,10 @@ export class Suspects {
     return range !== undefined && keyInRange(key, range.start, range.end)
   }
 
-  /** The part of a range from its first suspect to its last, or undefined if it has none. */
+  /**
+   * Narrows a range to the part from its first suspect key to its last. Returns undefined if the range has no suspect
+   * key.
+   */
   readonly within = ({ end, start }: Range): Range | undefined => {
     const inside = this.ranges.filter((range) => rangesOverlap(range.start, range.end, start, end))
     const [first, last] = [inside[0]?.start, inside.at(-1)?.end]

@@ -16,18 +16,24 @@ import { type CheckTransaction, PageCheck, type Pair } from "./PageCheck.ts"
 import type { Suspects } from "./Suspects.ts"
 
 const examplesMax = 100
-/** A page ends at the first of these bounds. */
+/** The limits of a page. A page ends when it reaches any of them. */
 const pageMax = { pairs: 128, keys: 4_096, bytes: 4 * 2 ** 20 }
 
 export interface CompareOptions<Txn> {
   readonly repair: boolean
   /** Limits the check to these stored keys, and to the rows and entries that belong to them. */
   readonly suspects?: Suspects | undefined
-  /** Finds the faults that only the schema shows. It is called for each row that is alive. */
+  /**
+   * An extra check for the faults that only the program's schema can reveal. It is called for each readable row that
+   * has not expired.
+   */
   readonly checkAsRead?: (txn: Txn, packed: Uint8Array, row: Row) => Promise<ReadonlyArray<IndexFault>>
 }
 
-/** `undecided` counts the rows that cannot be judged without `checkAsRead`. */
+/**
+ * Checks a collection, and repairs it if requested. In the result, `undecided` counts the rows that cannot be judged
+ * without `checkAsRead`.
+ */
 export const compareIndexes = async <Txn extends CheckTransaction>(
   transaction: <A>(body: (txn: Txn) => Promise<A>) => Promise<A>,
   collection: string,
@@ -51,19 +57,23 @@ export const compareIndexes = async <Txn extends CheckTransaction>(
       work.bytes += pair[1].length
       if (work.keys >= pageMax.keys || work.bytes >= pageMax.bytes) break
     }
-    // This causes a conflict if an index has been added or dropped meanwhile.
+    // Rewrite the shape after a repair, so that the transaction conflicts if an index has been added or dropped
+    // meanwhile.
     if (check.faults.some(({ isRepaired }) => isRepaired)) txn.put(shapeKey(collection), shape)
     return last && { check, count, rest: restOf(range, last) }
   }
 
-  /** Returns how many keys it has visited. A suspect in one of the `related` ranges can belong to any key of `all`. */
+  /**
+   * Visits the keys of `all` page by page, and returns their number. With `suspects`, only the suspect part is visited,
+   * unless a `related` range has a suspect key, which can belong to any key of `all`.
+   */
   const checkAll = async (all: Range, related: ReadonlyArray<Range>, visit: Visit): Promise<number> => {
     const needed = !suspects || related.some(suspects.within) ? all : suspects.within(all)
     if (needed === undefined) return 0
     let range = needed
     for (let limit = 1, visited = 0; ; ) {
       let attempts = 0
-      // After a conflict the pages begin small again, so that rows which change all the time do not stop the work.
+      // After a conflict, retry with a page of one key, so that constantly changing rows cannot stall the check.
       const page = await transaction((txn) => checkPage(txn, range, attempts++ === 0 ? limit : 1, visit))
       if (page === undefined) return visited
       const { faults, undecided } = page.check
