@@ -1,6 +1,6 @@
 /**
- * A failed command, with a message for the user; an empty one if the command has printed what is wrong. The process exits with 3
- * if the reason is `unavailable`, otherwise with `exitCode`, or with 1.
+ * A failed command, with a message for the user. The message is empty if the command has already printed the problem.
+ * The process exits with 3 if the reason is `unavailable`, otherwise with `exitCode`, which defaults to 1.
  */
 import { Effect, Schema } from "effect"
 
@@ -12,6 +12,6 @@ export class CtlError extends Schema.TaggedError<CtlError>()("CtlError", {
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** An operation on a file, with the path in its error. */
+/** Runs a file operation and adds the path to its error message. */
 export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A, CtlError> =>
   Effect.tryPromise({ try: use, catch: (cause) => new CtlError({ message: `${path}: ${messageOf(cause)}` }) })

@@ -1,6 +1,7 @@
 /**
- * The part of the scheduler's HTTP API that this tool uses: PD's, and `/status`. Responses are decoded, so that an unexpected
- * format is an error of its own. An error message of the server is shown unchanged.
+ * A client for the part of the scheduler's HTTP API that this tool uses: PD's API and `/status`. Responses are
+ * validated against schemas, so that an unexpected format gives a clear error. Error messages from the server are shown
+ * unchanged.
  */
 import { connectionProblem, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
@@ -16,18 +17,21 @@ import { askStore } from "./StoreApi.ts"
 const ANSWER_MS = 10_000
 /** The timeout of a request to a store's status port, which may be unreachable from here. */
 const STATUS_ANSWER_MS = 1_000
-/** The next store is asked if those before it have not answered for this long. After some stores all others are asked at once. */
+/**
+ * Stores are asked one after another at this interval until one answers. After STAGGERED_STORES_MAX stores, all
+ * remaining stores are asked at once.
+ */
 const NEXT_STORE_MS = 25
 const STAGGERED_STORES_MAX = 8
 
-/** The field names of pd-ctl. */
+/** A request to add an operator. The field names are the same as in pd-ctl. */
 export type OperatorRequest =
   | { readonly name: "transfer-leader"; readonly region_id: number; readonly to_store_id: number }
   | { readonly name: "add-peer" | "remove-peer"; readonly region_id: number; readonly store_id: number }
   | { readonly name: "merge-region"; readonly source_region_id: number; readonly target_region_id: number }
   | { readonly name: "scatter-region"; readonly region_id: number }
 
-/** The answer of Go's HTTP server, and so of TiKV's PD, for a path that it does not have. */
+/** Recognizes the response that Go's HTTP server, and therefore TiKV's PD, sends for an unknown path. */
 const isPdsUnknownPath = (status: number, text: string): boolean =>
   status === 404 && text.trim() === "404 page not found"
 const underPd = new CtlError({
@@ -46,7 +50,10 @@ export const addressesIn = (endpoints: string): ReadonlyArray<string> =>
     .map((one) => one.trim().replace(/\/+$/, ""))
     .filter((one) => one !== "")
 
-/** `endpoints`: addresses of schedulers with commas between them. The first that answers is used. `hint` ends the error if none does. */
+/**
+ * Creates the client. `endpoints` is a comma-separated list of scheduler addresses, and the first scheduler that
+ * answers is used. If none answers, `hint` is appended to the error message.
+ */
 export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: string = schedulerHint) {
   const http = yield* HttpClient.HttpClient
   const addresses = addressesIn(endpoints)
@@ -85,7 +92,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
         noAnswer(addresses)
       )
     if (send("").method === "GET") return (yield* read(send)).answer
-    // A change must not be sent twice, so a read finds a scheduler that answers.
+    // A change must not be sent twice. So first find a reachable scheduler with a read, then send the change only to
+    // that scheduler.
     const [only = ""] = addresses
     const address =
       addresses.length === 1 ? only : (yield* read((base) => HttpClientRequest.get(`${base}${v1}/members`))).address
@@ -95,7 +103,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   const answer = Effect.fnUntraced(function* (send: Send) {
     const { status, text } = yield* execute(send)
     if (isPdsUnknownPath(status, text)) return yield* underPd
-    // Other servers may send an error as plain text.
+    // A server other than ReefKV may send an error as plain text instead of JSON.
     const parsed = yield* Effect.orElseSucceed(
       Effect.try((): unknown => JSON.parse(text)),
       () => text
@@ -131,7 +139,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   })
 
   const v1 = "/pd/api/v1"
-  /** For requests that answer with a sentence. */
+  /** Sends a request that changes something, and returns the server's message. */
   const change = (method: "DELETE" | "POST", path: string, json?: unknown): Effect.Effect<string, CtlError> => {
     const options = json === undefined ? {} : { body: HttpBody.jsonUnsafe(json) }
     const send: Send = (base) => HttpClientRequest.make(method)(`${base}${v1}${path}`, options)
@@ -158,7 +166,10 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     })
   })
 
-  /** For an unknown region ReefKV sends null, PD 8.5 a region with the id 0, and later ones status 404 (pd `server/api/region.go`). */
+  /**
+   * Returns null for an unknown region. In that case ReefKV sends null, PD 8.5 sends a region with the id 0, and later
+   * PD versions send status 404 (pd `server/api/region.go`).
+   */
   const findRegion = Effect.fnUntraced(function* (path: string) {
     const { body, status } = yield* answer((base) => HttpClientRequest.get(`${base}${v1}${path}`))
     if (status === 404 || body === null || (Predicate.hasProperty(body, "id") && body.id === 0)) return null
@@ -166,17 +177,23 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   })
 
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
-  /** False also if the scheduler does not answer. */
+  /** True if the scheduler is TiKV's PD. False if it is ReefKV's scheduler or does not answer. */
   const isPd = Effect.map(Effect.option(execute((base) => HttpClientRequest.get(`${base}/ready`))), (found) =>
     Option.exists(found, ({ status, text }) => isPdsUnknownPath(status, text))
   )
-  /** For a request that TiKV or PD would take in another sense. Any other failure is left to that request. */
+  /**
+   * Fails if the scheduler is TiKV's PD. Run it before a request that TiKV or PD would interpret differently. If the
+   * scheduler is unreachable, this succeeds and the request itself reports the error.
+   */
   const needsReefKv = Effect.flatMap(isPd, (isUnderPd) => (isUnderPd ? underPd : Effect.void))
   return {
     get,
     isPd,
     needsReefKv,
-    /** What is wrong, what to do next, and the cluster in numbers. Undefined if the scheduler has no such page: see `clusterHealth`. */
+    /**
+     * The scheduler's health report: problems, suggested actions and cluster statistics. Undefined if the scheduler is
+     * TiKV's PD, which has no such page: see `clusterHealth`.
+     */
     ownHealth: Effect.catchIf(
       get("/status", formats.ClusterHealth),
       (error) => error === underPd,
@@ -190,17 +207,17 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     /** All stores except removed ones. */
     stores,
     store: (id: number) => get(`${v1}/store/${id}`, formats.PdStore),
-    /** True if the scheduler has never seen this store. A removed store is known. */
+    /** True if the scheduler has never seen this store. A removed store counts as known. */
     isUnknownStore: (id: number) =>
       Effect.map(
         answer((base) => HttpClientRequest.get(`${base}${v1}/store/${id}`)),
         ({ status }) => status === 404
       ),
-    /** Moves all replicas to other stores; then the store is no longer a member. */
+    /** Starts moving all replicas to other stores. The store leaves the cluster when it has none left. */
     removeStore: (id: number) => change("DELETE", `/store/${id}`),
-    /** The store is lost: it is no member from now on, whatever replicas it has. */
+    /** Removes a lost store from the cluster at once, even if it still has replicas. */
     buryStore: (id: number) => change("DELETE", `/store/${id}?force=true`),
-    /** An empty value removes its label. */
+    /** Sets labels of a store. A label with an empty value is removed. */
     setLabels: (id: number, labels: Readonly<Record<string, string>>) => change("POST", `/store/${id}/label`, labels),
     keepStore: (id: number) => change("POST", `/store/${id}/state?state=Up`),
     regions: Effect.map(get(`${v1}/regions`, formats.Regions), ({ regions }) => regions ?? []),
@@ -209,7 +226,10 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
       return region ?? (yield* new CtlError({ message: `there is no region ${id}` }))
     }),
     hasRegion: (id: number) => Effect.map(findRegion(`/region/id/${id}`), (region) => region !== null),
-    /** Null in a gap between known regions. `key`: in the form of region bounds. */
+    /**
+     * Returns the region that contains `key`, or null if the key is in a gap between known regions. `key` must be
+     * encoded like region boundaries.
+     */
     regionOf: (key: Uint8Array) => findRegion(`/region/key/${Buffer.from(key).toString("hex")}?format=hex`),
     /**
      * The API version of the stores. PD does not know it, so this asks the stores' status ports. Undefined if
@@ -235,7 +255,10 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     operators: Effect.map(get(`${v1}/operators`, formats.Operators), (operators) => operators ?? []),
     /** Returns the server's message, once the scheduler has accepted the operator. */
     addOperator: (request: OperatorRequest) => change("POST", "/operators", request),
-    /** The region's running operator or its last one. Undefined if there is none, or if the scheduler is TiKV's PD. */
+    /**
+     * Returns the region's running operator, or else its most recent operator. Undefined if there is none, or if the
+     * scheduler is TiKV's PD.
+     */
     operatorOf: (regionId: number) =>
       Effect.map(
         answer((base) => HttpClientRequest.get(`${base}${v1}/operators/${regionId}?object`)),
@@ -255,11 +278,14 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
           health: health.some((one) => one.name === name && one.health)
         }))
     ),
-    /** What the node's removal would cost, or how far it is. Without a leader the error's reason is `unavailable`. */
+    /**
+     * Returns the expected effects of removing the node, or the progress of a running removal. Fails with the reason
+     * `unavailable` if the schedulers have no leader.
+     */
     nodeRemoval: (address: string) => askForNode("GET", address),
     removeNode: (address: string) => askForNode("DELETE", address),
     removeMember: (name: string) => changeGroup("DELETE", `/members/name/${encodeURIComponent(name)}`),
-    /** Without a name: to any other member. */
+    /** Transfers the scheduler leadership to the named member, or to any other member if `name` is undefined. */
     transferLeadership: (name: string | undefined) =>
       changeGroup("POST", name === undefined ? "/leader/resign" : `/leader/transfer/${encodeURIComponent(name)}`),
     keepMemberAlone: changeGroup("POST", "/members/keep-alone"),

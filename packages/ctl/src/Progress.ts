@@ -25,7 +25,7 @@ export class Progress {
     this.out = out
   }
 
-  /** `note` follows the bar. */
+  /** Shows the bar, followed by `note`. */
   show(done: number, total: number, note: string): void {
     const share = total === 0 ? 1 : Math.min(1, done / total)
     const text = `${this.label} ${progressBar(share)} %  ${note}`
@@ -38,7 +38,7 @@ export class Progress {
     this.draw(text, { isLast: share === 1 })
   }
 
-  /** For work whose total is not known. Only a terminal shows it. */
+  /** Shows the progress of work whose total is unknown. Prints nothing unless the output is a terminal. */
   count(note: string): void {
     if (this.out.isTTY === true) this.draw(`${this.label}  ${note}`, { isLast: false })
   }
@@ -57,7 +57,7 @@ export class Progress {
     this.isDrawn = false
   }
 
-  /** What follows starts on a line of its own. */
+  /** Ends the bar's line, so that further output starts on a new line. */
   end(): void {
     if (this.isDrawn) this.out.write("\n")
     this.isDrawn = false

@@ -1,4 +1,4 @@
-/** Reads from the status ports of stores. Responses are decoded, as those of the scheduler are. */
+/** Reads from the status ports of stores and validates the responses against schemas. */
 import { Security } from "@reefkv/grpc"
 import { Effect, Schema } from "effect"
 import { HttpClient } from "effect/http"
@@ -7,7 +7,10 @@ import type { PdStore } from "./pdFormats.ts"
 
 const ANSWER_MS = 3_000
 
-/** Fails with the store's own message, or with the reason `unavailable` if it does not answer. */
+/**
+ * Fetches `path` from a store's status port. Fails with the store's error message, or with the reason `unavailable` if
+ * the store does not answer.
+ */
 export const askStore = Effect.fnUntraced(function* <S extends Schema.ConstraintDecoder<unknown, never>>(
   { store }: PdStore,
   path: string,

@@ -1,12 +1,13 @@
-/** The API version of the stores. PD does not know it. */
+/** Finds the API version of the stores, which PD does not know. */
 import { readApiVersion } from "@reefkv/client"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { pdApi, root } from "./root.ts"
 
 /**
- * Status ports listen on loopback by default, so often none answers on the operator's machine. Then the stores are asked on the
- * ports for clients, where those of TiKV name only V2. If no store answers, this fails: a guess would read other keys.
+ * Asks the stores' status ports first. They listen on loopback by default, so they are often unreachable from the
+ * operator's machine. The fallback is to ask on the client ports, where TiKV stores report their version only if it is
+ * V2. If no store answers, this fails, because a wrong guess would read the wrong keys.
  */
 export const findApiVersion = Effect.gen(function* () {
   const { data, keyspace, pd: endpoints } = yield* root

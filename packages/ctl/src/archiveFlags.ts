@@ -1,4 +1,4 @@
-/** The flags of all commands that read or write a backup: its keys, and the server of its bucket. */
+/** The flags of all commands that read or write a backup: the encryption keys and the S3 server. */
 
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"

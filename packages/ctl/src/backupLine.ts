@@ -1,6 +1,6 @@
 import { type BackupReport, lagText, writerNote } from "@reefkv/wire/internal/backupReport"
 
-/** With milliseconds, so that `ctl restore --at` accepts both ends. */
+/** Includes milliseconds, so that `ctl restore --at` accepts the printed start and end of a restorable period. */
 const timeText = (ms: number): string => new Date(ms).toISOString()
 
 /** A continuous backup in one line: its archive, its lag and the times that can be restored. */

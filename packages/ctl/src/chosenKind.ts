@@ -1,4 +1,4 @@
-/** Whether `export` and `import` use raw keys or those of transactions. */
+/** Decides whether `export` and `import` use raw keys or transactional keys. */
 
 import type { ClusterData, Kind, KindData } from "@reefkv/backup/internal/data"
 import { EMPTY } from "@reefkv/wire"
@@ -20,7 +20,7 @@ export interface KindFlags {
   readonly txn: boolean
 }
 
-/** Undefined if no flag is given. */
+/** Returns the kind that `--raw` or `--txn` selects, or undefined if neither flag is given. */
 export const flaggedKind = ({ raw, txn }: KindFlags): Effect.Effect<Kind | undefined, CtlError> =>
   raw && txn
     ? Effect.fail(new CtlError({ message: "give --raw or --txn, not both", exitCode: 2 }))
@@ -47,7 +47,7 @@ export const chosenKind = Effect.fnUntraced(function* (
   if (wanted !== undefined) return wanted
   if (flags.txn) return yield* new CtlError({ message: "--txn: the cluster has raw keys only" })
   const [only] = kinds as readonly [KindData]
-  // With API version V1 an empty cluster takes either kind.
+  // With API version V1, an empty cluster accepts either kind of keys.
   const isEmpty =
     form.apiVersion === "V1" && !(yield* only.pages({ start: EMPTY, end: EMPTY }, yield* timestamp))?.length
   if (isRaw && !isEmpty) return yield* new CtlError({ message: "--raw: the cluster has transactional keys" })

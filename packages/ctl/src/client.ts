@@ -1,4 +1,4 @@
-/** The clients for the cluster at `--pd`, or the directory `--data`; closed when the command ends. */
+/** Opens the clients for the cluster at `--pd` or the directory at `--data`. They are closed when the command ends. */
 import { makeNetworkClient } from "@reefkv/client"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Option } from "effect"

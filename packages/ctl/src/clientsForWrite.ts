@@ -7,7 +7,10 @@ import { root } from "./root.ts"
 
 const answerMs = 10_000
 
-/** `restore --follow` would overwrite a write, or keep it beside the archive's data. So its target is refused, as by `connect`. */
+/**
+ * Opens the clients for a command that writes. Like `connect`, it rejects a cluster that is the target of `restore
+ * --follow`, because the restore would overwrite the write or mix it with the archive's data.
+ */
 export const clientsForWrite = Effect.gen(function* () {
   const opened = yield* clients
   yield* noteWrite
@@ -19,7 +22,7 @@ export const clientsForWrite = Effect.gen(function* () {
   return yield* new CtlError({ message })
 })
 
-/** The same, for a command that has opened the data itself. */
+/** Runs the checks of `clientsForWrite` for a command that has opened the data itself. */
 export const beforeWrite = Effect.gen(function* () {
   yield* Option.isSome((yield* root).data) ? noteWrite : Effect.scoped(clientsForWrite)
 })

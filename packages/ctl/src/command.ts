@@ -93,7 +93,7 @@ const groups = [
   }
 ] as const
 
-/** What a line of the prompt can be: every command but the prompt. */
+/** The commands that can be typed at the interactive prompt: all except the command that starts the prompt. */
 const lines = root.pipe(Command.withSubcommands(groups), (command) =>
   Command.provide(command, (input) => connections(input))
 )

@@ -1,4 +1,4 @@
-/** What the commands `backup` and `restore` share. */
+/** Flags and output helpers that the commands `backup` and `restore` share. */
 import { terminalLine } from "@reefkv/wire"
 import { Flag } from "effect/cli"
 import { countFlag } from "../flags.ts"

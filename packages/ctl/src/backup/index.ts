@@ -1,15 +1,15 @@
-/** Backups of an embedded store, without the command line. */
+/** Functions to back up and restore an embedded store from a program, without the command line. */
 import * as backups from "@reefkv/backup/internal"
 import type { Effect } from "effect"
 import { withCtlErrors } from "./withCtlErrors.ts"
 
-/** `openEndpoint` runs after the folder has been checked. */
+/** Writes a backup. `openEndpoint` runs after the folder has been checked. */
 export const backUp = <E, R>(
   openEndpoint: Effect.Effect<backups.BackupEndpoint, E, R>,
   options: backups.BackupOptions
 ) => withCtlErrors(backups.backUp(openEndpoint, options))
 
-/** `openEndpoint` runs after the files have been checked. */
+/** Restores a backup. `openEndpoint` runs after the files have been checked. */
 export const restore = <E, R>(
   openEndpoint: Effect.Effect<backups.BackupEndpoint, E, R>,
   options: backups.RestoreOptions

@@ -1,4 +1,4 @@
-/** Callers of this package match errors by the tag `CtlError`. */
+/** Converts a `BackupError` to a `CtlError`, because callers of this package match errors by that tag. */
 import { BackupError } from "@reefkv/backup/internal/data"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"

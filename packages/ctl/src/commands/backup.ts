@@ -15,7 +15,7 @@ import { warnOfUnused } from "../unusedFlags.ts"
 import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
 import { verifyBackup } from "./verifyBackup.ts"
 
-/** Old versions take space until then. */
+/** `--keep-hours` is limited, because the old versions use disk space for that whole time. */
 const keepHoursMax = 24 * 31
 
 export const backup = Command.make(
@@ -24,7 +24,8 @@ export const backup = Command.make(
     folder: Argument.String("folder").pipe(
       Argument.withDescription("A new folder or s3://bucket/prefix, or the place of an interrupted backup")
     ),
-    // `verify` is no subcommand, because `ctl backup verify` alone writes a backup into a folder of that name.
+    // `verify` is parsed as an argument instead of a subcommand, because `ctl backup verify` alone writes a backup into
+    // a folder named "verify".
     verified: Argument.String("archive").pipe(
       Argument.withDescription("After the word verify: a manual or continuous backup to read through and check"),
       Argument.optional

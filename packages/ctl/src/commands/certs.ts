@@ -1,4 +1,4 @@
-/** `certs`: certificates for a cluster, without another program. It asks no cluster. */
+/** `certs`: creates the TLS certificates for a cluster. It needs no other program and does not contact a cluster. */
 
 import { X509Certificate } from "node:crypto"
 import { existsSync, readFileSync } from "node:fs"
@@ -13,7 +13,10 @@ import { print } from "../root.ts"
 import { table } from "../table.ts"
 
 const daysDefault = 365
-/** They are names of files too, and `NAME-key.pem` is the key of `NAME`. */
+/**
+ * Client names are also used as file names. A name must not end in `-key`, because `NAME-key.pem` is the key file of
+ * `NAME`.
+ */
 const clientName = /^[\w][\w.-]*(?<!-key)$/
 const hostName = /^(?:\*\.)?[\w.-]+$/
 const taken = ["ca", "server", "token"]

@@ -68,7 +68,7 @@ export const checkIndexes = Command.make(
         message: "the restore of this database is not finished. Wait for it, or run it again"
       })
     }
-    // The scope of the command closes the clients.
+    // The close function does nothing, because the command's scope closes the clients.
     const { transaction } = makeKv(both, async () => {})
     const reports = yield* Effect.forEach(names, (name) => awaited(() => compareIndexes(transaction, name, { repair })))
     const json = reports.map((report) => ({

@@ -31,7 +31,7 @@ export const checkReferences = Command.make(
       ? [[collection.value, yield* collectionNamed(reads, collection.value)] as const]
       : yield* findShapes(reads)
     const check = async (name: string, signal: AbortSignal): Promise<OrphanReport> => {
-      // Other commands start faster without the library.
+      // Import the library lazily, so that other commands start faster.
       const { findOrphans } = await import("@reefkv/database/internal/rows")
       return { collection: name, ...(await findOrphans(rowStore.store.snapshot(), name, signal)) }
     }

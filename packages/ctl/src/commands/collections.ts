@@ -1,4 +1,7 @@
-/** `collections`, `rows <collection>`, `row <collection> <key>`: what programs have written with the package `reefkv`, in a form for people. */
+/**
+ * `collections`, `rows <collection>`, `row <collection> <key>`: print the data that programs have written with the
+ * package `reefkv`, in readable form.
+ */
 
 import { holdInScope } from "@reefkv/backup/internal/data"
 import {

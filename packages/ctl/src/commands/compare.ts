@@ -1,4 +1,4 @@
-/** `compare <other>`: whether two databases have the same data. */
+/** `compare <other>`: checks whether two databases have the same data. */
 import { existsSync, realpathSync } from "node:fs"
 import { plural } from "@reefkv/backup/internal/data"
 import { expandHome } from "@reefkv/process"
@@ -37,7 +37,8 @@ export const compare = Command.make(
         : yield* directoryEndpoint(path)
       const here = yield* openEndpoint()
       const own = Option.getOrElse(flags.data, () => flags.pd)
-      // Without --pd, the default address is often that of the old cluster, and "all equal" would prove nothing.
+      // Refuse to compare a database with itself, where "all equal" would prove nothing. This happens easily without
+      // --pd, because the default address often points to the old cluster.
       const isItself = Option.isSome(flags.data)
         ? !isCluster && realpathSync(own) === realpathSync(path)
         : isCluster &&

@@ -1,10 +1,12 @@
 /**
- * Raw commands on values with a TTL of a few seconds. The wall clocks of the stores differ, run too fast or too slow, and jump
- * while the values exist. Each key is used by a single client, so that its allowed results are known: see ExpiringKey.
+ * Runs raw commands on values with a TTL of a few seconds. The wall clocks of the stores differ, run too fast or too
+ * slow, and jump while the values exist. Each key is used by a single client, so that its allowed results are known:
+ * see ExpiringKey.
  *
- * In half of the runs the clocks differ by less than a second. Then the stores delete expired values a second after their expiry,
- * while clients write the keys again. In the others they have to wait for a minute, and begin when all clocks are set at the end.
- * Then every value with a TTL must disappear from the engines.
+ * In half of the runs the clocks differ by less than a second. In these runs the stores delete expired values a second
+ * after their expiry, while clients write the keys again. In the other runs the stores must wait for a minute, so
+ * deletion begins only when all clocks are set ahead at the end. After that, every value with a TTL must disappear from
+ * the engines.
  */
 
 import type { Cluster } from "@reefkv/sim-world/internal"
@@ -18,10 +20,10 @@ import type { KvClient } from "./KvClient.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
 
-/** In runs with close clocks. */
+/** The largest clock skew of a store in runs where the clocks are close together. */
 const closeSkewMs = 400
 const closeMarginSeconds = 1
-/** The clocks are set ahead by this at the end: more than the longest TTL and the margin together. */
+/** At the end, all clocks are set ahead by this time. It exceeds the longest TTL plus the expiry margin. */
 const laterMs = 120_000
 const lastAnswersMaxMs = 20_000
 const deletionMaxMs = 20_000
@@ -85,7 +87,8 @@ export const ttl: Workload = {
       () => (clients.some(({ busy }) => busy) ? "one waits" : undefined),
       lastAnswersMaxMs
     )
-    // A scheduler that runs may be ahead of its clock, and a jump would close that clock offset first.
+    // Restart the schedulers. A running scheduler's timestamps may be ahead of its wall clock, and part of the jump
+    // would only close that offset.
     for (const one of cluster.scheduler.processes) one.kill(false)
     for (const { host } of [...cluster.stores, ...cluster.scheduler.processes]) {
       host.slewWall(0)
@@ -146,7 +149,8 @@ class TtlClient {
 
   act(done: () => void): void {
     const [key, model] = this.rng.pick(this.keys)
-    // These operations are checked here, and are not in the history.
+    // Count the operation by hand, because this workload checks its operations itself and does not record them in the
+    // history.
     this.run.cluster.history.operations++
     const kind = this.rng.weighted<(key: string, model: ExpiringKey, done: () => void) => void>([
       [(one, its, then) => this.put(one, its, then), 2],
@@ -177,7 +181,7 @@ class TtlClient {
   private judge(key: string, what: string, wrong: string | undefined): void {
     if (wrong !== undefined) this.run.world.fail(`${what} of ${key}: ${wrong}`)
   }
-  /** Some reads are sent to a random peer, which uses the clock of its own store. */
+  /** Sends some reads to a random peer, which decides expiry by the clock of its own store. */
   private readFrom(): ((peers: ReadonlyArray<metapb.Peer>) => metapb.Peer) | undefined {
     return this.rng.chance(0.3) ? (peers) => this.rng.pick(peers) : undefined
   }
@@ -211,7 +215,10 @@ class TtlClient {
     this.batchPut(first, () => void world.after(waitMs, cluster.clients, () => putFrom(0)), 1)
   }
 
-  /** Writes all keys of this client that are in the region of `first`, each with its own TTL, or all with the same one. */
+  /**
+   * Writes all keys of this client that are in the region of `first`. All keys get the TTL `common`; if it is
+   * undefined, each key gets its own TTL.
+   */
   private batchPut(first: string, done: () => void, common = this.rng.chance(0.3) ? this.newTtl() : undefined): void {
     const forCas = this.rng.chance(0.5)
     const wanted = this.keys.map(([key, model]) => ({ key, model, ...this.newValue(model, common) }))
@@ -284,7 +291,7 @@ class TtlClient {
     )
   }
 
-  /** Scans all keys of this client that are in the region of the first one. */
+  /** Scans all keys of this client that are in the same region as its first key. */
   private scan(done: () => void): void {
     const from = this.keys[0]![0]
     const body = (context: kvrpcpb.Context) => ({

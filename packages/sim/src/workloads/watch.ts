@@ -1,7 +1,8 @@
 /**
- * Clients watch ranges of keys while others write them in transactions, regions split, leaders move, and stores and clients are
- * killed. At the end the stores' data has every version, so it tells what each watch must have returned: every change once, in the
- * order of the commit timestamps. A client that was killed begins again at the revision of its last change.
+ * Clients watch ranges of keys while other clients write the keys in transactions, regions split, leaders move, and
+ * stores and clients are killed. At the end the stores still have every version, so their data shows what each watch
+ * must have returned: every change once, in the order of the commit timestamps. A client that was killed resumes at the
+ * revision of the last change it received.
  */
 import type { Change, KvError, Transaction } from "@reefkv/client/parts"
 import { Rng } from "@reefkv/sim-world/internal"
@@ -19,17 +20,17 @@ import { WatchStarts } from "./watchStarts.ts"
 
 const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const watchers = 4
-/** A watch must have all changes so long after the last fault. */
+/** Every watch must have received all changes within this time after the last fault. */
 const lastChangesMaxMs = 30_000
-/** Share of writes during which the client is killed. Its locks stay. */
+/** The share of writes during which the client is killed and leaves its locks behind. */
 const deaths = 0.05
 const keysAtOnceMax = 4
-/** Longer than what a lock record can hold. */
+/** This value is too long to be stored inside a lock record. */
 const longValue = "x".repeat(300)
 const longValues = 0.1
 /** Average interval at which a watching client is killed. */
 const watcherLifeMs = 1_500
-/** Few rounds of WatchStarts end during faults, so they begin this much earlier. */
+/** Few rounds of WatchStarts finish during faults, so WatchStarts runs for this time before the faults begin. */
 const calmStartsMs = 1_000
 
 const draw = (seed: number): RunOptions => {
@@ -44,7 +45,8 @@ const draw = (seed: number): RunOptions => {
     thinkMs: rng.pick([5, 20, 60]),
     adminEveryMs: rng.pick([100, 300]),
     faultEveryMs: rng.pick([200, 500]),
-    // Admin requests split at raw keys, which are no bounds for transactional ones. The stores split regions by their size.
+    // Leave out admin splits, because they use raw keys, which are not valid boundaries for transactional keys. The
+    // stores still split regions by size.
     admin: drawn.admin.filter(([name]) => name !== "split" && name !== "splitAtStore"),
     apiVersion: "V1"
   }
@@ -75,13 +77,13 @@ export const watch: Workload = {
     const busy = () => ([starts, ...writers].every(({ isIdle }) => isIdle) ? undefined : "a transaction has not ended")
     run.until("all writers are idle", busy, 2 * settings.timeoutMs)
     starts.kill()
-    // It ends the transactions of clients that were killed.
+    // Reading all keys resolves the locks of clients that were killed.
     run.wait(
       "all keys are read",
       (done: (read: true) => void) => new Writer(run, "last").readAll(done),
       lastChangesMaxMs
     )
-    // Every region has its leader then.
+    // Wait until every region has a leader before the commits are read from the stores.
     run.until("the cluster is at rest", () => whyNotSettled(run.cluster), run.options.settleMs)
     const commits = commitsOf(run.cluster.stores)
     run.world.log(`${commits.length} changes were committed`)
@@ -146,7 +148,7 @@ export class Writer implements Acting {
   }
 }
 
-/** What one start of a watching client has received. */
+/** The changes that a watching client received between one start and the next restart. */
 interface Life {
   readonly since: bigint
   readonly changes: Array<Change>
@@ -165,7 +167,7 @@ class WatchingClient {
   constructor(run: Run, name: string) {
     this.run = run
     this.rng = run.world.rng(`watch ${name}`)
-    // So little that a slow reader often has to begin again.
+    // The limit can be so small that the watch of a slow reader often overflows and has to start again.
     const watchBytesMax = this.rng.pick([1_000, 100_000])
     this.process = new TxnProcess(run.cluster, `client ${name}`, { ...settings, watchBytesMax }, this.rng.chance(0.3))
     this.isSlow = this.rng.chance(0.3)
@@ -175,7 +177,7 @@ class WatchingClient {
     this.range = isWhole ? { start: "", end: "" } : { start: keyOf(Math.min(a, b)), end: keyOf(Math.max(a, b) + 1) }
   }
 
-  /** The first life begins before all changes. */
+  /** Starts the watch after the last change received so far. The first start uses revision 0. */
   start(): void {
     const { range, rng, run } = this
     const last = this.lives.at(-1)
@@ -193,7 +195,7 @@ class WatchingClient {
         if (this.isStopped) return
         if (Result.isSuccess(result)) throw run.world.fail(`${this.process.host.name}: a watch ended`)
         const { message, reason } = result.failure
-        // The first timestamp can take too long.
+        // These two errors are allowed, because fetching the first timestamp can time out during a fault.
         if (reason !== "unavailable" && reason !== "deadline")
           throw run.world.fail(`${this.process.host.name}: ${message}`)
         run.world.log(`${this.process.host.name}: ${message}`)
@@ -214,7 +216,10 @@ class WatchingClient {
     this.process.kill()
   }
 
-  /** Fails the run if a change was lost, repeated, or returned too early. Otherwise it says what has not arrived yet. */
+  /**
+   * Fails the run if a change was lost, repeated, or returned too early. Otherwise returns a text with the number of
+   * outstanding changes, or undefined if all have arrived.
+   */
   missing(commits: ReadonlyArray<Commit>): string | undefined {
     const { name } = this.process.host
     const encoder = new TextEncoder()

@@ -13,7 +13,7 @@ const counterKey = new TextEncoder().encode(`${prefix}counter`)
 const ownKey = `${prefix}own`
 const roundMark = "round "
 const pauseMsMax = 100
-/** During a fault, the calls of a round can take longer. The round then ends without a verdict. */
+/** The timeout of a round. A round that exceeds it during a fault ends without being checked. */
 const roundMsMax = 2_000
 
 const textOf = (value: Uint8Array | undefined): string => new TextDecoder().decode(value)
@@ -27,7 +27,7 @@ const increment = (client: TxnClientService): Effect.Effect<number, KvError> =>
     })
   )
 
-/** The same steps as `get` of a table. */
+/** Reads the counter with the same steps as a table's `get`. */
 const readCounter = (client: TxnClientService): Effect.Effect<number, KvError> =>
   Effect.suspend(() => {
     const now = client.newestNow(counterKey)
@@ -50,7 +50,7 @@ export class WatchStarts {
   get isIdle(): boolean {
     return this.loops === 0
   }
-  /** The running rounds are the last ones. */
+  /** Lets the running rounds finish and starts no new ones. */
   end(): void {
     this.isEnding = true
   }
@@ -58,7 +58,9 @@ export class WatchStarts {
     for (const host of this.hosts) host.kill()
   }
 
-  /** The watcher's link to the scheduler is slower than its links to the stores. */
+  /**
+   * Starts the clients on a cluster. The watcher's link to the scheduler is made slower than its links to the stores.
+   */
   startOnCluster(settings: Partial<ClientOptions>): void {
     const { cluster } = this.run
     const begin = (name: string, step: (client: TxnClientService) => Effect.Effect<unknown, unknown>): Host => {
@@ -78,11 +80,14 @@ export class WatchStarts {
       from === watcher && cluster.scheduler.hosts.includes(to) ? delayMs : 0
   }
 
-  /** `holdWrites` returns the function that lets the store's writes continue. */
+  /**
+   * Starts the clients on an embedded store. `holdWrites` pauses the store's writes and returns the function that
+   * resumes them.
+   */
   startEmbedded(client: TxnClientService, holdWrites: () => () => void): Effect.Effect<void, never, Scope.Scope> {
     return Effect.gen({ self: this }, function* () {
       const delayWrites = Effect.suspend(() => Effect.map(this.pause(), holdWrites()))
-      // Later watches share this registration, so the store does not learn of their start.
+      // Keep one watch open. Later watches share its registration, so the store does not learn when they start.
       yield* Effect.forkScoped(Stream.runDrain(client.watch({ prefix })))
       for (const step of [delayWrites, increment(client), this.round(client, "embedded")])
         yield* Effect.forkScoped(this.repeat(step))
@@ -93,7 +98,7 @@ export class WatchStarts {
     return Effect.sleep(this.rng.double() * pauseMsMax)
   }
 
-  /** A step may fail because of a fault. */
+  /** Repeats `step` until `end` is called. Failures are ignored, because faults can cause them. */
   private repeat(step: Effect.Effect<unknown, unknown>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function* () {
       this.loops++
@@ -102,9 +107,9 @@ export class WatchStarts {
     })
   }
 
-  /** Returns what the round's watch must report. */
+  /** Reads the counter and writes the round's key. Returns the values that the round's watch must report. */
   private readAndWrite(client: TxnClientService, round: number): Effect.Effect<ReadonlyArray<string>, KvError> {
-    // After a read, a store can take the timestamp of the commit too.
+    // The transaction reads first, because the store can then also fetch the commit timestamp itself.
     const write = (value: string) =>
       client.transaction((txn) => Effect.tap(txn.get(counterKey), () => Effect.sync(() => txn.put(ownKey, value))))
     return Effect.gen({ self: this }, function* () {
@@ -116,7 +121,10 @@ export class WatchStarts {
     })
   }
 
-  /** The next round does not wait for the verdict. A watch that has missed its round's write ends at that of a later one. */
+  /**
+   * Runs one round and checks it in the background, so the next round does not wait. A watch that misses its own
+   * round's write ends when it sees the write of a later round.
+   */
   private round(client: TxnClientService, where: "cluster" | "embedded"): Effect.Effect<void, unknown> {
     const { run } = this
     return Effect.gen({ self: this }, function* () {
