@@ -93,9 +93,9 @@ export const inCollection: MutantsByName = {
   "writes-not-searched": {
     what: "a region is not searched again after new writes",
     workload: "scenario/gc/versions-go-by-themselves",
-    in: "GarbageCollector.laneOf",
-    from: "lastWriteIndex > last.appliedIndex &&",
-    to: "false &&"
+    in: "DueKeys.onWritten",
+    from: "list !== undefined",
+    to: "false"
   },
   "idle-regions-woken": {
     what: "each report of resolved timestamps wakes the idle regions",

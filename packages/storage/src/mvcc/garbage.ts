@@ -16,10 +16,14 @@ import type { EngineError, ReadView } from "@reefkv/engine"
 import { isCorruption, RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import {
   appendTimestamp,
+  compareBytes,
   decodeMemcomparable,
+  EMPTY,
+  encodeMemcomparable,
   type KeyRange,
   nextKey,
   TIMESTAMP_BYTES,
+  TIMESTAMP_MAX,
   timestampOf,
   WireError
 } from "@reefkv/wire"
@@ -64,7 +68,12 @@ interface KeyWalk {
   newerPutTs: bigint | undefined
   /** The versioned key of the delete record that must be deleted last. */
   last: Uint8Array | undefined
+  /** The lowest safe point at which a kept record of the key becomes garbage. */
+  dueTs: bigint | undefined
 }
+
+/** Receives a key in stored form that keeps a record, and the safe point at which that record becomes garbage. */
+export type OnDue = (stored: Uint8Array, ts: bigint) => void
 
 /** The deletes of one proposal. */
 export interface GarbageBatch {
@@ -90,14 +99,26 @@ export class GarbageWalk {
    */
   readonly due = new Map<number, bigint>()
   private readonly points: SafePoints
-  private readonly end: Uint8Array
+  private readonly onDue: OnDue | undefined
+  /** The keys to search after the current range, in descending order. */
+  private nextKeys: Array<Uint8Array> = []
+  private end: Uint8Array
   private start: Uint8Array
   private key: KeyWalk | undefined
 
-  constructor({ end, start }: KeyRange, points: SafePoints) {
+  constructor({ end, start }: KeyRange, points: SafePoints, onDue?: OnDue) {
     this.start = start
     this.end = end
     this.points = points
+    this.onDue = onDue
+  }
+
+  /** Returns a walk over all versions of these keys, which are in stored form. */
+  static ofKeys(keys: ReadonlyArray<Uint8Array>, points: SafePoints, onDue: OnDue): GarbageWalk {
+    const walk = new GarbageWalk({ start: EMPTY, end: EMPTY }, points, onDue)
+    walk.nextKeys = keys.filter(isStoredKey).sort((a, b) => compareBytes(b, a))
+    walk.endRange()
+    return walk
   }
 
   /** The key at which a new walk must begin to continue this walk. */
@@ -122,7 +143,7 @@ export class GarbageWalk {
         scanWithCursor(view, "write", { start: this.start, end: this.end, limit: entries - batch.records }, (row) => {
           batch.records++
           if (isVersionedPut(row) && hasRoom() && (hasPut ? !areOfOneKey(put, row) : this.mayForgetKeyAt(row))) {
-            this.key = undefined
+            this.forgetKey()
             put.takeKey(row)
             put.takeValue(row)
             hasPut = true
@@ -139,16 +160,25 @@ export class GarbageWalk {
         onDamage(error)
         batch.records++
         // Forget the key without deleting its delete record, which may hide versions that could not be read.
-        this.key = undefined
+        this.forgetKey()
         next = error.key && afterVersions(error.key)
       }
       if (next === undefined) {
         this.endKey(batch)
-        this.over = true
+        this.endRange()
       } else this.start = next
     }
     this.addSafePoints(batch)
     return batch
+  }
+
+  private endRange(): void {
+    const stored = this.nextKeys.pop()
+    if (stored === undefined) this.over = true
+    else {
+      this.start = appendTimestamp(stored, TIMESTAMP_MAX)
+      this.end = afterVersions(this.start)
+    }
   }
 
   /** Returns true if `row` belongs to a new key, and the current key has no delete record left to remove. */
@@ -165,7 +195,7 @@ export class GarbageWalk {
       const stored = storedIn(versioned)
       const scope = this.points.scopeOf(stored)
       const sieve = new VersionSieve(this.points.at(scope))
-      this.key = { stored, scope, sieve, newer: 0, newerPutTs: undefined, last: undefined }
+      this.key = { stored, scope, sieve, newer: 0, newerPutTs: undefined, last: undefined, dueTs: undefined }
     }
     const { key } = this
     const write = orUndefined(decodeWrite, bytes)
@@ -192,6 +222,11 @@ export class GarbageWalk {
 
   private endKey(batch: GarbageBatch): void {
     if (this.key?.last !== undefined) this.delete(batch, this.key, this.key.last, undefined)
+    this.forgetKey()
+  }
+
+  private forgetKey(): void {
+    if (this.key?.dueTs !== undefined) this.onDue?.(this.key.stored, this.key.dueTs)
     this.key = undefined
   }
 
@@ -208,7 +243,9 @@ export class GarbageWalk {
     }
   }
 
-  private noteDue({ scope }: KeyWalk, ts: bigint): void {
+  private noteDue(key: KeyWalk, ts: bigint): void {
+    const { scope } = key
+    if (key.dueTs === undefined || ts < key.dueTs) key.dueTs = ts
     const known = this.due.get(scope)
     if (known === undefined || ts < known) this.due.set(scope, ts)
   }
@@ -228,6 +265,15 @@ export class GarbageWalk {
 
 const isVersionedPut = (row: RowCursor): boolean =>
   row.keyEnd - row.keyStart > TIMESTAMP_BYTES && row.valueEnd > row.valueStart && isPutAt(row)
+
+/**
+ * False for a key that a raw client of API V1 has written. The range of such a key could cover only some versions of a
+ * transactional key, and a walk must see all of them.
+ */
+const isStoredKey = (stored: Uint8Array): boolean => {
+  const user = orUndefined(decodeMemcomparable, stored)
+  return user !== undefined && encodeMemcomparable(user).length === stored.length
+}
 
 const afterVersions = (versioned: Uint8Array): Uint8Array =>
   nextKey(versioned.length <= TIMESTAMP_BYTES ? versioned : appendTimestamp(storedIn(versioned), 0n))

@@ -1,0 +1,190 @@
+/** GC searches the written keys instead of whole regions, and deletes exactly what a search of everything would. */
+import { expect, test } from "bun:test"
+import { WriteBatch } from "@reefkv/engine"
+import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
+import { appendTimestamp, concatBytes, EMPTY, encodeMemcomparable, epochOf, KEYSPACE_ID_NONE } from "@reefkv/wire"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { DueKeys } from "../../src/gc/DueKeys.ts"
+import { defaultStorageConfig, makeStorage } from "../../src/index.ts"
+import { GarbageWalk } from "../../src/mvcc/garbage.ts"
+import { SafePoints } from "../../src/mvcc/SafePoints.ts"
+import { encodeWrite } from "../../src/mvcc/WriteRecord.ts"
+import { MemoryRouter } from "../../src/testing/index.ts"
+import { garbageOf } from "../support/garbage.ts"
+import { bytes, wholeRegion } from "../support/world.ts"
+
+const run = (body) => Effect.runPromise(Effect.provide(Effect.scoped(Effect.gen(body)), TestClock.layer()))
+const storedKey = (id) => encodeMemcomparable(bytes(`${100_000 + id}`))
+const pointsAt = (ts) => new SafePoints(false, new Map([[KEYSPACE_ID_NONE, BigInt(ts)]]))
+const version = (id, ts, type = "put") => ({
+  type: "put",
+  cf: "write",
+  key: appendTimestamp(storedKey(id), BigInt(ts)),
+  value: encodeWrite({ type, startTs: BigInt(ts - 1), shortValue: type === "put" ? bytes("v") : undefined })
+})
+const engineWith = (versions) => {
+  const engine = makeMemoryEngine({ disk: new MemoryDisk() })
+  writeTo(engine, versions)
+  return engine
+}
+const writeTo = (engine, writes) => {
+  const batch = new WriteBatch()
+  for (const { cf, key, type, value } of writes) type === "put" ? batch.put(cf, key, value) : batch.delete(cf, key)
+  Effect.runSync(engine.write(batch, { sync: false }))
+}
+const keysIn = (engine) => {
+  const keys = []
+  engine.latest.scan("write", { start: EMPTY, end: EMPTY, limit: 1e6 }, (key) => void keys.push(key.join()))
+  return keys
+}
+const loaded = (rows) => Array.from({ length: rows }, (_, id) => version(id, 2))
+
+const startStore = Effect.fnUntraced(function* (versions, config = {}) {
+  const engine = engineWith(versions)
+  const router = new MemoryRouter(engine, [wholeRegion()], { storeId: 1, raftEntryMaxBytes: 1 << 20 })
+  const clock = yield* Clock.Clock
+  let safePoint = 5n
+  let skippedMs = 0
+  const storage = yield* makeStorage({
+    config: { ...defaultStorageConfig, apiVersion: "V1", ...config },
+    clocks: { nowSeconds: () => 1_000, monotonicMs: () => clock.currentTimeMillisUnsafe() + skippedMs },
+    router,
+    engine,
+    scheduler: {
+      timestamp: Effect.sync(() => safePoint),
+      gcSafePoint: Effect.die("a scheduler that gives orders is not asked"),
+      reportResolved: () =>
+        Effect.sync(() => ({
+          safePoints: [{ keyspaceId: KEYSPACE_ID_NONE, ts: safePoint }],
+          isImmediate: true,
+          lifeTimeMs: 0,
+          lockTs: 0n,
+          rollbackTs: 0n
+        }))
+    }
+  })
+  const store = {
+    engine,
+    router,
+    storage,
+    skip: (ms) => (skippedMs += ms),
+    write: (command) => {
+      const { region } = router.regionByKey(command.key)
+      const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
+      router.write({ header, commands: [command] }, ({ _tag }) => expect(_tag).toBe("Written"))
+    },
+    /** Moves the safe point, and returns the number of records that GC has read for it. */
+    collect: Effect.fnUntraced(function* (ts) {
+      const before = storage.cleaned().searchedRecords
+      safePoint = BigInt(ts)
+      for (let seconds = 0; seconds < 4; seconds++) yield* TestClock.adjust("1 second")
+      return storage.cleaned().searchedRecords - before
+    })
+  }
+  yield* store.collect(6)
+  return store
+})
+
+test.each([500, 5_000])("the same writes cost the same search among %d rows", (rows) =>
+  run(function* () {
+    const store = yield* startStore(loaded(rows))
+    for (let id = 0; id < 20; id++) store.write(version(id * 20, 10 + id))
+    expect([yield* store.collect(9), yield* store.collect(19), yield* store.collect(29)]).toEqual([0, 20, 20])
+    expect([yield* store.collect(99), keysIn(store.engine).length]).toEqual([0, rows])
+  })
+)
+
+test("versions from before the start are collected when they are due, without another search of the region", () =>
+  run(function* () {
+    const store = yield* startStore([...loaded(500), version(7, 20, "delete"), version(9, 30), version(9, 40)])
+    expect([yield* store.collect(20), yield* store.collect(30), yield* store.collect(40)]).toEqual([2, 3, 2])
+    expect(keysIn(store.engine).length).toBe(499)
+  }))
+
+test("the keys of a failed search are searched again", () =>
+  run(function* () {
+    const store = yield* startStore(loaded(500))
+    store.write(version(7, 10))
+    store.router.refuseNext("write", { _tag: "ServerIsBusy", reason: "a test" })
+    yield* store.collect(10)
+    expect(keysIn(store.engine).length).toBe(500)
+  }))
+
+test("a written region is searched as a whole after a day, which finds a version that no list has", () =>
+  run(function* () {
+    const store = yield* startStore(loaded(500))
+    writeTo(store.engine, [version(3, 10)])
+    store.write(version(7, 10))
+    yield* store.collect(10)
+    expect(keysIn(store.engine).length).toBe(501)
+    store.skip(24 * 3_600_000)
+    yield* store.collect(11)
+    expect(keysIn(store.engine).length).toBe(500)
+  }))
+
+test.each([1, 2, 3, 4, 5, 6])("GC leaves what a search of everything leaves, with seed %d", (seed) =>
+  run(function* () {
+    let state = seed * 7_919
+    const below = (bound) => {
+      state = (state * 48_271) % 2_147_483_647
+      return state % bound
+    }
+    const rows = 600
+    const store = yield* startStore(loaded(rows), { scanSliceEntries: [7, 64, 2_048][seed % 3] })
+    const { router } = store
+    const model = engineWith(loaded(rows))
+    let ts = 10
+    let safePoint = 6
+    for (let round = 0; round < 30; round++) {
+      const isHot = below(5) === 0
+      for (let left = below(isHot ? 80 : 12); left > 0; left--) {
+        const type = ["put", "put", "put", "delete", "lock", "rollback"][below(6)]
+        const command = version(isHot ? 300 : below(40) * 15, ++ts, type)
+        store.write(command)
+        writeTo(model, [command])
+      }
+      const [first, second] = router.regions().map(({ region }) => region.id)
+      const event = below(12)
+      if (event === 0) router.loseLeadership(first)
+      else if (event === 1 && second === undefined) router.split(first, [storedKey(1 + below(rows - 1))])
+      else if (event === 1) router.merge(second, first)
+      safePoint += 1 + below(Math.max(1, ts - safePoint))
+      ts = Math.max(ts, safePoint)
+      yield* store.collect(safePoint)
+      writeTo(model, garbageOf(model.latest, BigInt(safePoint)).writes)
+      expect(keysIn(store.engine)).toEqual(keysIn(model))
+    }
+  })
+)
+
+test("a write is listed only when readers can see it", () => {
+  const due = new DueKeys()
+  due.onApply(1, [version(1, 10)])
+  const list = due.begin(1)
+  expect(list.entries).toBe(0)
+  due.onWritten()
+  expect(list.takeDue(pointsAt(10), 1)).toEqual([storedKey(1)])
+})
+
+test("without room, the region with the most writes loses its list, and taken keys free their room", () => {
+  const due = new DueKeys(16_384)
+  const [quiet, busy] = [due.begin(1), due.begin(2)]
+  const add = (list, count) => {
+    for (let id = 0; id < count; id++) list.add(storedKey(id), storedKey(id).length, 10n)
+  }
+  for (let round = 0; round < 10; round++) {
+    add(busy, 600)
+    expect(busy.takeDue(pointsAt(10), 1_000).length).toBe(600)
+  }
+  add(busy, 600)
+  add(quiet, 200)
+  expect([due.of(1)?.entries, due.of(2), busy.bytes]).toEqual([200, undefined, 0])
+})
+
+test("a raw key that lies between the versions of a key does not expose an older version", () => {
+  const engine = engineWith([version(1, 0x201, "delete"), version(1, 0x101)])
+  const between = concatBytes(storedKey(1), version(1, 0x201).key.slice(-8, -1))
+  const walk = GarbageWalk.ofKeys([between], pointsAt(0x300), () => {})
+  expect([walk.over, walk.step(engine.latest, 100, 1e6).records]).toEqual([true, 0])
+})
