@@ -22,13 +22,16 @@ export const listsAddress = (answer: MembersAnswer, address: string): boolean =>
 export class Members {
   /** Undefined until a member has named a leader. From then on members of other clusters are ignored. */
   clusterId: ClusterId | undefined
-  /** True if the last list has other members, which can take the leader's place. */
+  /** True if the last member list had several members, so that another member can replace the leader. */
   hasSeveral = false
-  /** They are kept for good: the members' own addresses may not be reachable from this machine. */
+  /**
+   * The configured addresses. They are never dropped, because the members' advertised addresses may not be reachable
+   * from this machine.
+   */
   private readonly given: ReadonlyArray<string>
   private readonly staysWithSoleMember: boolean
   private learnt: ReadonlyArray<string> = []
-  /** Those of `addresses` at which a member has answered. */
+  /** The addresses at which a member has ever answered. */
   private answered: ReadonlyArray<string> = []
   private suspect: string | undefined
   private scheme = "http"
@@ -38,13 +41,13 @@ export class Members {
     this.staysWithSoleMember = staysWithSoleMember
   }
 
-  /** The member that failed last is asked last. */
+  /** All known addresses, in the order in which to ask them. The member that failed most recently comes last. */
   get addresses(): ReadonlyArray<string> {
     const all = [...new Set([...this.learnt, ...this.given])]
     return [...all.filter((one) => one !== this.suspect), ...all.filter((one) => one === this.suspect)]
   }
 
-  /** As member lists have it. */
+  /** Returns the URL of an address, in the form that member lists use. */
   urlOf(address: string): string {
     return `${this.scheme}://${address}`
   }
@@ -53,7 +56,7 @@ export class Members {
     this.suspect = address
   }
 
-  /** What was learnt from a member of another cluster is dropped. */
+  /** Sets the cluster id. Addresses that were learnt from a member of another cluster are dropped. */
   belongTo(clusterId: ClusterId): void {
     if (this.clusterId !== clusterId) this.learnt = []
     this.clusterId = clusterId
@@ -71,7 +74,8 @@ export class Members {
     const clusterId = header?.clusterId ?? 0n
     if (clusterId === 0n) return { type: "leaderless", address, message: "has no leader" }
     const ofLeader = addressesOf(leader)
-    // Until a group has had a leader, its founder can lose its directory, and the others found the cluster with another id.
+    // Adopt the cluster id only from a member that names a leader. Before a group's first leader, the id can still
+    // change: the founder may lose its directory, and the other members then found the cluster with a new id.
     if (ofLeader.length > 0) this.clusterId ??= clusterId
     if (clusterId !== (this.clusterId ?? clusterId)) return { type: "foreign", address, clusterId }
     if (leader?.clientUrls[0]?.startsWith("https:") === true) this.scheme = "https"
@@ -81,7 +85,7 @@ export class Members {
       return { type: "leader", address, clusterId }
     }
     const isLeader = ofLeader.includes(address)
-    // Only the leader's list removes members: that of a follower may be old.
+    // Only the leader's list may remove members, because a follower's list may be outdated.
     const listed = [...ofLeader, ...members.flatMap(addressesOf), ...(isLeader ? [] : this.learnt)]
     this.learnt = [...new Set(listed)].slice(0, LEARNT_MAX)
     if (isLeader) return { type: "leader", address, clusterId }

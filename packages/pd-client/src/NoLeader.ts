@@ -17,7 +17,7 @@ export type MemberReport = { readonly address: string } & (
 )
 
 export class NoLeader extends Data.TaggedError("NoLeader")<{
-  /** In the order in which the members were asked. Empty if there was no time to ask one. */
+  /** The reports, in the order in which the members were asked. Empty if there was no time to ask any member. */
   readonly reports: ReadonlyArray<MemberReport>
   readonly message: string
 }> {}
@@ -38,7 +38,10 @@ const textOf = (report: MemberReport): string => {
 export const noLeader = (reports: ReadonlyArray<MemberReport>): NoLeader =>
   new NoLeader({ reports, message: reports.map(textOf).join("; ") || "no time left" })
 
-/** A member of another cluster, if no member of the right one has answered: asking again will probably not help. */
+/**
+ * Returns the report of a member of another cluster, provided that no member of the expected cluster has answered.
+ * Retrying will then probably not help.
+ */
 export const foreignMember = ({ reports }: NoLeader) =>
   reports.some(({ type }) => type === "follower" || type === "leaderless")
     ? undefined

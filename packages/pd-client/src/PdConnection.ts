@@ -1,13 +1,17 @@
 /**
- * The connection to the leader of the schedulers (PD), for clients, stores and the simulator. It repeats
- * no call: its users decide which calls may be sent again, and until when.
+ * The connection to the leader of the schedulers (PD), for clients, stores and the simulator. It never retries a call:
+ * its users decide which calls may be sent again, and until when.
  *
  *   no leader ──`leader` searches (searchLeader.ts)──▶ leader ──`lose`, after a call has failed──▶ no leader
  *
- * Concurrent callers share one search. After the first leader is found, it is asked for the member list at intervals.
- * Otherwise a quiet connection would miss the members that join, and could not go on without those that it knows.
- * The leader of several members is asked more often: if its machine dies, no call fails, and another member leads soon.
- * If a search finds only followers that name a leader which does not answer, calls go through one that can reach it.
+ * Concurrent callers share one search. Once a leader is found, its member list is fetched at intervals. Otherwise an
+ * idle connection would not learn of new members, and would be stranded when the members that it knows are gone.
+ *
+ * In a group of several members, the leader is probed more often. If its machine dies, calls hang instead of failing,
+ * although another member soon leads.
+ *
+ * If a search finds only followers, and the leader that they name does not answer, calls go through a follower that can
+ * reach the leader.
  */
 import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
 import { type ClusterId, pdpb, services } from "@reefkv/wire"
@@ -19,7 +23,7 @@ import { Members, type MembersAnswer } from "./Members.ts"
 import { type NoLeader, noLeader } from "./NoLeader.ts"
 import { searchLeader } from "./searchLeader.ts"
 
-/** In milliseconds. */
+/** The timeouts and intervals of a connection, in milliseconds. */
 export interface PdTimes {
   /** The timeout of one request to one member. */
   readonly attemptMs: number
@@ -29,9 +33,12 @@ export interface PdTimes {
   readonly refreshMs: number
 }
 
-/** The leader of several members is asked this many times per `refreshMs`. */
+/** In a group of several members, the leader is probed this many times per `refreshMs`. */
 const probesPerRefresh = 10
-/** It has this many times `patienceMs` to answer. A search finds a leader again that is only slow. */
+/**
+ * The timeout of a probe, as a multiple of `patienceMs`. A short timeout is harmless, because the search that follows
+ * finds a slow leader again.
+ */
 const patiencesPerProbe = 3
 
 export const defaultPdTimes: PdTimes = { attemptMs: 3_000, patienceMs: 100, refreshMs: 10_000 }
@@ -41,38 +48,50 @@ export interface PdConnectionOptions {
   readonly endpoints: ReadonlyArray<string>
   /** Opens a channel, which ends with its scope. */
   readonly connect: (address: string) => Effect.Effect<PdChannel, never, Scope.Scope>
-  /** True: the only member of a cluster is used at the address where it answered, whatever address it advertises. */
+  /**
+   * If true, the connection keeps using the address at which the only member of a cluster answered, whatever address
+   * that member advertises.
+   */
   readonly staysWithSoleMember?: boolean
   readonly times?: PdTimes | undefined
 }
 
-/** One member as the leader. It is the same object until another member is found to lead. */
+/** The connection's current leader. The same object is returned until another member is found to lead. */
 export interface PdLeader {
   readonly channel: PdChannel
   readonly clusterId: ClusterId
   /** The leader's address, if this machine cannot reach it and `channel` goes through a follower. */
   readonly hiddenAddress?: string | undefined
-  /** For every request. */
+  /** The header to send with every request. */
   readonly header: pdpb.RequestHeader
-  /** Waits until another member is found to lead. A stream must move then: a silent member does not end it. */
+  /**
+   * Waits until another member is found to lead. A stream must then be reopened, because an unresponsive former leader
+   * never ends it.
+   */
   readonly replaced: Effect.Effect<void>
 }
 
 export interface PdConnection {
   readonly times: PdTimes
-  /** The leader, if no search is needed. */
+  /** Returns the known leader, or undefined if a search is needed. */
   current(): PdLeader | undefined
   /** The current leader, or the result of one search. `deadlineMs` is monotonic time. */
   leader(deadlineMs?: number): Effect.Effect<PdLeader, NoLeader>
-  /** A call to this leader has failed in a way that `isTransient`: the next caller searches. */
+  /**
+   * Reports that a call to this leader has failed with a transient error (`isTransient`). The next caller of `leader`
+   * starts a search.
+   */
   lose(leader: PdLeader): void
   /** Undefined until a member has named a leader, or `belongTo` is called. */
   clusterId(): ClusterId | undefined
-  /** Accepts only members of this cluster. Without it, the first member that names a leader decides. */
+  /**
+   * Accepts only members of this cluster. If this is not called, the first member that names a leader decides the
+   * cluster.
+   */
   belongTo(clusterId: ClusterId): void
-  /** True if the group has several members: they elect another leader within seconds. */
+  /** True if the group has several members, which can elect a new leader within seconds. */
   hasSeveral(): boolean
-  /** The given and the learnt ones. */
+  /** The configured addresses, and the addresses learnt from member lists. */
   addresses(): ReadonlyArray<string>
 }
 
@@ -99,7 +118,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   const callerId = yield* CallerId
   const clock = yield* Clock.Clock
   const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  // Before the fibers' own finalizer, so that it closes after them.
+  // Create the channels' scope before the fiber set, so that the channels close after the fibers have ended.
   const channelsScope = yield* Scope.fork(yield* Effect.scope)
   const fork = yield* FiberSet.makeRuntime<never, unknown, NoLeader>()
   const members = new Members(given, options.staysWithSoleMember ?? false)
@@ -160,7 +179,10 @@ export const makePdConnection = Effect.fnUntraced(function* (
     members.onFailure(lost.channel.address)
   }
 
-  /** Only a leader answers the call, so its answer shows that the follower forwards. */
+  /**
+   * Tries to reach an unreachable leader through the follower that named it. The test call is one that only a leader
+   * answers, so a response proves that the follower forwards.
+   */
   const detour = Effect.fnUntraced(function* (error: NoLeader, deadlineMs: number): Effect.fn.Return<Found, NoLeader> {
     const [hidden] = error.reports.flatMap((one) =>
       one.type === "failed" && one.namedBy !== undefined && !isDenial(one.error) ? { ...one, via: one.namedBy } : []
@@ -176,7 +198,10 @@ export const makePdConnection = Effect.fnUntraced(function* (
     return { channel, clusterId, beyond: hidden.address }
   })
 
-  /** The search runs in the connection's scope, so that a caller that leaves does not end it for the others. */
+  /**
+   * Starts a search. It runs in the connection's scope, so that an interrupted caller does not end it for the other
+   * callers.
+   */
   const startSearch = (deadlineMs: number): Search => {
     const started = { result: Deferred.makeUnsafe<PdLeader, NoLeader>(), deadlineMs }
     search = started
@@ -225,11 +250,12 @@ export const makePdConnection = Effect.fnUntraced(function* (
         const verdict = members.onAnswer(channel.address, yield* askMembers(channel, nowMs() + timeoutMs))
         const isSame =
           beyond === undefined ? verdict.type === "leader" : verdict.type === "follower" && verdict.leader === beyond
-        // An expired token is renewed by the next call, and says nothing about the leader.
+        // Keep the leader after an access denial, which says nothing about leadership. The next call renews an expired
+        // token.
         if (!isSame && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
         probeIfSeveral()
       }
-      // Callers report a search that fails; here the next interval tries again.
+      // Ignore a failed search, because the next interval retries it. Callers report their own failed searches.
       yield* Effect.ignore(leader())
     })
   const endDetour = Effect.gen(function* () {

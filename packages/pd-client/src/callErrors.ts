@@ -1,4 +1,4 @@
-/** What the status of a failed call says about the member that got it. */
+/** Classifies the errors of calls to a scheduler. */
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import { isOverLimit } from "@reefkv/wire"
 import { saysNotLeader, saysWrongCluster } from "@reefkv/wire/internal"
@@ -18,6 +18,9 @@ const unanswered: ReadonlyArray<number> = [
   GrpcCode.internal
 ]
 
-/** Another member may answer, or the same one later. A request that is too large stays so. */
+/**
+ * True if a retry may succeed, at another member or later at the same member. A request that is too large is never
+ * transient.
+ */
 export const isTransient = (error: GrpcError): boolean =>
   (unanswered.includes(error.code) && !isOverLimit(error.message)) || isNotLeader(error) || isWrongCluster(error)

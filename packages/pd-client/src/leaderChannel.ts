@@ -2,13 +2,19 @@
 import { type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
 import { Effect } from "effect"
 
-/** The way to one member: a GrpcChannel, or a link of the simulator. */
+/** A channel to one member: a GrpcChannel, or a link of the simulator. */
 export type PdChannel = Pick<GrpcChannel, "address" | "unary" | "bidi">
 
-/** Its value is the leader's URL, and a follower that gets it forwards the call. Source: pd `client/pkg/utils/grpcutil`. */
+/**
+ * The header that asks a follower to forward a call. Its value is the leader's URL. Source: pd
+ * `client/pkg/utils/grpcutil`.
+ */
 export const FORWARD_HEADER = "pd-forwarded-host"
 
-/** For a leader that this machine cannot reach, but a follower can. Source: tikv/pd#6403. */
+/**
+ * Returns a channel that reaches the leader through a follower, for a leader that this machine cannot reach directly.
+ * Source: tikv/pd#6403.
+ */
 export const throughFollower = (follower: PdChannel, leaderUrl: string): PdChannel => {
   const headers = { [FORWARD_HEADER]: leaderUrl }
   return {
@@ -18,7 +24,10 @@ export const throughFollower = (follower: PdChannel, leaderUrl: string): PdChann
   }
 }
 
-/** Unary calls fail when another member leads: a silent leader would hold them until their timeout. They may have run. */
+/**
+ * Wraps a channel so that its unary calls fail as soon as another member is found to lead. An unresponsive leader would
+ * otherwise hold them until their timeout. A call that fails this way may have been executed.
+ */
 export const endingWith = (
   channel: PdChannel,
   replaced: Effect.Effect<void>,

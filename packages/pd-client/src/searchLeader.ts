@@ -1,11 +1,14 @@
 /**
- * One search for the leader. It asks the members in their order with GetMembers, and goes on at once to the leader that a
- * follower names. It ends when a member says that it leads, or when each member has answered or failed once.
+ * One search for the leader. It asks the members in order with GetMembers. If a follower names a leader, that member is
+ * asked next. The search ends when a member says that it leads, or when each member has answered or failed once.
  *
- * A silent member does not hold the search up. After `patienceMs` the next member is asked beside it; when all are asked,
- * those that have answered are asked again, because they may have elected another leader meanwhile. In the first search the order
- * of the given addresses decides which cluster is meant, not their speed. So an answer waits for the addresses before it, unless it
- * lists them as members of its own cluster.
+ * An unresponsive member does not block the search: after `patienceMs`, the next member is asked in parallel. When all
+ * members have been asked, the members that have answered are asked again, because they may have elected another leader
+ * meanwhile.
+ *
+ * In the first search, the order of the configured addresses decides which cluster is meant, not which address answers
+ * first. An answer is therefore held back until the earlier addresses have answered, unless it lists them as members of
+ * its own cluster.
  */
 import type { ClusterId } from "@reefkv/wire"
 import { Effect, Latch } from "effect"
@@ -14,7 +17,7 @@ import { type MemberReport, type NoLeader, noLeader } from "./NoLeader.ts"
 
 export interface SearchParts {
   readonly members: Members
-  /** Ends by itself, at the latest when no time is left. */
+  /** Sends GetMembers to an address. It must end by itself, at the latest when no time is left. */
   readonly ask: (address: string) => Effect.Effect<MembersAnswer>
   readonly hasTime: () => boolean
   readonly patienceMs: number
@@ -26,13 +29,13 @@ export const searchLeader = Effect.fnUntraced(function* ({
   members,
   patienceMs
 }: SearchParts): Effect.fn.Return<{ readonly address: string; readonly clusterId: ClusterId }, NoLeader> {
-  /** Undefined until the member's first answer. */
+  /** The report of each member that was asked. It is undefined until the member's first answer. */
   const reports = new Map<string, MemberReport | undefined>()
   const namedBy = new Map<string, string>()
   const open = new Set<string>()
   const answers: Array<readonly [string, MembersAnswer]> = []
   const answered = Latch.makeUnsafe(false)
-  // Members that name ever new addresses must not keep the search going.
+  // Limit the number of addresses, so that members that keep naming new addresses cannot prolong the search for ever.
   const askedMax = members.addresses.length + LEARNT_MAX
 
   const unasked = () =>

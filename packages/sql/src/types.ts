@@ -1,7 +1,10 @@
 /** The public types of `reefkv/sql`. */
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
-/** `json` is JSON text. With `any`, each value is converted by its own type. */
+/**
+ * The type of a column. A `json` column holds JSON text. In an `any` column, each value is converted according to its
+ * own type.
+ */
 export type ColumnType = "string" | "number" | "integer" | "bigint" | "boolean" | "date" | "json" | "any"
 
 export interface SqlCollection {
@@ -12,8 +15,8 @@ export interface SqlCollection {
 export interface SqlTable {
   readonly collection: SqlCollection
   /**
-   * Types that the schema does not state, or false to leave a field out. Without any field, the column `value` has the
-   * whole value.
+   * The types of fields for which the schema states none, or false to leave a field out. If the table has no fields at
+   * all, the column `value` holds the whole value.
    */
   readonly columns?: Readonly<Record<string, ColumnType | false>>
   /** Indexes that only the copy has, beside those of the collection. */
@@ -67,7 +70,10 @@ export interface SqlReadyOptions extends SqlCallOptions {
 export interface Sql extends AsyncDisposable {
   /** Runs one SELECT. The values in `${}` are bound as parameters. `in (${list})` takes an array or a Set. */
   <Row = Record<string, unknown>>(text: TemplateStringsArray, ...params: ReadonlyArray<unknown>): Promise<Array<Row>>
-  /** Runs all statements on one snapshot, whose `timestamp` also fits `db.snapshot`. */
+  /**
+   * Runs all statements on one snapshot. The returned `timestamp` can be passed to `db.snapshot` to read the same
+   * state.
+   */
   batch(
     statements: ReadonlyArray<SqlStatement>,
     options?: SqlCallOptions

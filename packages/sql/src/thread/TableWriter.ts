@@ -4,7 +4,10 @@ import type { Cell, FileOptions, Layout, Page } from "../protocol.ts"
 import { toSqlite } from "./integers.ts"
 import { affinities, expirySql, hasNumericKey, type NewName, rowSql, searchSql } from "./tableSql.ts"
 
-/** With SQLite's 2,000 columns, this stays below its limit of 32,766 parameters. */
+/**
+ * The rows in one multi-row INSERT. Even with SQLite's maximum of 2,000 columns, this stays below its limit of 32,766
+ * parameters.
+ */
 const rowsPerInsert = 16
 const never = Number.POSITIVE_INFINITY
 
@@ -17,7 +20,10 @@ export class TableWriter {
   private readonly search: ReturnType<typeof searchSql>
   private readonly keyWidth: number
   private readonly width: number
-  /** The positions of the columns that would keep a whole number as a float. */
+  /**
+   * The positions of the columns without numeric affinity. They would store a whole number as a float unless it is
+   * bound as a bigint.
+   */
   private readonly untyped: ReadonlyArray<number>
   private readonly statements = new Map<string, Statement>()
   private keyIsRowid = false
@@ -59,10 +65,13 @@ export class TableWriter {
       if (expiresMs[i] !== never) this.statementFor(this.expiries.put).run(...this.keyAt(cells, i), expiresMs[i])
   }
 
-  /** Indexes are faster to build after the rows than with them. */
+  /**
+   * Completes the table after its rows are loaded, and returns its next expiry. Indexes are created only now, because
+   * that is faster than updating them for each row.
+   */
   finish(): number {
     this.db.exec(this.rows.index).exec(this.search.create)
-    // Statistics would add internal tables to a file for other tools.
+    // Skip the statistics for a named file, which is meant for other tools. ANALYZE would add internal tables to it.
     if (this.options.path === undefined) this.analyzeIfDoubled()
     if (!this.options.followsChanges) return never
     this.db.exec(this.search.triggers)
@@ -99,7 +108,10 @@ export class TableWriter {
     this.db.exec(this.search.drop).exec(this.expiries.drop).exec(this.rows.drop)
   }
 
-  /** FTS5 writes a segment for each statement, so consecutive puts share one. SQLite applies its rows in order. */
+  /**
+   * Applies puts and deletes in order. With a search table, consecutive puts share one statement, because FTS5 writes a
+   * segment for each statement. SQLite applies the rows of a statement in order.
+   */
   private changeRows({ cells, expiresMs }: Page): void {
     const groupRows = this.layout.search.length > 0 ? rowsPerInsert : 1
     const [putOne, putGroup] = [this.statementFor(this.rows.put(1)), this.statementFor(this.rows.put(groupRows))]
@@ -113,14 +125,17 @@ export class TableWriter {
     }
   }
 
-  /** A rowid must be an integer, but a key can be any number. */
+  /** Whether the table can store these keys. It cannot if the key is the rowid and some key is not an integer. */
   private acceptsKeys(cells: ReadonlyArray<Cell>): boolean {
     for (let at = 0; this.keyIsRowid && at < cells.length; at += this.width)
       if (!Number.isSafeInteger(cells[at])) return false
     return true
   }
 
-  /** Leaves the table without what `finish` adds. */
+  /**
+   * Rebuilds the table so that its key is no longer the rowid. The indexes, the search table and the triggers are lost,
+   * so `finish` must run afterwards.
+   */
   private separateRowid(): void {
     this.db.exec(this.search.drop).exec(this.rows.separateRowid)
     this.keyIsRowid = false

@@ -1,7 +1,10 @@
-/** better-sqlite3 binds every number as a float, and only a bigint as an integer. */
+/** Converts integers for better-sqlite3, which binds every number as a float, and only a bigint as an integer. */
 import type { Cell } from "../protocol.ts"
 
-/** As a float, 1 would print as 1.0, and would round a large integer to which it is added. */
+/**
+ * Converts a whole number to a bigint. As a float, 1 would print as 1.0, and adding it to a large integer would round
+ * the sum.
+ */
 export const toSqlite = (cell: Cell): Cell =>
   typeof cell === "number" && Number.isSafeInteger(cell) ? BigInt(cell) : cell
 

@@ -1,6 +1,6 @@
 /**
- * The SQLite file. By default it has no name: SQLite creates it when its cache is full, and the system frees it when it
- * is closed or the process ends. So no file is ever stale, shared or half written.
+ * Opens the SQLite file. By default it is an unnamed temporary file: SQLite creates it when its cache is full, and the
+ * system frees it when it is closed or the process ends. So no stale, shared or half-written file is ever left behind.
  */
 import Database from "better-sqlite3"
 import { folded, quoted, reservedNamesOf } from "../names.ts"
@@ -9,7 +9,10 @@ import { Reader } from "./Reader.ts"
 import { TableWriter } from "./TableWriter.ts"
 import type { NewName } from "./tableSql.ts"
 
-/** Tables and indexes share one namespace, and a collection can have any name. */
+/**
+ * Returns a generator of unused names for indexes and helper tables. It is needed because tables and indexes share one
+ * namespace, and a collection can have any name.
+ */
 const namesBeside = (layouts: ReadonlyArray<Layout>): NewName => {
   const taken = new Set(layouts.flatMap(reservedNamesOf).map(folded))
   return (wanted) => {
@@ -24,7 +27,7 @@ const namesBeside = (layouts: ReadonlyArray<Layout>): NewName => {
 export const openFile = (options: FileOptions): FileCalls => {
   const { layouts, path = "" } = options
   const db = new Database(path)
-  // After a crash or a failed write, the file is never read again.
+  // Turn off durability, because the file is never read again after a crash or a failed write.
   db.exec("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF")
   const newName = namesBeside(layouts)
   const writers = new Map(layouts.map((layout) => [layout.name, new TableWriter(db, options, layout, newName)]))

@@ -1,6 +1,7 @@
 /**
- * SQLite computes with floats once an operand or a result exceeds 64 bits, and has no hook for that. So a computed
- * float of that size is refused if its statement has a large integer as input. Other statements pay nothing.
+ * Detects integer overflow in a query. SQLite silently switches to floats once an operand or a result exceeds 64 bits,
+ * and has no hook for that. So a computed float of that size is refused if its statement has a large integer as input.
+ * Statements without such a result are not checked, and have no overhead.
  */
 import type { Database } from "better-sqlite3"
 import { mentions, quoted } from "../names.ts"
@@ -11,7 +12,10 @@ const typesWithBigints: ReadonlyArray<ColumnType> = ["bigint", "integer", "any"]
 
 export const exceeds64Bits = (float: number): boolean => Math.abs(float) >= 2 ** 63
 
-/** Matches an integer and its text. The text of a float has a decimal point. */
+/**
+ * Returns an SQL condition that is true for an integer beyond 2^53, whether stored as an integer or as text. Floats do
+ * not match, because their text has a decimal point.
+ */
 const isLargeInteger = (value: string): string =>
   `abs(CAST(${value} AS REAL)) > ${Number.MAX_SAFE_INTEGER} AND ltrim(${value}, '-') NOT GLOB '*[^0-9]*'`
 

@@ -3,11 +3,15 @@ import { columnNamesOf, quoted, searchTableOf } from "../names.ts"
 import type { Column, Layout } from "../protocol.ts"
 import type { ColumnType } from "../types.ts"
 
-/** INT keeps a fraction, even in a key. Without a type, SQLite converts no value. */
+/**
+ * The declared SQL type of each column type. INT is used because it can also hold a fraction, even in a key. A column
+ * without a declared type stores values unconverted.
+ */
 export const affinities: Readonly<Record<ColumnType, string>> = {
   string: "TEXT",
   date: "TEXT",
-  // With numeric affinity, a join would match 7 with "007" and skip a text index. With none, 7 would not equal '7'.
+  // JSON needs text affinity. With numeric affinity, a join would match 7 with "007", and would not use a text index.
+  // Without affinity, 7 would not equal '7'.
   json: "TEXT",
   number: "REAL",
   integer: "INT",
@@ -36,7 +40,10 @@ const createTable = (
   return `CREATE TABLE ${table} (${columns.join(", ")}, PRIMARY KEY (${keyOf(keys)}))`
 }
 
-/** Such a key begins as the rowid, which saves an index, and makes a join by the key a third faster. */
+/**
+ * True if the key is a single number. Such a key is stored as the rowid while all keys are integers. That saves an
+ * index, and makes a join by the key a third faster.
+ */
 export const hasNumericKey = ({ keys }: Layout): boolean => keys.length === 1 && keys[0]?.type === "integer"
 
 export const rowSql = (layout: Layout, newName: NewName) => {
@@ -56,9 +63,9 @@ export const rowSql = (layout: Layout, newName: NewName) => {
     index: indexes
       .map((on) => `CREATE INDEX ${newName(`${name}_by_${on.join("_")}`)} ON ${table} (${listOf(on)});`)
       .join(""),
-    // With the default, ABORT, SQLite would keep a journal for each statement.
+    // Use OR FAIL, because with the default, ABORT, SQLite would keep a journal for each statement.
     insert: (count: number): string => `INSERT OR FAIL INTO ${table} VALUES ${Array(count).fill(row).join()}`,
-    // Without the alias, a table named excluded would keep its old values.
+    // The alias `stored` is needed for a table that is named `excluded`, which would otherwise keep its old values.
     put: (count: number): string =>
       `INSERT INTO ${table} AS stored VALUES ${Array(count).fill(row).join()} ON CONFLICT DO ${update}`,
     remove: `DELETE FROM ${table} WHERE (${keyOf(keys)}) = ${marks(keys.length)}`,
@@ -67,7 +74,7 @@ export const rowSql = (layout: Layout, newName: NewName) => {
   }
 }
 
-/** The expiries are in a table of their own, so that `SELECT *` does not show them. */
+/** The SQL for the rows' expiries. They are in a separate table, so that `SELECT *` does not show them. */
 export const expirySql = ({ keys, name }: Layout, newName: NewName) => {
   const table = newName(`${name} expiries`)
   const parts = keys.map(({ type }, i): Column => ({ name: `key${i}`, type }))
@@ -83,7 +90,10 @@ export const expirySql = ({ keys, name }: Layout, newName: NewName) => {
   }
 }
 
-/** See "External Content Tables" in the manual of FTS5. */
+/**
+ * The SQL for the full-text search table, and for the triggers that keep it current. See "External Content Tables" in
+ * the manual of FTS5.
+ */
 export const searchSql = ({ name, search, tokenize }: Layout, newName: NewName) => {
   if (search.length === 0) return { create: "", triggers: "", drop: "" }
   const [content, table] = [quoted(name), quoted(searchTableOf(name))]
