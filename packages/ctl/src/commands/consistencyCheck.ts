@@ -1,7 +1,7 @@
 /**
  * `consistency-check`: compares the replicas of regions by a hash of their data at the same log index, as tikv-ctl
- * does. The leader starts it; every replica computes its hash, and one that differs from a majority of the voters is
- * halted and replaced.
+ * does. The leader starts the check, and every replica computes its hash. A replica whose hash differs from the
+ * majority of the voters is halted and replaced.
  */
 
 import { plural } from "@reefkv/backup/internal/data"
@@ -19,14 +19,22 @@ import { table } from "../table.ts"
 
 const ANSWER_MS = 10_000
 const lookMs = 200
-/** A large region takes some seconds: each replica reads all of its data. */
+/**
+ * How long to wait for the hashes. A large region takes several seconds, because each replica reads all of its data.
+ */
 const hashMs = 120_000
 /** How long the replicas get to halt after their hashes are known to differ. */
 const verdictMs = 3_000
-/** The same if most hashes are equal. The leader may have to ask a replica for its hash again. */
+/**
+ * Replaces `verdictMs` if a majority of the hashes are equal. It is longer because the leader may have to ask a replica
+ * for its hash again.
+ */
 const majorityVerdictMs = 15_000
 const regionsAtOnce = 4
-/** The scheduler learns of a new leader by its heartbeat, so these attempts together outlast an election. */
+/**
+ * The attempts together take longer than an election, because the scheduler learns of a new leader only from that
+ * leader's heartbeat.
+ */
 const attemptsMax = 8
 const attemptPauseMs = 500
 
@@ -50,7 +58,10 @@ class LeaderMoved extends Data.TaggedError("LeaderMoved")<{ readonly message: st
 
 const isUnanswered = ({ reason }: CtlError): boolean => reason === "unavailable"
 
-/** The errors of the stores that have not answered. Each region of such a store would wait for it again. */
+/**
+ * The errors of the stores that did not answer, by store id. They are cached so that the check does not wait for such a
+ * store again for each region.
+ */
 type Silent = Map<number, CtlError>
 
 const hashesOf = (region: PdRegion, silent: Silent) =>
@@ -79,7 +90,10 @@ const areEqual = (hashes: ReadonlyArray<Hash>): boolean => new Set(hashes.map(({
 const hasMajority = (hashes: ReadonlyArray<Hash>): boolean =>
   [...Map.groupBy(hashes, ({ hash }) => hash).values()].some((same) => 2 * same.length > hashes.length)
 
-/** Adds to the hashes which replicas the check has halted. The stores decide that, so that the note is true for every release. */
+/**
+ * Waits for the stores to halt the replicas that differ, and returns the hashes with that information. Reading the
+ * stores' decision instead of predicting it keeps the report correct for every release.
+ */
 const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Silent, found: ReadonlyArray<Hash>) {
   let hashes = found
   const waitMs = hasMajority(found) ? majorityVerdictMs : verdictMs
@@ -87,7 +101,7 @@ const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Sile
     yield* Effect.sleep(lookMs)
     // The difference is known, and must be printed even if a replica has been removed or its store has stopped meanwhile.
     const now = yield* Effect.orElseSucceed(hashesOf(region, silent), () => hashes)
-    // The scheduler can remove a halted replica between two looks at it.
+    // The scheduler can remove a halted replica between two polls.
     const { peers } = yield* Effect.orElseSucceed((yield* pdApi).region(region.id), () => region)
     hashes = hashes.map((one, i) => {
       const isOutvoted = hasMajority(found) && 2 * found.filter(({ hash }) => hash === one.hash).length < found.length
@@ -121,7 +135,8 @@ const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
     }
     const running = hashes.filter(isRunning)
     const [first] = running
-    // The store may have started another check meanwhile: then its index counts.
+    // Accept any newer index that all running replicas share, because the store may have started another check
+    // meanwhile.
     if (first !== undefined && first.index > before && running.every(({ index }) => index === first.index)) {
       return yield* awaitVerdict(region, silent, hashes)
     }
@@ -133,7 +148,10 @@ const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   }
 }, Effect.scoped)
 
-/** The regions are listed once, and their leaders can move while earlier regions are checked. */
+/**
+ * Checks one region, and retries if its leader has moved. The regions are listed only once, so the listed leader can be
+ * stale.
+ */
 const checkedOf = (listed: PdRegion, silent: Silent) => {
   let region = listed
   const attempts = Effect.gen(function* () {

@@ -16,7 +16,7 @@ import { print, root } from "../root.ts"
 
 const labels: Partial<Record<Step["action"], string>> = { verify: "verifying", copy: "copying", compare: "comparing" }
 
-/** Each long step has a bar of its own, which is completed when the next step begins. */
+/** Shows a progress bar for each long step. A bar is completed when the next step begins. */
 const showingSteps = Effect.acquireRelease(
   Effect.sync(() => {
     let bar: Progress | undefined
@@ -24,7 +24,7 @@ const showingSteps = Effect.acquireRelease(
     const onStep = ({ action, items, part }: Step): void => {
       if (items !== undefined) {
         note = `${items.done.toLocaleString("en-US")} records`
-        // The total is an estimate, so the bar stays below its end.
+        // The total is only an estimate, so keep the bar below 100 % until the step ends.
         bar?.show(items.done, Math.max(items.total, items.done * 1.01), note)
         return
       }

@@ -1,4 +1,7 @@
-/** `status` with `--data`: the damage and the continuous backups of a directory. It reads their reports, and does not open the store. */
+/**
+ * `status` with `--data`: shows the damage and the continuous backups of a directory. It reads the report files and
+ * does not open the store.
+ */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { mayBeFailedRead } from "@reefkv/disk/internal"

@@ -1,4 +1,7 @@
-/** `export`: a range of keys as JSON lines, for other programs and for a look with an editor. Or the rows of a collection. */
+/**
+ * `export`: writes a range of keys as JSON lines, for other programs or for reading in an editor. With `--collection`,
+ * it writes the rows of a collection.
+ */
 
 import { syncStandardOutput } from "@reefkv/disk"
 import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
@@ -12,7 +15,7 @@ import { printJson } from "../root.ts"
 import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
 import { exportCollection } from "../rowFiles/exportCollection.ts"
 
-/** Text where it is text, otherwise hex. */
+/** Returns the JSON field for a key or value: as text if the bytes are valid text, otherwise as hex in `<name>_hex`. */
 const part = (name: "key" | "value", bytes: Uint8Array) => {
   const text = textOf(bytes)
   return text === undefined ? { [`${name}_hex`]: Buffer.from(bytes).toString("hex") } : { [name]: text }

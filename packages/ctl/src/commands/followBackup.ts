@@ -1,4 +1,7 @@
-/** `backup --follow` and `backup --forget`: a continuous backup whose writer is this command. */
+/**
+ * `backup --follow` runs a continuous backup in this process. `backup --forget` removes a stopped backup from the
+ * status.
+ */
 import { createHash } from "node:crypto"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
@@ -43,7 +46,8 @@ export const followFlags = {
     Flag.withDescription("With --follow: the time between two uploads of changes. The default is 750ms"),
     Flag.optional
   ),
-  // This cannot be detected: an empty folder on a second machine looks like an emptied folder in a new container.
+  // The user must name the machine, because an empty folder on a second machine looks the same as an emptied folder in
+  // a new container.
   machine: Flag.String("machine").pipe(
     Flag.withDescription(
       "With --follow: a permanent name for this machine, if others have their own folders under the same path"
@@ -79,7 +83,10 @@ const knownReports = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
   })
 })
 
-/** The database keeps the reports, so its status shows the backup also when this command has died. */
+/**
+ * Returns a function that saves the backup's report in the database, so that the status shows the backup even after
+ * this command has died.
+ */
 const makeSaver = Effect.fnUntraced(function* ({ reports }: BackupEndpoint) {
   const { data, pd } = yield* root
   if (Option.isNone(data))
@@ -109,7 +116,8 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
     })
   }
   const place = Option.isSome((yield* root).data) ? "directory" : "cluster"
-  // A client adds each connection to its scope on first use. In the command's scope they would close before the last flush.
+  // Open the endpoint in a scope that is forked now. A client adds each connection to its scope on first use, so in the
+  // command's own scope the connections would close before the last flush.
   const endpoint = yield* Scope.provide(openEndpoint(), yield* Scope.fork(yield* Effect.scope))
   if (endpoint.data.isTikv && endpoint.data.openCommitFeed === undefined) {
     return yield* new CtlError({
@@ -117,7 +125,8 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
         "this TiKV has raw keys and storage.api-version = 1, so following its changes would crash its stores. Take backups without --follow"
     })
   }
-  // Two writers would fence each other in turn. A leader of an earlier release has no reports, and the fence still holds.
+  // Refuse to start if the archive already has a writer, because two writers would keep fencing each other. A scheduler
+  // leader of an earlier release has no reports; then the check is skipped, and fencing still protects the archive.
   const reports = yield* Effect.orElseSucceed(knownReports(endpoint), () => [])
   const other = reports.find(
     ({ source, state, to }) => to === archive.name && source === "option" && state !== "stopped"
@@ -139,7 +148,8 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
     writer: `\`ctl backup --follow\` on ${Option.getOrElse(machine, hostname)}`,
     onNotice: ({ isWarning, message }) => console.error(terminalLine(isWarning ? `warning: ${message}` : message))
   })
-  // A wrong archive or key is an error of the command. Only a backup that has begun waits for its archive.
+  // If the first attempt fails, for example with a wrong archive or key, the command fails. Only a backup that has
+  // started waits for an unavailable archive.
   while (kept.report().state === "starting") yield* Effect.sleep(startCheckMs)
   const first = kept.report()
   if (first.state === "failing") return yield* new CtlError({ message: first.problem ?? "the backup cannot begin" })
@@ -151,7 +161,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
       const report = kept.report()
       yield* Effect.catch(save({ ...report, state: "stopped", problem: `${report.writer} was stopped` }), warnOnce)
       if (why !== undefined) {
-        // The exit code then says that the command was cut short.
+        // Returning without `hasFinished` makes the exit code report an interrupted command.
         return yield* Console.error(
           terminalLine(`error: the backup to ${archive.name} may lack the last changes: ${why}`)
         )
@@ -225,7 +235,10 @@ interface FollowFlags {
 export const isContinuous = (flags: FollowFlags): boolean =>
   flags.follow || flags.forget || [flags.keep, flags.interval, flags.machine].some(Option.isSome)
 
-/** `hasManualFlags`: the command line also has flags of a manual backup. */
+/**
+ * Validates the flags and runs `--follow` or `--forget`. `hasManualFlags` is true if the command line also has flags of
+ * a manual backup.
+ */
 export const continuousBackup = Effect.fnUntraced(function* (
   location: string,
   flags: FollowFlags & ArchiveFlags,

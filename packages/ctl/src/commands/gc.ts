@@ -22,7 +22,8 @@ export const gc = Command.make(
     const client = yield* txnClient
     const api = yield* pdApi
     const isAutomatic = (yield* api.gcMode).mode === "automatic"
-    // A client that moves the safe point is in charge of it afterwards. One command must not end the cluster's own collection.
+    // A client that advances the safe point takes over GC from the cluster. Hand GC back afterwards, so that this
+    // command does not turn off automatic GC.
     const safePoint = yield* client
       .collectGarbage({ historyMs: keepMinutes * minuteMs })
       .pipe(Effect.onExit(() => (isAutomatic ? api.forgetGcProgram : Effect.void)))

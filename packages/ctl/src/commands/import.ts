@@ -16,10 +16,10 @@ import { print } from "../root.ts"
 import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
 import { importCollection, rowFlags } from "../rowFiles/importCollection.ts"
 
-/** Reads of a file, of 64 KiB each. */
+/** The number of 64 KiB reads that are passed on together. */
 const chunksAtOnce = 16
 
-/** `FileSystem.stream` cannot read a pipe. */
+/** Uses a Node stream, because `FileSystem.stream` cannot read a pipe. */
 const chunksOf = (file: string): Stream.Stream<Uint8Array, CtlError> =>
   NodeStream.fromReadable<Buffer, CtlError>({
     evaluate: () => (file === "/dev/stdin" ? process.stdin : createReadStream(file)),
@@ -80,7 +80,7 @@ export const importLines = Command.make(
       const { first, last } = batchLines
       batchLines = { first: 0, last: 0 }
       if (items.length === 0) return Effect.void
-      // `write` keeps no order, so it gets only the last line of each key.
+      // `data.write` does not preserve order, so pass only the last line for each key.
       return data.write([...new Map(items.map((item) => [hex(item.key), item])).values()]).pipe(
         Effect.andThen(
           Effect.sync(() => {

@@ -53,7 +53,10 @@ const valueOf = Effect.fnUntraced(function* (text: Option.Option<string>, file: 
   return yield* files.readFile(file.value).pipe(Effect.mapError(fileFailed(file.value)))
 })
 
-/** TiKV has no `dual`, and one raw key among its rows would end its backups. Keys that cannot be read are left to the write. */
+/**
+ * Rejects a raw write to a TiKV with API version V1 that holds transactional keys. TiKV has no `dual` mode, and a
+ * single raw key would break its backups. If the existing keys cannot be read, the check is skipped.
+ */
 const refuseBesideRows = Effect.gen(function* () {
   if ((yield* findApiVersion) !== "V1") return
   const data = Option.getOrUndefined(yield* Effect.option(openData()))

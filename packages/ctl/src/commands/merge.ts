@@ -6,10 +6,10 @@ import { pdApi } from "../root.ts"
 import { printRegion } from "./regions.ts"
 
 const lookMs = 100
-/** Without an operator the stores still finish a merge that has begun, or roll it back, within this many looks. */
+/** If the scheduler has no operator, the stores still finish or roll back a started merge within this many polls. */
 const looksWithoutOperator = 100
 
-/** The operator has a timeout, so this ends. */
+/** Waits until the merge succeeds or fails. The loop ends because the operator has a timeout. */
 const awaitMerged = Effect.fnUntraced(function* (source: number) {
   const api = yield* pdApi
   for (let looks = 0; looks < looksWithoutOperator; ) {

@@ -14,7 +14,7 @@ import { root } from "../root.ts"
 
 const historySize = 200
 
-/** The flags of `ctl` hold for every line that does not have them itself. */
+/** The global flags given to `ctl prompt`. They apply to every line that does not set them itself. */
 const sharedFlags = Effect.map(root, ({ ca, cert, data, json, key, keyspace, pd, token }) =>
   [
     ["--pd", pd] as const,
@@ -39,7 +39,7 @@ const acquireLines = (commands: Completions.CommandDescriptor) =>
     (lines) => Effect.sync(() => lines.close())
   )
 
-/** Ctrl-C deletes what is typed. Without a listener it would end the prompt. */
+/** Reads the next line. Ctrl-C clears the typed text; without the listener it would close the prompt. */
 const nextLine = (lines: Interface, arriving: AsyncIterator<string>) =>
   Effect.promise(async () => {
     const onInterrupt = () => {
@@ -54,7 +54,10 @@ const nextLine = (lines: Interface, arriving: AsyncIterator<string>) =>
     }
   })
 
-/** Ctrl-C stops a command that runs. The terminal does not send a signal for it while lines are read. */
+/**
+ * Completes when the user presses Ctrl-C while a command runs. It listens to readline, because the terminal sends no
+ * signal while readline is active.
+ */
 const interrupted = (lines: Interface) =>
   Effect.callback<void>((resume) => {
     const onInterrupt = () => resume(Effect.void)
@@ -70,7 +73,10 @@ async function* pipedLines(): AsyncGenerator<string> {
   yield* reader.end()
 }
 
-/** Lines from a pipe are a text file like any other: a key in another encoding must not be stored changed. */
+/**
+ * Runs the lines from a pipe. They are decoded like any other text file, so that a key in another encoding is not
+ * silently altered.
+ */
 const runPiped = Effect.fnUntraced(function* <E, R>(run: (line: string) => Effect.Effect<void, E, R>) {
   const lines = pipedLines()
   const next = Effect.tryPromise({
@@ -82,7 +88,10 @@ const runPiped = Effect.fnUntraced(function* <E, R>(run: (line: string) => Effec
   for (let line = yield* next; line.done !== true && !isExit(line.value); line = yield* next) yield* run(line.value)
 })
 
-/** The command line library has printed the help of the command, and would print that of `prompt` after it. */
+/**
+ * Replaces a `ShowHelp` error. The CLI library has already printed the command's help, and would otherwise also print
+ * the help of `prompt`.
+ */
 const usageError = new CtlError({ message: "", exitCode: 2 })
 
 export const makePrompt = <E, R>(
@@ -117,7 +126,7 @@ export const makePrompt = <E, R>(
       const lines = yield* acquireLines(commands)
       yield* Console.log("--help lists the commands, the tab key completes them, Ctrl-D ends.")
       const arriving = lines[Symbol.asyncIterator]()
-      // Ctrl-D can be typed while a command runs. Lines from before it are still run.
+      // Ctrl-D can be typed while a command runs. Lines that were typed before it are still run.
       let isClosed = false
       lines.once("close", () => {
         isClosed = true

@@ -1,4 +1,4 @@
-/** `queues`, and the subcommands of `queue`: operates the queues of programs. */
+/** `queues` and the subcommands of `queue`: inspect and manage the queues that programs use. */
 import { holdInScope, plural } from "@reefkv/backup/internal/data"
 import { shown } from "@reefkv/format"
 import {
@@ -73,7 +73,10 @@ const messageJson = (message: StoredMessage) => {
   return { id, ...times, ...course, priority, group, attempts, error, stack, causes, value: jsonOf(value) }
 }
 
-/** Each further line is indented, so that the text of an error cannot pass for a field or for another message. */
+/**
+ * Formats a labelled field. Continuation lines are indented, so that an error text cannot be mistaken for a field or
+ * another message.
+ */
 const field = (label: string, text: string | undefined): ReadonlyArray<string> =>
   text?.split(/\r?\n/).map((line, at) => `${(at === 0 ? label : "").padEnd(10)}${terminalLine(line)}`) ?? []
 
@@ -95,7 +98,7 @@ const messageText = (message: StoredMessage): string => {
   ].join("\n")
 }
 
-/** Returns whether there are any. */
+/** Prints up to `limit` messages. Returns true if there was at least one message. */
 const printMessages = Effect.fnUntraced(function* <E>(
   messages: Stream.Stream<StoredMessage, E>,
   limit: number,

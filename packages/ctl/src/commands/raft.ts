@@ -14,7 +14,7 @@ import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
 import { warnOfUnused } from "../unusedFlags.ts"
 
-/** A replica of a running store, or why there is no answer. */
+/** One store's replica of the region, or the reason why it could not be read. */
 interface Found {
   readonly store_id: number
   readonly replica: LedReplica | null
@@ -64,7 +64,7 @@ const rangeText = ({ end_key, epoch, id, start_key }: LedReplica): string =>
 
 const show = (found: ReadonlyArray<Found>): string => {
   const replicas = found.flatMap(({ replica }) => replica ?? [])
-  // After a partition an old leader may still take itself for one.
+  // Pick the leader with the highest term, because after a partition a stale leader may still report itself as leader.
   const leader = replicas.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0]
   const newest = leader ?? replicas[0]
   const notes = found.flatMap(({ problem, replica, store_id }) => [

@@ -1,4 +1,7 @@
-/** `ready [address]`: whether one process can do its work. For health checks, and to wait during an upgrade. */
+/**
+ * `ready [address]`: checks whether one process is ready to serve. It is meant for health checks and for waiting during
+ * an upgrade.
+ */
 import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
