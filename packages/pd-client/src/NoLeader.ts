@@ -4,11 +4,12 @@ import type { ClusterId } from "@reefkv/wire"
 import { Data } from "effect"
 
 export type MemberReport = { readonly address: string } & (
-  | /** `namedBy` is a member that takes this one for the leader. `hasAnswered`: at some earlier time. */
-  {
+  | {
       readonly type: "failed"
       readonly error: GrpcError
+      /** The address of a follower that has named this member as the leader. */
       readonly namedBy: string | undefined
+      /** True if this member has answered an earlier request. */
       readonly hasAnswered?: boolean
     }
   | { readonly type: "follower"; readonly leader: string }
