@@ -1,9 +1,12 @@
-/** Asks the person at the terminal. */
+/** Asks the user a yes/no question on the terminal. */
 import { createInterface } from "node:readline"
 import { Shell } from "@reefkv/process"
 import { Effect } from "effect"
 
-/** Undefined if there is no terminal, or if `ctl prompt` is reading it and would take the answer for a command. */
+/**
+ * Returns the answer. Returns undefined if there is no terminal, or if `ctl prompt` is reading the terminal and would
+ * treat the answer as a command.
+ */
 export const confirm = Effect.fnUntraced(function* (question: string): Effect.fn.Return<boolean | undefined> {
   if ((yield* Shell).isTerminal !== true || process.stdin.isTTY !== true || process.stdin.isRaw) return undefined
   return yield* Effect.acquireUseRelease(

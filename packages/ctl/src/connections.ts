@@ -1,4 +1,4 @@
-/** How commands connect to a cluster: its flags for TLS, and the clients for HTTP and gRPC that follow from them. */
+/** The flags for TLS and tokens, and the HTTP client and gRPC security settings that are built from them. */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import type { TlsOptions } from "@reefkv/client"
 import { headerOfToken, makeTls, makeTokenSource, Security, type Tls, tokenHeader } from "@reefkv/grpc"
@@ -32,7 +32,7 @@ export const tokenFlag = Flag.String("token").pipe(
 
 type TlsInput = { readonly [Name in keyof typeof tlsFlags]: Option.Option<string> }
 
-/** Undefined without flags: no TLS. */
+/** Returns the TLS options from the flags, or undefined (no TLS) if no TLS flag is given. */
 export const tlsOf = (flags: TlsInput): TlsOptions | undefined => {
   const [ca, cert, key] = [flags.ca, flags.cert, flags.key].map(Option.getOrUndefined)
   if (ca === undefined && cert === undefined && key === undefined) return undefined
@@ -52,7 +52,7 @@ const sendToken = (token: string) =>
     )
   )
 
-/** A gateway before the scheduler may send them. The token is not sent on to another host. */
+/** A gateway in front of the scheduler may send redirects. The token is not forwarded to another host. */
 const followRedirects = Layer.effect(
   HttpClient.HttpClient,
   Effect.map(HttpClient.HttpClient, HttpClient.followRedirects())
@@ -63,7 +63,10 @@ interface ConnectionInput extends TlsInput {
   readonly token: Option.Option<string>
 }
 
-/** With `https://` before the address, the system's authorities are trusted. */
+/**
+ * Builds the HTTP client and the security settings. An `https://` address without TLS flags turns on TLS with the
+ * system's certificate authorities.
+ */
 export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.HttpClient, CtlError> =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -79,7 +82,8 @@ export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.Http
             makeTokenSource(input.token.value),
             ({ message }) => new CtlError({ message: `--token: ${message}` })
           )
-      // Not `fetch`: it cannot be given certificates in every runtime, and in Bun it uses `http_proxy`, which gRPC here ignores.
+      // Use Node's HTTP client, because `fetch` does not accept certificates in every runtime. In Bun, `fetch` also
+      // uses `http_proxy`, which our gRPC client ignores.
       const http = Layer.provide(
         followRedirects,
         NodeHttpClient.layerNodeHttpOptions(tls === undefined ? {} : pemsOf(tls))

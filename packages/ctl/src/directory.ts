@@ -5,7 +5,10 @@ import { makeToolClient } from "@reefkv/client/internal/embedded"
 import { Effect } from "effect"
 import { CtlError } from "./CtlError.ts"
 
-/** A mistyped path must not become an empty store, unless the command fills one. */
+/**
+ * Opens the store. A missing store is an error unless `mayCreate` is set, so that a mistyped path does not create an
+ * empty store.
+ */
 export const openDirectory = Effect.fnUntraced(function* (path: string, { mayCreate = false } = {}) {
   if (!mayCreate && !existsSync(join(path, "store"))) {
     return yield* new CtlError({ message: `${path} is not the directory of an embedded database` })

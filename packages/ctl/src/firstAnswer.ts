@@ -1,10 +1,15 @@
-/** Asks several addresses in their order, so that a silent one delays the answer only for a moment. */
+/**
+ * Sends staggered requests to several addresses in order, so that an unresponsive address causes only a short delay.
+ */
 import { Deferred, Effect } from "effect"
 
 /** The next address is asked when the one before it has failed, or has not answered for this long. */
 const patienceMs = 300
 
-/** `ask` must be safe to repeat. It fails with undefined if it has nothing to say; the result fails with the first other error. */
+/**
+ * Returns the first successful answer. `ask` must be safe to repeat, and fails with undefined if it has no specific
+ * error. If all addresses fail, the result fails with the first error that is not undefined.
+ */
 export const firstAnswer = <A, E>(
   addresses: ReadonlyArray<string>,
   ask: (address: string) => Effect.Effect<A, E | undefined>

@@ -2,7 +2,9 @@
 import { equalBytes, fromHex, type Item, TextError } from "@reefkv/wire"
 
 const fields: ReadonlyArray<string> = ["key", "key_hex", "value", "value_hex", "expires_at"]
-/** In seconds this is the year 5138; in milliseconds, 1973. */
+/**
+ * A larger `expires_at` is probably in milliseconds: this value is the year 5138 in seconds, but 1973 in milliseconds.
+ */
 const expiresAtMax = 1e11
 const shownChars = 60
 const encoder = new TextEncoder()
@@ -40,7 +42,7 @@ const bytesOf = (name: "key" | "value", object: Readonly<Record<string, unknown>
     throw new TextError(`${name}_hex must be a string of two hex digits for each byte, got ${shown(digits)}`)
   }
   const bytes = fromHex(digits)
-  // `scan --json` writes both, and a person who edits its output changes only one.
+  // `scan --json` writes both the text and the hex field, and a user who edits its output may change only one of them.
   if (text !== undefined && !equalBytes(bytes, encoder.encode(text))) {
     throw new TextError(`${name} and ${name}_hex differ; remove one of them`)
   }
@@ -54,7 +56,7 @@ const expiryOf = (expiresAt: unknown): number => {
   return Math.ceil(expiresAt)
 }
 
-/** Throws TextError, without the number of the line. */
+/** Parses one line. Throws a TextError that does not include the line number. */
 export const parseImportLine = (text: string, options: { readonly ignoreUnknown: boolean }): Item => {
   const object = objectOf(text)
   const unknown = options.ignoreUnknown ? undefined : Object.keys(object).find((name) => !fields.includes(name))

@@ -1,6 +1,7 @@
 /**
- * What `get` and `scan` read: raw keys, or with `--txn` those of transactions. A store keeps the two kinds apart, so a read of the
- * wrong kind finds nothing, which looks like lost data. `otherKindHint` says where the keys are.
+ * Reads keys for `get` and `scan`: raw keys, or transactional keys with `--txn`. A store keeps the two kinds apart, so
+ * reading the wrong kind finds nothing, which looks like data loss. `otherKindHint` tells the user which flag finds the
+ * keys.
  */
 
 import { isOfTransaction } from "@reefkv/backup/internal/data"
@@ -15,7 +16,7 @@ export const txnFlag = switchFlag(
   "Read transactional keys, such as those of collections. By default raw keys are read"
 )
 
-/** A hint must not hold up the command. */
+/** The timeout of the lookup for a hint, which must not delay the command for long. */
 const hintMs = 2_000
 
 export type ReadOptions = Pick<ScanOptions, "start" | "end" | "prefix" | "limit" | "reverse" | "keysOnly">
@@ -27,16 +28,22 @@ interface Reads {
 
 export const openReader = Effect.fnUntraced(function* ({ txn }: { readonly txn: boolean }) {
   const version = yield* findApiVersion
-  // With API version V1 one client refuses to use both kinds.
+  // Open separate clients for each kind, because with API version V1 a single client refuses to use both kinds.
   const readsOf = (kind: "raw" | "txn") =>
     Effect.map(clientsOf(version), (clients): Reads => (kind === "txn" ? clients.txn.snapshot() : clients.raw))
   const reads = yield* readsOf(txn ? "txn" : "raw")
   return {
     get: (key: Uint8Array) => reads.get(key),
     scan: (options: ReadOptions) => reads.scan(options),
-    /** With API version V1 a raw scan also finds the long values of transactions, under the keys that the store gave them. */
+    /**
+     * True if `key` is the internal key of a transaction's long value. With API version V1 a raw scan returns such keys
+     * too.
+     */
     isStoredForm: (key: Uint8Array): boolean => !txn && version === "V1" && isOfTransaction(key),
-    /** The flag that helps, if the other kind has a key in the range. Undefined also if that kind may not be read, or not in time. */
+    /**
+     * Returns a hint about `--txn` if the range has a key of the other kind. Returns undefined if it has none, or if
+     * the lookup is denied or times out.
+     */
     otherKindHint: (range: Pick<ReadOptions, "start" | "end" | "prefix">) =>
       version === "V1TTL"
         ? Effect.undefined

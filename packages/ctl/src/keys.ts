@@ -15,16 +15,16 @@ const parseBytes = (text: string): Uint8Array => {
   }
 }
 
-/** For a key, or a value in a list: one line. */
+/** Formats a key, or a value in a list, on one line. */
 export const showBytes = keyText
 
-/** A region bound, as bytes or in hex. `open` stands for an empty one: -∞ or +∞. */
+/** Formats a region boundary that is given as bytes or in hex. `open` is the text for an empty boundary: -∞ or +∞. */
 const boundText = (bound: Uint8Array | string, open: string): string =>
   bound.length === 0 ? open : fullBoundText(typeof bound === "string" ? Buffer.from(bound, "hex") : bound)
 export const showStart = (bound: Uint8Array | string): string => boundText(bound, "-∞")
 export const showEnd = (bound: Uint8Array | string): string => boundText(bound, "+∞")
 
-/** For a single value: as stored, unless a terminal cannot show it. */
+/** Formats a single value. It is printed as stored, unless a terminal cannot show it. */
 export const showValue = (bytes: Uint8Array): string => {
   const text = textOf(bytes)
   return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? printable(bytes) : text
@@ -32,7 +32,10 @@ export const showValue = (bytes: Uint8Array): string => {
 
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
-/** For `--json`: the bytes in hex, and the text, or null if they are not UTF-8. */
+/**
+ * Returns the two `--json` fields for bytes: `name` with the text, or null if the bytes are not UTF-8, and
+ * `<name>_hex`.
+ */
 export const bytesJson = <Name extends string>(name: Name, bytes: Uint8Array) => ({
   [name]: textOf(bytes) ?? null,
   [`${name}_hex`]: hexOf(bytes)

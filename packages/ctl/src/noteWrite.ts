@@ -2,7 +2,7 @@ import { noteToolWrite } from "@reefkv/process/internal"
 import { Effect, Option } from "effect"
 import { root } from "./root.ts"
 
-/** For a command that writes. The backup of a directory must learn of that. */
+/** Records that this command writes to the `--data` directory, so that the directory's backup learns of the write. */
 export const noteWrite = Effect.gen(function* () {
   const { data } = yield* root
   if (Option.isSome(data)) yield* noteToolWrite("ctl", data.value)

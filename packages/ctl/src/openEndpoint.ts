@@ -1,4 +1,4 @@
-/** The data that the flags name: that of the cluster at `--pd`, or of the directory `--data`. */
+/** Opens the data of the cluster at `--pd` or of the directory at `--data`. */
 import type { BackupEndpoint } from "@reefkv/backup/internal"
 import { connectData } from "@reefkv/backup/internal/data"
 import { Effect, Option } from "effect"
@@ -7,7 +7,7 @@ import { addressesIn } from "./PdApi.ts"
 import { pdApi, root } from "./root.ts"
 import { keyForm } from "./txnKeys.ts"
 
-/** Only the commands that need this package load it. */
+/** The backup package, imported lazily so that only the commands that need it load it. */
 export const backups = Effect.promise(() => import("@reefkv/backup/internal"))
 
 const clusterAddress = Effect.gen(function* () {
@@ -19,7 +19,7 @@ const clusterEndpoint = Effect.gen(function* () {
   const api = yield* pdApi
   const endpoint: BackupEndpoint = {
     ...(yield* connectEndpoint(yield* clusterAddress)),
-    // The HTTP API has an estimate of the keys, for the progress bar.
+    // List the regions through the HTTP API, because it includes the estimated key counts that the progress bar needs.
     regions: Effect.mapBoth(api.regions, {
       onFailure: ({ message, reason }) => new BackupError({ message, ...(reason && { reason }) }),
       onSuccess: (regions) =>
@@ -33,7 +33,7 @@ const clusterEndpoint = Effect.gen(function* () {
 })
 
 interface Options {
-  /** The command fills a directory, so it may be a new one. */
+  /** Allows a directory that does not exist yet. Commands that fill a directory set this. */
   readonly mayCreate?: boolean
 }
 

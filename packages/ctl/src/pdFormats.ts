@@ -10,7 +10,7 @@ const Peer = Schema.Struct({
 
 export const PdRegion = Schema.Struct({
   id: Schema.Number,
-  /** Hex. */
+  /** The key in hex. */
   start_key: Schema.String,
   end_key: Schema.String,
   epoch: Schema.Struct({ conf_ver: Schema.optional(Schema.Number), version: Schema.optional(Schema.Number) }),
@@ -25,7 +25,7 @@ export const PdRegion = Schema.Struct({
   term: Schema.optional(Schema.Number),
   written_bytes: Schema.optional(Schema.Number),
   read_bytes: Schema.optional(Schema.Number),
-  /** MiB. */
+  /** The size in MiB. */
   approximate_size: Schema.optional(Schema.Number),
   approximate_keys: Schema.optional(Schema.Number)
 })
@@ -37,12 +37,12 @@ export const PdStore = Schema.Struct({
     address: Schema.String,
     /** The TiKV version whose features the store has. */
     version: Schema.optional(Schema.String),
-    /** The release of ReefKV. */
+    /** ReefKV stores send their release in this field. */
     git_hash: Schema.optional(Schema.String),
     status_address: Schema.optional(Schema.String),
     /** The address of the node that the store is part of. PD and earlier releases have no such field. */
     node_address: Schema.optional(Schema.String),
-    /** The kind of its storage engine. Absent if the store or the scheduler is of TiKV or of an earlier release. */
+    /** The store's storage engine. Absent if the store or the scheduler is TiKV, PD or an earlier release. */
     engine: Schema.optional(Schema.String),
     state_name: Schema.String,
     labels: Schema.optional(Schema.NullOr(Schema.Array(Schema.Struct({ key: Schema.String, value: Schema.String }))))
@@ -55,7 +55,7 @@ export const PdStore = Schema.Struct({
     is_in_memory: Schema.optional(Schema.Boolean),
     leader_count: Schema.optional(Schema.Number),
     region_count: Schema.optional(Schema.Number),
-    /** The kind of its problem in the status. PD has no such field. */
+    /** The kind of the problem that the cluster status reports for this store. PD has no such field. */
     fault: Schema.optional(Schema.String),
     uptime: Schema.optional(Schema.String),
     last_heartbeat_ts: Schema.optional(Schema.String)
@@ -108,7 +108,7 @@ export const Readiness = Schema.Struct({ ready: Schema.Boolean, reasons: Schema.
 export const ClusterHealth = Schema.Struct({
   cluster_id: Schema.String,
   is_well: Schema.Boolean,
-  /** Earlier releases have neither. */
+  /** Earlier releases send neither this field nor `is_on_one_machine`. */
   is_fragile: Schema.optional(Schema.Boolean),
   is_on_one_machine: Schema.optional(Schema.Boolean),
   problems: Schema.Array(
@@ -132,7 +132,7 @@ export const ClusterHealth = Schema.Struct({
   ),
   /** Earlier releases have no such field. `parseBackupReport` reads its elements. */
   backups: Schema.optional(Schema.Array(Schema.Unknown)),
-  /** Absent if none is paused, and in earlier releases. */
+  /** Absent if no balancer is paused, and in earlier releases. */
   paused_balancers: Schema.optional(Schema.Array(Schema.String)),
   stores: Schema.Struct({
     count: Schema.Number,

@@ -54,7 +54,10 @@ const row = (region: Shown): ReadonlyArray<string> => [
 const show = (regions: ReadonlyArray<Shown>): string =>
   regions.length === 0 ? "no regions" : table(HEAD, regions.map(row), NUMBERS)
 
-/** The last known leader of a region may be on a store that has died since. */
+/**
+ * The ids of the stores that have stopped sending heartbeats. They are needed because a region's last known leader may
+ * be on a store that has died since.
+ */
 const silentStores = Effect.gen(function* () {
   const api = yield* pdApi
   const unheard = (yield* api.stores).filter(lacksHeartbeats)
@@ -83,7 +86,7 @@ const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
       ].filter((mark) => mark !== "")
       return marks.length === 0 ? `${store_id}` : `${store_id}(${marks.join(",")})`
     }),
-    // As in PD, the API reports at least 1 MiB for a region whose size is known.
+    // Show an empty region as 0 MiB. Like PD, the API reports at least 1 MiB for any region whose size is known.
     mib: region.approximate_size === 1 && region.approximate_keys === 0 ? 0 : region.approximate_size,
     keys: region.approximate_keys
   }
@@ -92,7 +95,7 @@ const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
 const hexOrder = (a: PdRegion, b: PdRegion): number =>
   a.start_key < b.start_key ? -1 : a.start_key > b.start_key ? 1 : 0
 
-/** What `--top` sorts by. Traffic is that of the last heartbeat interval. */
+/** The sort keys for `--top`. `written` and `read` cover the last heartbeat interval. */
 const measures = {
   size: (region: PdRegion) => region.approximate_size ?? 0,
   keys: (region: PdRegion) => region.approximate_keys ?? 0,
@@ -153,7 +156,7 @@ export const region = Command.make(
   ({ id }) => printRegion(id)
 ).pipe(Command.withDescription("Show one region"))
 
-/** The keys that `split` and `region-for-key` mean. */
+/** Decides whether the keys given to `split` and `region-for-key` are raw or transactional. */
 const kindOf = Effect.fnUntraced(function* ({ apiVersion }: KeyForm, raw: RawClientService, flags: KindFlags) {
   const flagged = yield* flaggedKind(flags)
   if (apiVersion === "DUAL") return flagged ?? (yield* usualKind).kind
@@ -192,7 +195,8 @@ export const split = Command.make(
   Effect.fnUntraced(function* ({ keys, ...flags }) {
     const raw = yield* client
     const form = yield* keyForm
-    // With API version V1 the raw client splits at any bytes, and transactions find no region whose bounds have another form.
+    // Encode transactional keys first. With API version V1 the raw client splits at any bytes, and transactions cannot
+    // locate a region whose boundaries are not encoded.
     const isTxn = (yield* kindOf(form, raw, flags)) === "txn"
     const made = yield* raw.splitRegions(isTxn ? keys.map(codecOf(form, "txn").encodeRegionKey) : keys)
     const shown = made.map(

@@ -1,4 +1,4 @@
-/** `remove-node <address>`: takes a node out, with its stores and its seat among the schedulers. */
+/** `remove-node <address>`: removes a node, including its stores and its membership in the scheduler group. */
 
 import { plural } from "@reefkv/backup/internal/data"
 import { Effect, Schedule } from "effect"
@@ -11,19 +11,25 @@ import type { NodeRemoval } from "../pdFormats.ts"
 import { pdApi, print, root } from "../root.ts"
 
 const lookMs = 500
-/** The scheduler may need so long to find a place for the next replica. */
+/** The wait fails after this time without progress. The scheduler can need that long to place the next replica. */
 const stillMs = 60_000
-/** An election of the schedulers takes a few seconds. */
+/** How long a request is retried while the schedulers have no leader. An election takes a few seconds. */
 const failoverMs = 30_000
 
-/** The removal itself can move the leadership of the schedulers. */
+/**
+ * Retries a request while the scheduler is unavailable, because removing a node can cause a change of the scheduler
+ * leader.
+ */
 export const throughFailover = <A>(request: Effect.Effect<A, CtlError>): Effect.Effect<A, CtlError> =>
   Effect.retry(request, {
     while: ({ reason }) => reason === "unavailable",
     schedule: Schedule.spaced(lookMs).pipe(Schedule.upTo({ duration: failoverMs }))
   })
 
-/** Asks the other schedulers first, and the node last: `--pd` may name only the node, which ends with its removal. */
+/**
+ * Returns an API client that tries the other schedulers first and the node at `address` last. `--pd` may name only that
+ * node, which exits when it is removed.
+ */
 export const apiWithout = Effect.fnUntraced(function* (address: string) {
   const members = (yield* throughFailover((yield* pdApi).members)).filter(({ health }) => health)
   const all = [...(yield* root).pd.split(","), ...members.map(({ url }) => url)]
@@ -38,7 +44,7 @@ const stepOf = ({ has_seat, replicas }: NodeRemoval): string =>
       ? "its seat among the schedulers moves"
       : "its stores delete their replicas"
 
-/** Waits until the node has neither a store nor a seat. */
+/** Waits until the node has no store left and is no longer a member of the scheduler group. */
 export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: NodeRemoval) {
   const { address } = first
   const progress = new Progress(`node ${address}`)

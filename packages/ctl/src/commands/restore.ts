@@ -1,4 +1,4 @@
-/** `restore <folder>`, for a manual backup and for the archive of a continuous one. */
+/** `restore <folder>`: restores a manual backup or the archive of a continuous backup. */
 
 import { plural } from "@reefkv/backup/internal/data"
 import { terminalLine } from "@reefkv/wire"

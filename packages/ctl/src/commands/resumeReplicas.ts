@@ -1,4 +1,6 @@
-/** `unsafe resume-replicas`: the way back for replicas that 0.6 has halted because they differed from their leader. */
+/**
+ * `unsafe resume-replicas`: resumes replicas that release 0.6 or older halted because they differed from their leader.
+ */
 import { plural } from "@reefkv/backup/internal/data"
 import { resumeHalted } from "@reefkv/core/internal"
 import { Effect } from "effect"

@@ -1,4 +1,4 @@
-/** `salvage <directory>`: copies what is readable of the damaged database at `--data`. */
+/** `salvage <directory>`: copies the readable data of the damaged database at `--data` into a new directory. */
 import { runtimeProblem } from "@reefkv/engine"
 import { withoutSalvageAdvice } from "@reefkv/engine/internal"
 import { expandHome } from "@reefkv/process"
@@ -8,7 +8,9 @@ import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
 import { root } from "../root.ts"
 
-/** The errors of an engine advise a salvage, which is no help when the salvage itself has failed. */
+/**
+ * Removes the advice to run a salvage from an engine's error, because it is useless when the salvage itself has failed.
+ */
 const withoutOwnAdvice = <E extends { readonly message: string }>(error: E): E | CtlError => {
   const message = withoutSalvageAdvice(error.message)
   return message === error.message ? error : new CtlError({ message })

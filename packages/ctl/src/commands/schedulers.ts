@@ -10,7 +10,7 @@ const name = Argument.String("name").pipe(
 )
 
 const checkName = Effect.fnUntraced(function* (name: string) {
-  // The patrol is listed with the schedulers, but has no switch of its own.
+  // `ctl schedulers` also lists the patrol, but the patrol cannot be paused separately.
   if (name === "patrol") {
     return yield* new CtlError({
       message: "the patrol stops only with all scheduling: `ctl config halt-scheduling true`"

@@ -1,4 +1,6 @@
-/** `sql`: the flags. The rest is loaded on first use, so that other commands start without it. */
+/**
+ * Defines the flags of `sql`. The implementation is imported lazily, so that other commands start without loading it.
+ */
 import { expandHome } from "@reefkv/process"
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

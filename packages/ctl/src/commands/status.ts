@@ -1,4 +1,7 @@
-/** `status`: first what is wrong and what to do next, then the stores, the regions and a group of schedulers in a line each. */
+/**
+ * `status`: prints the problems and what to do about them, then one summary line each for the stores, the regions and
+ * the scheduler group.
+ */
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { overviewOfQueues, type QueueOverview } from "@reefkv/format/internal/browse"
@@ -17,9 +20,9 @@ import { needsLook, queueLines } from "../queueLines.ts"
 import { clusterHealth, print, root } from "../root.ts"
 import { directoryHealth } from "./directoryStatus.ts"
 
-/** Ids in one line; the rest is counted. `--json` has up to 100. */
+/** The most ids that one line lists; further ids are only counted. `--json` lists up to 100. */
 const idsMax = 10
-/** The rest of the status must not wait long for stores that do not answer. */
+/** The timeout for reading the queues. It is short, so that unresponsive stores do not delay the rest of the status. */
 const queuesMsMax = 5_000
 
 const idsText = (ids: ReadonlyArray<number>): string => {
@@ -106,7 +109,7 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
 
 const readQueues = Effect.gen(function* () {
   const version = yield* findApiVersion
-  // Such a cluster refuses transactions, so it has no queues.
+  // A V1TTL cluster rejects transactions, so it has no queues.
   return version === "V1TTL" ? [] : yield* overviewOfQueues((yield* clientsOf(version)).txn.snapshot())
 }).pipe(
   Effect.scoped,
@@ -119,7 +122,10 @@ const readQueues = Effect.gen(function* () {
   )
 )
 
-/** A damaged directory is not opened, so that it stays as it is for a salvage. */
+/**
+ * True if the database is healthy enough to read its queues. A damaged directory is not opened, so that it stays
+ * unchanged for a salvage.
+ */
 const serves = (health: ClusterHealth | DirectoryHealth): boolean =>
   "stores" in health
     ? health.stores.alive > 0 && health.problems.every(({ severity }) => severity !== "critical")

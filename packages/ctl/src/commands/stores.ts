@@ -16,7 +16,10 @@ import { apiWithout, awaitNodeRemoved, removedNodeText, throughFailover } from "
 const HEAD = ["ID", "ADDRESS", "STATE", "LEADERS", "REGIONS", "USED", "AVAILABLE", "UPTIME", "ENGINE", "RELEASE"]
 const NUMBERS = new Set(["ID", "LEADERS", "REGIONS", "USED", "AVAILABLE"])
 
-/** TiKV's own stores send the hash of a commit in this place. */
+/**
+ * ReefKV stores send their release in `git_hash`. TiKV stores send a commit hash there, so their `version` is shown
+ * instead.
+ */
 const releaseOf = ({ git_hash = "", version = "-" }: PdStore["store"]): string =>
   /^\d+\.\d+/.test(git_hash) ? git_hash : version
 
@@ -49,7 +52,10 @@ const show = (stores: ReadonlyArray<PdStore>): string => {
   )
 }
 
-/** In releases whose problems have no kind, a lost quorum is the only critical problem that names regions. */
+/**
+ * Returns the problems that report a lost quorum. Older releases send no `kind`; in those, a lost quorum is the only
+ * critical problem that lists regions.
+ */
 const lostQuorums = Effect.gen(function* () {
   const { problems } = yield* clusterHealth
   return problems.filter(
@@ -64,7 +70,7 @@ export const stores = Command.make(
   Effect.fnUntraced(function* () {
     const api = yield* pdApi
     const all = yield* api.stores
-    // The table is of use also without its notes.
+    // Ignore errors, because the table is useful even without these notes.
     const problems = yield* Effect.orElseSucceed(lostQuorums, () => [])
     const notes = problems.map(({ text }) => `\n${text}. LEADERS counts their last leaders; see \`ctl status\`.`)
     yield* print(all, () => show(all) + notes.join(""))
@@ -84,10 +90,13 @@ export const store = Command.make(
 ).pipe(Command.withDescription("Show one store"))
 
 const lookMs = 1_000
-/** The scheduler may need so long to find a place for the next replica. */
+/** The wait fails after this time without progress. The scheduler can need that long to place the next replica. */
 const stillMs = 60_000
 
-/** Waits until the store has no replica left. A store that is silent, or has no place for its replicas, would wait forever. */
+/**
+ * Waits until the store has no replica left. Fails after `stillMs` without progress, because the removal never ends if
+ * the store is silent or no other store can take its replicas.
+ */
 const awaitRemoved = Effect.fnUntraced(function* (id: number, first: number) {
   const api = yield* pdApi
   const progress = new Progress(`store ${id}`)
@@ -134,7 +143,10 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
   yield* api.buryStore(id)
 })
 
-/** True for a store with replicas that a scheduler has not seen since `--recovery.cluster-id`. */
+/**
+ * True if a store has replicas but has not registered with the scheduler since the scheduler was rebuilt with
+ * `--recovery.cluster-id`.
+ */
 const hasNotJoined = Effect.fnUntraced(function* (id: number) {
   const api = yield* pdApi
   if (!(yield* api.isUnknownStore(id))) return false
@@ -163,14 +175,16 @@ export const removeStore = Command.make(
     }
     const { status, store } = yield* api.store(id)
     const node = store.node_address
-    // A node leaves with its last store, and must run until it has given up its seat.
+    // Removing a node's last store removes the node too. The node must keep running until it has left the scheduler
+    // group.
     const isLastOfNode =
       node !== undefined &&
       (yield* api.stores).every(
         ({ store: one }) => one.id === id || one.node_address !== node || one.state_name === "Offline"
       )
     const lasting = isLastOfNode ? yield* apiWithout(node) : api
-    // A command that was interrupted can be repeated, also after the removal has ended.
+    // Skip steps that are already done, so that an interrupted command can be repeated, even after the removal has
+    // finished.
     if (lost && store.state_name !== "Tombstone") {
       yield* checkFailed([id])
       yield* removeLost(id)

@@ -1,4 +1,6 @@
-/** `token`: a token with rights for keys. It asks no cluster, except for the id of a keyspace. */
+/**
+ * `token`: creates a token that grants access to keys. It contacts the cluster only to look up the id of a keyspace.
+ */
 
 import { readPem } from "@reefkv/grpc"
 import { signToken } from "@reefkv/grpc/tokens"
@@ -11,7 +13,7 @@ import { switchFlag } from "../flags.ts"
 import { pdApi, print, root } from "../root.ts"
 
 const rangesMax = 256
-/** The end of a token must be a valid date. */
+/** Limits the lifetime so that the token's expiry time is a valid date. */
 const secondsMax = 1_000_000 * 86_400
 
 const secondsOf = (text: string): number => Math.floor((parseDuration(text) ?? 0) / 1_000)
@@ -42,7 +44,7 @@ const namesFlag = (name: string, description: string) =>
     Flag.atMost(rangesMax)
   )
 
-/** By the names that these rights have in a token and in rights.toml. */
+/** The flags for rights on named objects, keyed by the name that each right has in a token and in rights.toml. */
 const byName = {
   "read-collections": namesFlag("read-collection", "Allow reading and watching this collection"),
   "write-collections": namesFlag("write-collection", "Allow reading and changing this collection and its indexes"),
@@ -75,7 +77,7 @@ export const token = Command.make(
   },
   Effect.fnUntraced(function* ({ admin, expires, name, named, read, signWith, write }) {
     const { keyspace } = yield* root
-    // Servers of earlier releases refuse a token with a list that they do not know, also an empty one.
+    // Omit empty lists, because servers of earlier releases reject a token with an unknown list even if it is empty.
     const lists = Object.entries({ read, write, ...named }).filter(([, list]) => list.length > 0)
     if (!admin && lists.length === 0) {
       const message =

@@ -1,6 +1,6 @@
 /**
- * `unsafe remove-failed-stores`: goes on without stores that are lost for good, although regions have lost their quorum
- * with them. The name is pd-ctl's. How and why: docs/decisions/0021-lost-quorum.md.
+ * `unsafe remove-failed-stores`: recovers regions that lost their quorum because stores are lost permanently. The name
+ * comes from pd-ctl. See docs/decisions/0021-lost-quorum.md.
  */
 
 import { plural } from "@reefkv/backup/internal/data"
@@ -17,10 +17,13 @@ import { clusterHealth, pdApi, print } from "../root.ts"
 import { resumeReplicas } from "./resumeReplicas.ts"
 
 const lookMs = 300
-/** Without any progress for so long, the command fails. It can be repeated. */
+/** The command fails after this time without progress. It can then be repeated. */
 const stillMs = 60_000
 
-/** Repeats `step` until it returns no reason to wait. The reason is in the error if nothing changes for `stillMs`. */
+/**
+ * Repeats `step` until it returns undefined instead of a reason to wait. If there is no progress for `stillMs`, it
+ * fails with the last reason.
+ */
 const untilDone = <E, R>(step: (onProgress: () => void) => Effect.Effect<string | undefined, E, R>) =>
   Effect.gen(function* () {
     let stillSince = performance.now()
@@ -43,7 +46,8 @@ const recoverAll = Effect.fnUntraced(function* (failed: ReadonlySet<number>, isC
   const kept = new Map<number, Kept>()
   const created: Array<Lost> = []
   let lost: ReadonlyArray<Lost> = []
-  // Each round looks again: a split in the log of a replica gives new regions, which have no quorum either.
+  // Each round reads the cluster again, because a recovered replica may apply a split from its log, and the new regions
+  // have no quorum either.
   yield* untilDone(
     Effect.fnUntraced(function* (onProgress) {
       const { known, left, replicas } = yield* readSituation(failed)
@@ -63,7 +67,7 @@ const recoverAll = Effect.fnUntraced(function* (failed: ReadonlySet<number>, isC
       lost = plan.lost
       if (lost.length > 0 && isCreating) {
         for (const one of lost) {
-          // A store refuses if it has a replica with some of the keys.
+          // Try the stores in turn. A store refuses if it has a replica that overlaps the range.
           for (const store of left) {
             waiting = yield* recovery.create(store, one)
             if (waiting !== undefined) continue
@@ -103,10 +107,10 @@ const removeFailedStores = Command.make(
       return yield* new CtlError({ message: "nothing was changed. To accept this, add --accept-loss" })
     }
     const api = yield* pdApi
-    // First, so that the lost stores cannot join again with old data.
+    // Remove the lost stores first, so that they cannot rejoin with stale data.
     for (const id of ids) {
       const { store } = yield* api.store(id)
-      // The command may have been interrupted before.
+      // An earlier, interrupted run may have removed the store already.
       if (store.state_name !== "Tombstone") yield* api.buryStore(id)
     }
     const done = yield* recoverAll(failed, createEmpty)

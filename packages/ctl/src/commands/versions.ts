@@ -1,6 +1,6 @@
 /**
- * `versions <key>`: the lock and the versions of a transactional key, from the store that leads its region, or from the
- * files of a stopped one.
+ * `versions <key>`: shows the lock and the versions of a transactional key. It reads them from the region's leader, or
+ * from the files of a stopped store.
  */
 
 import { makeGrpcChannel } from "@reefkv/grpc"
@@ -17,7 +17,7 @@ import { table } from "../table.ts"
 import { codecOf, keyForm } from "../txnKeys.ts"
 
 const ANSWER_MS = 10_000
-/** A longer value is cut in the table. `--json` has all of it. */
+/** Longer values are truncated in the table. `--json` prints them in full. */
 const VALUE_CHARS = 40
 
 const { APIVersion, Context, MvccGetByKeyRequest, Op } = kvrpcpb
@@ -71,7 +71,10 @@ const infoOf = Effect.fnUntraced(function* (key: Uint8Array) {
 /** The most bytes of a key's versions that are read from a stopped store. */
 const STORED_BYTES_MAX = 64 * 1024 * 1024
 
-/** `keyspace` is a number here, because the names are in the scheduler. */
+/**
+ * Reads the versions from a stopped store. `--keyspace` must be a numeric id here, because only the scheduler knows the
+ * keyspace names.
+ */
 const storedInfoOf = Effect.fnUntraced(function* (directory: string, key: Uint8Array) {
   const { keyspace } = yield* root
   const keyspaceId = Number(Option.getOrElse(keyspace, () => "0"))
