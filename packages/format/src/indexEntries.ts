@@ -1,6 +1,7 @@
 /**
- * The index entries of rows. The sort key of a row in an index is the values of its fields, then its key. That is its entry, except in
- * a unique index, whose entries end before the key. A row has one entry for each different element if the index names an array.
+ * Builds the index entries of rows. A row's sort key in an index consists of the values of the indexed fields, followed
+ * by the row's key. In a plain index, the entry's key is this sort key. In a unique index, the row's key is left out.
+ * If the index is on an array, a row has one entry for each distinct element.
  */
 import { isBytes, mapKey } from "@reefkv/wire"
 import { newBytes } from "@reefkv/wire/internal"
@@ -20,25 +21,32 @@ import { type KeyPart, packKey, problemOf } from "./key.ts"
 import { indexOf, join, keyBytesMax } from "./layout.ts"
 
 export interface Index {
-  /** Its stored name; see `indexNameOf`. */
+  /** The index's stored name; see `indexNameOf`. */
   readonly field: string
   readonly isUnique: boolean
-  /** Its fields are names of properties, also those with a dot or brackets; see pathsInShape.ts. */
+  /**
+   * If true, each field is the literal name of a property, even if it contains a dot or brackets; see pathsInShape.ts.
+   */
   readonly isLiteral?: boolean
 }
 
-/** The most entries of one row in one index. Each of them is a key in the transaction that writes the row. */
+/**
+ * The maximum number of entries of one row in one index. Each entry is a key in the transaction that writes the row.
+ */
 export const entriesPerRowMax = 1_000
 
 interface Field extends IndexOptions {
   readonly name: string
-  /** Only a path has them. */
+  /** The steps of the field's path, or undefined if the field is a simple property. */
   readonly steps: ReadonlyArray<string> | undefined
-  /** The position of an earlier field with the same name. */
+  /** The position of an earlier field of the index with the same name, if there is one. */
   readonly twinAt: number | undefined
 }
 
-/** Each write needs the fields of each index, so the names are parsed once. The cache is emptied when it has this many. */
+/**
+ * The maximum size of the cache of parsed index names; a full cache is emptied. Names are cached because each write
+ * needs the fields of each index.
+ */
 const parsedMax = 1_024
 const parsed = new Map<string, ReadonlyArray<Field>>()
 
@@ -58,7 +66,10 @@ const fieldsIn = (index: string): ReadonlyArray<Field> => {
 
 export const fieldCountOf = (index: string): number => fieldsIn(index).length
 
-/** `indexOf` by collection and index, with the same bound. No entry is such an array itself. */
+/**
+ * Caches `indexOf` by collection and index, up to `parsedMax` entries. The cached arrays are only prefixes, and are
+ * never returned as entries.
+ */
 const heads = new Map<string, Map<string, Uint8Array>>()
 let headCount = 0
 
@@ -72,7 +83,7 @@ const headOf = (collection: string, index: string): Uint8Array => {
   return head
 }
 
-/** A view into a slab. */
+/** Concatenates the parts of an entry's key. The result is a view into a shared slab. */
 const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uint8Array | undefined): Uint8Array => {
   let length = head.length + (packed?.length ?? 0)
   for (const part of parts) length += part.length
@@ -87,10 +98,10 @@ const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uin
   return entry
 }
 
-/** The null of the tuple layer, which sorts before all other parts. */
+/** The tuple encoding of null, which sorts before all other parts. */
 const absent = Uint8Array.of(0)
 
-/** A date is ordered as its milliseconds. */
+/** Packs a field's value as a key part, or throws Unindexable. A date is packed as its milliseconds. */
 const partOf = ({ ignoreCase, name: field }: Field, value: unknown): Uint8Array => {
   if (value === undefined || value === null) return absent
   const kind = typeof value === "object" && !isBytes(value) ? kindOf(value) : undefined
@@ -106,8 +117,8 @@ const partOf = ({ ignoreCase, name: field }: Field, value: unknown): Uint8Array 
 }
 
 /**
- * What the entries with these values in their first fields begin with; `tuplesWith` makes their range of it. Throws Unindexable if
- * a value cannot be ordered.
+ * Returns the key prefix of the entries whose leading fields have these values. Pass it to `tuplesWith` to get their
+ * range. Throws Unindexable if a value cannot be ordered.
  */
 export const entryStart = (collection: string, name: string, values: ReadonlyArray<unknown>): Uint8Array =>
   fieldsIn(name).reduce<Uint8Array>(
@@ -127,13 +138,17 @@ const distinctParts = (field: Field, values: ReadonlyArray<unknown>): ReadonlyAr
   return [...parts.values()].sort(Buffer.compare)
 }
 
-/** The packed values of each entry of the row, in ascending order. `isComplete`: the row has all fields. */
+/**
+ * Returns the packed field values of each of the row's entries, in ascending order. `isComplete` is true if the row has
+ * all indexed fields.
+ */
 const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, row: unknown) => {
   const fields = fieldsIn(name)
   let tuples: ReadonlyArray<Array<Uint8Array>> = [[]]
   let isComplete = true
   for (const field of fields) {
-    // A field that is named twice has the same element at both positions.
+    // If the index names a field twice, repeat the same array element at both positions, instead of forming all
+    // combinations.
     if (field.twinAt !== undefined) {
       for (const tuple of tuples) tuple.push(tuple[field.twinAt] ?? absent)
       continue
@@ -149,7 +164,10 @@ const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, r
   return { tuples, isComplete }
 }
 
-/** The only tuple of a row that has all fields, if none of them is a path. Most rows are such, and this allocates far less. */
+/**
+ * A fast path for `tuplesOf` that allocates far less. It handles the usual case, in which no field is a path and the
+ * row has all fields, and otherwise returns undefined.
+ */
 const plainTupleOf = ({ field: name }: Index, row: unknown): Array<Uint8Array> | undefined => {
   const parts: Array<Uint8Array> = []
   for (const field of fieldsIn(name)) {
@@ -161,9 +179,11 @@ const plainTupleOf = ({ field: name }: Index, row: unknown): Array<Uint8Array> |
 }
 
 /**
- * The keys of the entries of a row that is to be written, in ascending order. `packed` is the row's key. A row that lacks the first
- * field has none, unless the index has `nulls`. As in SQL, rows that lack a field are not the same for a unique index; an empty array
- * counts as lacking. Throws Unindexable if the row does not fit the index.
+ * Returns the index entry keys for a row that is about to be written, in ascending order. `packed` is the row's key.
+ * Throws Unindexable if the row cannot be indexed.
+ *
+ * A row that lacks the first field has no entries, unless the index has the option `nulls`. As in SQL, rows that lack a
+ * field never conflict in a unique index. An empty array counts as a missing field.
  */
 export const newEntriesOf = (
   collection: string,
@@ -184,7 +204,10 @@ export const newEntriesOf = (
   return entries
 }
 
-/** True only if the rows have equal values in all fields of the index, and so the same entries. Paths are not compared. */
+/**
+ * True if two rows certainly have the same entries, because their values are equal in all indexed fields. Always false
+ * for an index on a path, whose values are not compared.
+ */
 export const agreeInIndex = ({ field: name }: Index, one: unknown, other: unknown): boolean => {
   for (const field of fieldsIn(name)) {
     if (field.steps !== undefined) return false
@@ -195,7 +218,10 @@ export const agreeInIndex = ({ field: name }: Index, one: unknown, other: unknow
   return true
 }
 
-/** Works like `newEntriesOf`, for a stored row. It can be older than the index; if it does not fit, it has no entries. */
+/**
+ * Like `newEntriesOf`, for a row that is already stored. Such a row can be older than the index, so if it cannot be
+ * indexed, the result is empty instead of an error.
+ */
 export const storedEntriesOf: typeof newEntriesOf = (collection, index, row, packed) =>
   unlessUnindexable(() => newEntriesOf(collection, index, row, packed))
 

@@ -1,12 +1,18 @@
-/** The names of indexes, and the values that they name in a row: `email`, `address.city`, `tags[]`, `items[].sku`. */
+/**
+ * Parses the names of indexes, and extracts the values that they refer to from a row. Examples of indexed fields are
+ * `email`, `address.city`, `tags[]` and `items[].sku`.
+ */
 import { kindOf } from "./Copier.ts"
 
-/** A field, or several: rows are in the order of the first one, then of the second. Each field can be a path. */
+/**
+ * One field or a list of fields. With a list, rows are ordered by the first field, then by the second, and so on. Each
+ * field can be a path.
+ */
 export type FieldNames = string | ReadonlyArray<string>
 
-/** An index with options. Searches name it by `on`. */
+/** An index with options. A search refers to it by the fields in `on`. */
 export interface IndexWithOptions<On> {
-  /** A field, a path, or several. */
+  /** The indexed field or path, or a list of them. */
   readonly on: On
   /**
    * Compares strings without regard to their case, or to whether their accents are composed. Rows keep their own
@@ -34,8 +40,8 @@ export const isWithOptions = (index: IndexFields): index is IndexWithOptions<Fie
   typeof index === "object" && index !== null && !Array.isArray(index)
 
 /**
- * The stored name of an index: its field, or its fields as a JSON array. With options it is always the array, and then a letter for
- * each option: `["email"]/i`, `["team","leftAt"]/in`.
+ * Returns the stored name of an index, which is its field, or its fields as a JSON array. An index with options always
+ * uses the array, followed by a slash and a letter for each option: `["email"]/i`, `["team","leftAt"]/in`.
  */
 export const indexNameOf = (index: IndexFields): string => {
   if (!isWithOptions(index)) return Array.isArray(index) ? JSON.stringify(index) : String(index)
@@ -69,10 +75,16 @@ export const plainNameOf = (name: string): string =>
 /** The step `[]` of a path. Every other step is the name of a property. */
 export const eachElement = "[]"
 
-/** The name of a property, then any number of `[]`. A name can have a word in brackets, as those of forms do: `price[usd]`. */
+/**
+ * Matches one segment of a path: a property name followed by any number of `[]`. The name itself may contain a word in
+ * brackets, as the names of HTML form fields do: `price[usd]`.
+ */
 const segment = /^([^[\]]+(?:\[\p{L}[^[\]]*\])*)((?:\[\])*)$/u
 
-/** `items[].sku` has the steps `items`, `[]` and `sku`. Undefined if the field is not written as a path is. */
+/**
+ * Splits a path into its steps. For example, `items[].sku` has the steps `items`, `[]` and `sku`. Returns undefined if
+ * the field is not a valid path.
+ */
 export const stepsOf = (field: string): ReadonlyArray<string> | undefined => {
   const steps: Array<string> = []
   for (const part of field.split(".")) {
@@ -84,16 +96,16 @@ export const stepsOf = (field: string): ReadonlyArray<string> | undefined => {
   return steps
 }
 
-/** Those fields of the index that have more than one step. */
+/** Returns the fields of an index that are paths with more than one step. */
 export const pathsOfIndex = (name: string): ReadonlyArray<string> =>
-  // Each search asks, and most names have neither sign.
+  // Take a shortcut, because every search calls this, and most names contain neither a dot nor `[]`.
   !name.includes(".") && !name.includes(eachElement)
     ? []
     : fieldsOfIndex(name).filter((field) => (stepsOf(field)?.length ?? 0) > 1)
 
 export const hasElements = (field: string): boolean => stepsOf(field)?.includes(eachElement) === true
 
-/** A value has no place in an index. */
+/** The error for a value that cannot be stored in an index. */
 export class Unindexable extends Error {
   readonly field: string
 
@@ -104,13 +116,17 @@ export class Unindexable extends Error {
   }
 }
 
-/** A field of the row itself. The `size` of a map is one; what every object inherits is not. */
+/**
+ * Reads a top-level field of a row. Inherited properties such as a Map's `size` count as fields, but the properties of
+ * `Object.prototype` do not.
+ */
 export const fieldOf = (row: object, field: string): unknown =>
   field in Object.prototype && !Object.hasOwn(row, field) ? undefined : Reflect.get(row, field)
 
 /**
- * The values of a field, without null and undefined. `steps` are those of the field, if it is a path. A property that has the whole
- * path as its name comes first. Throws Unindexable if an array is where the path has no `[]`, or the other way round.
+ * Returns a field's values in a row, without null and undefined. If the field is a path, pass its `steps`. A property
+ * whose literal name is the whole path takes precedence. Throws Unindexable if the row has an array where the path has
+ * no `[]`, or no array where it has `[]`.
  */
 export const valuesAt = (row: unknown, field: string, steps?: ReadonlyArray<string>): ReadonlyArray<unknown> => {
   if (typeof row !== "object" || row === null) return []
@@ -137,6 +153,6 @@ export const valuesAt = (row: unknown, field: string, steps?: ReadonlyArray<stri
   return values
 }
 
-/** The path of the first steps, for messages. */
+/** Formats the first `length` steps as a path, for error messages. */
 export const pathOf = (steps: ReadonlyArray<string>, length: number): string =>
   steps.slice(0, length).join(".").replaceAll(`.${eachElement}`, eachElement)

@@ -1,18 +1,21 @@
 /**
- * Keys are tuples, stored in the encoding of FoundationDB's tuple layer: it keeps their order, and has libraries in many
- * languages. Source: apple/foundationdb, design/tuple.md.
+ * Keys are tuples, stored in the encoding of FoundationDB's tuple layer, which preserves their order and has libraries
+ * in many languages. Source: apple/foundationdb, design/tuple.md.
  *
- * A JavaScript number is always stored as a double. The library would store whole numbers as integers, and these sort
- * before all fractions.
+ * A JavaScript number is always stored as a double. The tuple library would otherwise store whole numbers as integers,
+ * which sort before all fractions.
  */
 import { isBytes } from "@reefkv/wire"
 import { pack, type TupleItem, unpack } from "fdb-tuple"
 import { packShort, unpackShort } from "./packShort.ts"
 
-/** The order within a part: numeric, by code point, or by byte; false sorts before true. */
+/**
+ * One part of a key. Numbers sort numerically, strings by code point, and bytes by their values. False sorts before
+ * true.
+ */
 export type KeyPart = number | string | bigint | boolean | Uint8Array
 
-/** Constructors stand for the types of key parts: `[Number, String]`. */
+/** The type of a key part, written as its constructor: `[Number, String]`. */
 export type KeyPartType =
   | NumberConstructor
   | StringConstructor
@@ -30,12 +33,12 @@ type PartOf<T extends KeyPartType> = T extends NumberConstructor
         ? boolean
         : Uint8Array
 
-/** `[Number, String]` gives `[number, string]`. */
+/** The TypeScript type of a key: `[Number, String]` gives `[number, string]`. */
 export type KeyOf<Types extends ReadonlyArray<KeyPartType>> = {
   -readonly [Index in keyof Types]: PartOf<Types[Index]>
 }
 
-/** The key, or its first parts: `[number, string]` gives `[] | [number] | [number, string]`. */
+/** Any prefix of a key, including the whole key: `[number, string]` gives `[] | [number] | [number, string]`. */
 export type PrefixOf<Key extends ReadonlyArray<KeyPart>> = Key extends readonly [
   ...infer Head extends ReadonlyArray<KeyPart>,
   KeyPart
@@ -51,19 +54,22 @@ const names = new Map<unknown, string>([
   [Uint8Array, "bytes"]
 ])
 
-/** `"number"`, `"string"`, `"bigint"`, `"boolean"` or `"bytes"`; undefined for anything that is no type of a key part. */
+/**
+ * Returns the name of a key part's type: `"number"`, `"string"`, `"bigint"`, `"boolean"` or `"bytes"`. Returns
+ * undefined if `type` is not a `KeyPartType`.
+ */
 export const typeName = (type: unknown): string | undefined => names.get(type)
 
 const typeOf = (part: unknown): string => (isBytes(part) ? "bytes" : typeof part)
 
-/** What is wrong with a part, or undefined. */
+/** Validates a key part. Returns a description of the problem, or undefined if the part is valid. */
 export const problemOf = (part: unknown, expected: string | undefined = typeOf(part)): string | undefined => {
   if (typeOf(part) !== expected) return `expected a ${expected}, got ${part === null ? "null" : typeOf(part)}`
   switch (typeof part) {
     case "number":
       return Number.isNaN(part) ? "NaN has no order" : undefined
     case "string":
-      // Encoders replace them all by the same character, so different keys would become one.
+      // UTF-8 encoders replace every lone surrogate by the same character, so different keys would collide.
       return part.isWellFormed() ? undefined : "the string has a lone surrogate"
     case "bigint":
       return part > -BIGINT_BOUND && part < BIGINT_BOUND ? undefined : "the bigint has more than 255 bytes"
@@ -77,23 +83,23 @@ export const problemOf = (part: unknown, expected: string | undefined = typeOf(p
 const BIGINT_BOUND = 2n ** 2040n
 
 const itemOf = (part: KeyPart): TupleItem => {
-  // Adding 0 makes 0 of -0: they are equal, so they must be one key.
+  // Adding 0 turns -0 into 0. The two are equal, so they must be the same key.
   if (typeof part === "number") return { type: "double", value: part + 0 }
   if (isBytes(part)) return Buffer.from(part.buffer, part.byteOffset, part.byteLength)
   return part
 }
 
-/** The bytes of a tuple are those of its parts in a row, so a prefix of the tuple gives a prefix of the bytes. */
+/** Encodes a key. The encoded parts are simply concatenated, so a prefix of the tuple gives a prefix of the bytes. */
 export const packKey = (parts: ReadonlyArray<KeyPart>): Uint8Array => packShort(parts) ?? packAny(parts)
 
-/** The same, always with the library. */
+/** Like `packKey`, but always uses the tuple library instead of the fast path. */
 export const packAny = (parts: ReadonlyArray<KeyPart>): Uint8Array => new Uint8Array(pack(parts.map(itemOf)))
 
-/** The inverse of `packKey`, for parts of the given types, which begin at `start`. */
+/** The inverse of `packKey`. Decodes the bytes from `start` on into parts of the given types. */
 export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>, start = 0): Array<KeyPart> =>
   unpackShort(bytes, start, types) ?? unpackAny(bytes.subarray(start), types)
 
-/** The same, always with the library. */
+/** Like `unpackKey`, but always uses the tuple library instead of the fast path. */
 export const unpackAny = (bytes: Uint8Array, types: ReadonlyArray<string>): Array<KeyPart> =>
   unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).map((item, index): KeyPart => {
     if (isBytes(item)) return new Uint8Array(item)
@@ -103,7 +109,7 @@ export const unpackAny = (bytes: Uint8Array, types: ReadonlyArray<string>): Arra
     throw new Error(`part ${index} of a stored key is no type of this package`)
   })
 
-/** The number of parts; undefined if the bytes are no tuple. */
+/** Returns the number of parts in an encoded tuple, or undefined if the bytes are not a valid tuple. */
 export const tupleLength = (bytes: Uint8Array): number | undefined => {
   try {
     return unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).length

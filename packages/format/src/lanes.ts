@@ -1,29 +1,31 @@
 /**
- * Where a message with a priority or a group waits while it is due. Each pair of a priority and a group has a *lane*: a number below 1
- * that takes the place of the time in the message's key.
+ * Lanes order the due messages that have a priority or a group. Each pair of a priority and a group has a *lane*: a
+ * number below 1 that replaces the due time in the message's key.
  *
- *    lane = ((100 - priority) * 2^44 + hash of the group) / 2^52         the hash is 0 without a group
+ *     lane = ((100 - priority) * 2^44 + hash of the group) / 2^52         the hash is 0 without a group
  *
- * So a consumer finds the highest priority first, and passes a whole group with one seek. Older packages read a lane as a time in the
- * past, and take the message like any other. Two groups with the same hash share one position in the round robin, but not their limit.
+ * A consumer therefore finds the highest priority first, and can skip a whole group with one seek. Older releases read
+ * a lane as a time in the past, and take the message like any other. Two groups with the same hash share one position
+ * in the round robin, but each keeps its own concurrency limit.
  */
 import type { Message, QueueKey } from "./messages.ts"
 import { msOf } from "./timestamps.ts"
 
-/** Priorities go from its negative to it. It is a part of the stored form. */
+/** Priorities range from `-priorityMax` to `priorityMax`. This number is part of the storage format. */
 export const priorityMax = 100
-/** The first time that is no lane. */
+/** The boundary between lanes and times: a value in a key is a lane if it is below this number. */
 export const lanesEnd = 1
 
 /**
- * The time of a timestamp in a queue. A clock at 0, as fake timers have it, would put messages among the lanes, so the first
- * millisecond counts as the second.
+ * Converts a timestamp to a time for a queue's keys. The result is at least 1, because time 0, which fake timers can
+ * produce, would be mistaken for a lane.
  */
 export const queueMsOf = (timestamp: bigint): number => Math.max(lanesEnd, msOf(timestamp))
 
 /**
- * When a delay that begins at the timestamp ends, or `notBeforeMs` if that is later. It counts from the true time, but a
- * message for a later time is never due at once.
+ * Returns the due time for a delay that begins at `timestamp`, or `notBeforeMs` if that is later. If the clock is at 0,
+ * the delay still counts from 0, but the result is raised so that it is not a lane and a delayed message is not due at
+ * once.
  */
 export const queueMsAfter = (timestamp: bigint, delayMs: number, notBeforeMs = 0): number => {
   const nowMs = msOf(timestamp)
@@ -36,7 +38,10 @@ export const queueMsAfter = (timestamp: bigint, delayMs: number, notBeforeMs = 0
 export const laneStep = 2 ** -52
 export const priorityStep = 2 ** -8
 
-/** The search for the oldest waiting message reads so many pages of lanes. With more lanes it finds the oldest of a sample. */
+/**
+ * The maximum number of pages of lanes that the search for the oldest waiting message reads. If there are more lanes,
+ * it finds the oldest message of a sample.
+ */
 export const lanePagesMax = 256
 
 const hashes = priorityStep / laneStep
@@ -48,7 +53,7 @@ export const isInLane = ([kind, timeMs]: QueueKey): boolean => kind === "waiting
 export const laneOf = ({ group, priority = 0 }: Pick<Message, "group" | "priority">): number =>
   (priorityMax - priority) * priorityStep + (group === undefined ? 0 : hashOf(group) * laneStep)
 
-/** The lane of the same priority without a group. */
+/** Returns the first lane of the same priority, which is the lane for messages without a group. */
 export const firstLaneAt = (lane: number): number => lane - (lane % priorityStep)
 
 /** When a waiting message is or was due. */

@@ -26,7 +26,10 @@ const rows = 0n
 const indexes = 1n
 const shape = 2n
 
-/** No collection has the empty name. */
+/**
+ * The collection name under which counters, locks and expiries are stored. It is empty because no collection can have
+ * the empty name.
+ */
 const common = ""
 const counters = 0n
 const locks = 1n
@@ -51,23 +54,26 @@ export const join = (head: Uint8Array, tail: Uint8Array): Uint8Array => {
 const afterParts = Uint8Array.of(0xff)
 const successor = Uint8Array.of(0)
 
-/** All tuples that begin with the packed parts, with the tuple of exactly these parts. */
+/**
+ * Returns the range of all tuples that begin with the packed parts, including the tuple that consists of exactly these
+ * parts.
+ */
 export const tuplesWith = (start: Uint8Array): Range => ({ start, end: join(start, afterParts) })
 
-/** What is left of a range after the key has been read. */
+/** Returns the part of a range that a scan has still to read after the key `last`. */
 export const restOf = ({ end, start }: Range, last: Uint8Array, reverse = false): Range =>
   reverse ? { start, end: last } : { start: join(last, successor), end }
 
-/** The limit of TiKV's stores for a whole tuple, with the name of the collection. */
+/** The maximum size of a whole encoded key, including the collection's name. It is the limit of TiKV's stores. */
 export const keyBytesMax = 4_092
 
-// Each written row needs these several times.
+// These parts are packed in advance, because each written row needs them several times.
 const rowsPart = packKey([rows])
 const indexesPart = packKey([indexes])
 const shapePart = packKey([shape])
 const allExpiries = packKey([common, expiries])
 
-/** What the keys of all rows begin with. */
+/** Returns the key prefix of a collection's rows. */
 export const rowsOf = (collection: string): Uint8Array => join(packKey([collection]), rowsPart)
 
 /** `rowsOf` by collection. The cache is emptied when it has `rowPrefixesMax` entries. */
@@ -89,7 +95,7 @@ export const sharedRowsOf = (collection: string): Uint8Array => {
 export const rowKeyOf = (collection: string, packed: Uint8Array): Uint8Array =>
   slabJoin(sharedRowsOf(collection), packed)
 
-/** What all entries of an index begin with. */
+/** Returns the key prefix of an index's entries. */
 export const indexOf = (collection: string, name: string): Uint8Array =>
   join(join(packKey([collection]), indexesPart), packKey([name]))
 
@@ -101,16 +107,16 @@ export const serialKey = (collection: string): Uint8Array => packKey([collection
 
 export const longestLeaseKey = (queue: string): Uint8Array => packKey([queue, shape, 3n])
 
-/** What the entries of all indexes begin with. */
+/** Returns the key prefix of the entries of all of a collection's indexes. */
 export const allIndexesOf = (collection: string): Uint8Array => join(packKey([collection]), indexesPart)
 
 const gapsPart = packKey([shape, 1n])
 
-/** What all gaps of a field begin with. */
+/** Returns the key prefix of a field's gap entries (gaps.ts). */
 export const gapsOf = (collection: string, field: string): Uint8Array =>
   join(join(packKey([collection]), gapsPart), packKey([field]))
 
-/** What the keys of all counters begin with. */
+/** Returns the key prefix of all counters. */
 export const allCounters = (): Uint8Array => packKey([common, counters])
 
 export const counterKey = (key: ReadonlyArray<KeyPart>): Uint8Array => packKey([common, counters, ...key])
@@ -119,35 +125,42 @@ export const fillerKey = (collection: string): Uint8Array => packKey([common, fi
 
 export const expiryKey = (expiresMs: number, collection: string, packed: Uint8Array): Uint8Array =>
   join(join(allExpiries, packKey([expiresMs, collection])), packed)
-/** Both times are included. */
+/** Returns the range of the row expiry entries from `fromMs` to `toMs`, both inclusive. */
 export const expiriesBetween = (fromMs: number, toMs: number): Range => ({
   start: packKey([common, expiries, fromMs]),
   end: join(packKey([common, expiries, toMs]), afterParts)
 })
-/** The collection of an expiry. `parts` is the unpacked key. */
+/** Returns the collection name in an expiry entry. `parts` is the entry's unpacked key. */
 export const collectionIn = (parts: ReadonlyArray<KeyPart>): string => String(parts[3])
 
 const counterHead = allCounters()
 const counterExpiryHead = packKey([common, counterExpiries])
 const counterDueHeadLength = packKey([common, countersDue, 0]).length
 
-/** `counter` is a `counterKey`, here and below. */
+/** Returns the key that holds a counter's expiry time. `counter` is a result of `counterKey`. */
 export const counterExpiryKey = (counter: Uint8Array): Uint8Array =>
   join(counterExpiryHead, counter.subarray(counterHead.length))
 
-/** These are apart from the expiries of rows, among which older programs delete each entry that names no row. */
+/**
+ * Returns the key of a counter's entry in the list that is ordered by expiry time. `counter` is a result of
+ * `counterKey`. This list is separate from the row expiries, because older releases delete every row expiry entry that
+ * names no row.
+ */
 export const counterDueKey = (expiresMs: number, counter: Uint8Array): Uint8Array =>
   join(packKey([common, countersDue, expiresMs]), counter.subarray(counterHead.length))
 /** How much longer a `counterDueKey` is than the key of its counter. */
 export const counterDueExtraBytes = counterDueHeadLength - counterHead.length
 export const counterOfDue = (due: Uint8Array): Uint8Array => join(counterHead, due.subarray(counterDueHeadLength))
-/** Both times are included. */
+/** Returns the range of the counters' due entries from `fromMs` to `toMs`, both inclusive. */
 export const countersDueBetween = (fromMs: number, toMs: number): Range => ({
   start: packKey([common, countersDue, fromMs]),
   end: join(packKey([common, countersDue, toMs]), afterParts)
 })
 
-/** What a stored key belongs to, for messages; undefined if it is the key of another program. */
+/**
+ * Describes what a stored key belongs to, for error messages. Returns undefined for a key that other software has
+ * written.
+ */
 export const describeStored = (stored: Uint8Array): string | undefined => {
   let parts: ReadonlyArray<KeyPart>
   try {
@@ -174,7 +187,7 @@ export interface Row {
   readonly encoded: Uint8Array
   /** Milliseconds since the epoch; Infinity if the row does not expire. */
   readonly expiresMs: number
-  /** How many migrations the value has behind it. */
+  /** The number of migrations that have been applied to the value. */
   readonly version: number
 }
 
@@ -187,8 +200,9 @@ const versionHead = 0x19
 const versionLength = 3
 
 /**
- * A row is a sequence of CBOR items (RFC 8742): its expiry if it has one, its version unless that is 0, and its value. A value can be
- * a time or an integer as well, but no other item follows it.
+ * Encodes a row as a sequence of CBOR items (RFC 8742): its expiry time if it has one, its version unless that is 0,
+ * and its value. The value can itself be a time or an integer. That is not ambiguous, because the value is always the
+ * last item.
  */
 export const encodeRow = ({ encoded, expiresMs, version }: Row): Uint8Array => {
   const versioned = version === 0 ? encoded : join(Uint8Array.of(versionHead, version >> 8, version & 0xff), encoded)

@@ -1,9 +1,11 @@
 /**
- * The shapes of the objects that `decodePlain` meets often. A shape is a sequence of field names, so an optional field makes two
- * shapes, and a nested object has its own. Shapes with the same number of fields form a tree, in which they share their first names.
+ * Learns the shapes of the objects that `decodePlain` meets often. A shape is a sequence of field names, so an optional
+ * field makes two shapes, and a nested object has its own shape. Shapes with the same number of fields form a prefix
+ * tree of their names.
  *
- * At first only the creation of the object is compiled, as an object literal: adding properties by variable names takes several
- * times as long. The most frequent shapes later get a reader as well; see shapeReaders.ts.
+ * For a new shape, only the creation of the object is compiled, as an object literal, because adding properties by
+ * computed names takes several times as long. The most frequent shapes later get a compiled reader as well; see
+ * shapeReaders.ts.
  */
 import { argumentFollows, majorTypes } from "./cborHeads.ts"
 import type { Create, ShapeField } from "./ShapeField.ts"
@@ -11,19 +13,33 @@ import { compileReader, type DecoderParts } from "./shapeReaders.ts"
 
 export const shapeFieldsMax = 64
 export const shapeNameBytesMax = 128
-/** At this number all shapes are forgotten, and those that are still in use are learned again. */
+/**
+ * The maximum number of shapes. When it is reached, all shapes are forgotten, and the shapes that are still in use are
+ * learned again.
+ */
 export const shapesMax = 512
-/** The names that are tried at one position. A further name replaces the oldest. */
+/** The maximum number of different names at one position of the tree. A further name replaces the oldest. */
 export const alternativesMax = 16
 /** On average, one of this many objects of unknown shapes is sampled. A power of two. */
 const objectsPerSample = 64
-/** A shape is compiled after about 500 objects, which have taken ten times as long as the compilation. */
+/**
+ * A shape is compiled after this many samples, or about 500 objects. By then decoding them has taken ten times as long
+ * as the compilation.
+ */
 const samplesToCompile = 8
-/** At this number the counts start again, so names that keep changing are never compiled. */
+/**
+ * The maximum number of shapes whose samples are being counted. When it is reached, all counts are reset, so objects
+ * with ever-changing names are never compiled.
+ */
 const candidatesMax = 256
-/** The runtime must optimize each new reader, and a reader saves under a microsecond per object. So only many pay for it. */
+/**
+ * A shape gets a reader after this many objects. The number is high because the runtime must optimize each new reader,
+ * and a reader saves under a microsecond per object.
+ */
 export const objectsPerReader = 65_536
-/** Further shapes use the shared loop. Readers are forgotten together with the shapes. */
+/**
+ * The maximum number of readers. Further shapes use the general loop. Readers are forgotten together with the shapes.
+ */
 export const readersMax = 32
 
 const trees = Array.from({ length: shapeFieldsMax + 1 }, (): Pick<ShapeField, "next"> => ({ next: undefined }))
@@ -38,15 +54,18 @@ let sampler = 0
 export const firstFieldOf = (size: number): ShapeField | undefined =>
   size <= shapeFieldsMax ? trees[size]?.next : undefined
 
-/** Call it with each decoded object that had no known shape. */
+/** Samples objects to learn new shapes. Call it with each decoded object that had no known shape. */
 export const onUnknownShape = (object: object, size: number): void => {
-  // A linear congruential sequence, because a fixed interval could meet the same nested object in every row.
+  // Sample pseudo-randomly, because a fixed interval could hit the same nested object in every row.
   sampler = (Math.imul(sampler, 1_664_525) + 1_013_904_223) | 0
   if ((sampler >>> 24) % objectsPerSample === 0 && mayGenerateCode && size > 0 && size <= shapeFieldsMax)
     sample(Object.keys(object))
 }
 
-/** An object literal would treat an inherited name differently from an assignment, above all `__proto__`. */
+/**
+ * True if a name may appear in a compiled shape. The names of `Object.prototype`, above all `__proto__`, are excluded
+ * because an object literal treats them differently from an assignment.
+ */
 const isCompilable = (name: string): boolean =>
   !(name in Object.prototype) && Buffer.byteLength(name) <= shapeNameBytesMax
 
@@ -78,7 +97,7 @@ const addShape = (names: ReadonlyArray<string>): void => {
   shapes += 1
 }
 
-/** Compiles a reader for the shape that ends with `last`. `values` are those of one of its objects. */
+/** Compiles a reader for the shape that ends with `last`. `values` are the field values of a sample object. */
 export const addReader = (decoder: DecoderParts, last: ShapeField, values: ReadonlyArray<unknown>): void => {
   const fields: Array<ShapeField> = []
   for (let field = firstFieldOf(values.length); field !== undefined; ) {
@@ -86,7 +105,7 @@ export const addReader = (decoder: DecoderParts, last: ShapeField, values: Reado
     if (isOfShape) fields.push(field)
     field = isOfShape ? field.next : field.alternative
   }
-  // A nested object may have pushed the shape out of its tree.
+  // The shape may no longer be in the tree, because decoding a nested object can have evicted it.
   const first = fields.at(-1) === last ? fields[0] : undefined
   if (first === undefined || first.read !== undefined || readers === readersMax) return
   first.read = ifAllowed(() => compileReader(decoder, fields, values))
@@ -122,7 +141,8 @@ const fieldAfter = (parent: Pick<ShapeField, "next">, names: ReadonlyArray<strin
 }
 
 const compile = (names: ReadonlyArray<string>): Create | undefined => {
-  // JSON's strings are string literals of JavaScript, also with U+2028 or a lone surrogate. Nothing else of a row enters the code.
+  // This is safe from code injection: only the names enter the code, and a JSON string is a valid JavaScript string
+  // literal, even with U+2028 or a lone surrogate.
   const fields = names.map((name, i) => `${JSON.stringify(name)}:values[${i}]`)
   return ifAllowed(() => new Function("values", `return{${fields.join(",")}}`) as Create)
 }
@@ -131,7 +151,8 @@ const ifAllowed = <Code>(generate: () => Code): Code | undefined => {
   try {
     return mayGenerateCode ? generate() : undefined
   } catch {
-    // A content security policy or a flag forbids it, and runtimes differ in the error. Decoding works without it.
+    // A content security policy or a runtime flag forbids generating code. The error differs between runtimes, so any
+    // error is caught. Decoding also works without compiled shapes.
     mayGenerateCode = false
     return undefined
   }

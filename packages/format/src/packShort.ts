@@ -1,7 +1,7 @@
 /**
- * Packs and unpacks the parts that most keys have: numbers, short strings and timestamps. That takes a tenth of the time
- * of `fdb-tuple`, with which a get would spend most of its time on its key. The library does all other keys, and the
- * tests compare both.
+ * A fast path for packing and unpacking the parts that most keys have: numbers, short strings and timestamps. It takes
+ * a tenth of the time of the `fdb-tuple` library, with which a get would spend most of its time on its key. The library
+ * handles all other keys, and the tests compare both implementations.
  */
 import { latin1Of } from "./latin1Of.ts"
 
@@ -9,9 +9,9 @@ const numberCode = 0x21
 const numberBytes = 9
 const stringCode = 0x02
 const utf8BytesMax = 3
-/** The code of the integer 0. That of a positive integer is higher by its number of bytes. */
+/** The type code of the integer 0. The code of a positive integer is this number plus the integer's length in bytes. */
 const zeroCode = 0x14
-/** The keys of messages have timestamps, which are below this bound. */
+/** The fast path handles bigints below this bound, which covers the timestamps in the keys of messages. */
 const bigintBound = 2n ** 63n
 
 /** Packing is synchronous, so one buffer is enough. */
@@ -19,7 +19,10 @@ const bytes = Buffer.alloc(512)
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 const latin1 = latin1Of(bytes)
 
-/** Returns the number of bytes. For a short ASCII text, a loop is faster than a call of the runtime. */
+/**
+ * Writes a string as UTF-8, and returns the number of bytes. For short ASCII strings, the loop is faster than a call
+ * into the runtime.
+ */
 const writeText = (text: string, at: number): number => {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i)
@@ -29,7 +32,7 @@ const writeText = (text: string, at: number): number => {
   return text.length
 }
 
-/** Writes the code and the bytes without leading zeros, and returns their number. */
+/** Writes a bigint's type code and its bytes without leading zeros. Returns the number of bytes written. */
 const writeBigint = (value: bigint, at: number): number => {
   view.setBigUint64(at + 1, value)
   let zeros = 0
@@ -39,17 +42,17 @@ const writeBigint = (value: bigint, at: number): number => {
   return numberBytes - zeros
 }
 
-/** Undefined if the library has to pack the key. */
+/** Packs a key, or returns undefined if the library has to pack it. */
 export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined => {
   let length = 0
   for (const part of parts) {
     if (typeof part === "number") {
       if (length + numberBytes > bytes.length) return undefined
       bytes[length] = numberCode
-      // Adding 0 makes 0 of -0: they are equal, so they must be one key.
+      // Adding 0 turns -0 into 0. The two are equal, so they must be the same key.
       view.setFloat64(length + 1, part + 0)
       length += numberBytes
-      // Positive numbers sort by their bytes, negative ones the other way round, and before them.
+      // Make the bytes sort like the numbers: invert all bits of a negative number, and only the sign bit of any other.
       if (part < 0) for (let i = length - 8; i < length; i++) bytes[i] = ~(bytes[i] as number)
       else bytes[length - 8] = (bytes[length - 8] as number) ^ 0x80
     } else if (typeof part === "string" && !part.includes("\0")) {
@@ -63,7 +66,7 @@ export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined
     } else return undefined
   }
   const packed = new Uint8Array(length)
-  // For so few bytes faster than a copy by the runtime.
+  // For so few bytes, a loop is faster than a copy by the runtime.
   for (let i = 0; i < length; i++) packed[i] = bytes[i] as number
   return packed
 }
@@ -91,10 +94,11 @@ export const unpackShort = (
         bytes[at - first] = byte
         bits |= byte
       }
-      // 0xff after a zero makes it a part of the string.
+      // A zero followed by 0xff is an escaped zero inside the string. Leave such strings, and long strings, to the
+      // library.
       if (at === limit || (++at < packed.length && packed[at] === 0xff)) return undefined
       const text = bits < 0x80 ? latin1(0, at - 1 - first) : bytes.toString("utf8", 0, at - 1 - first)
-      // Many keys have one part, and the first `push` would allocate room for 17.
+      // Return a single part directly, because the first `push` would allocate space for 17 elements.
       if (parts.length === 0 && at === packed.length) return [text]
       parts.push(text)
     } else if (types[parts.length] === "bigint") {

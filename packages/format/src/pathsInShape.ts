@@ -1,28 +1,37 @@
 /**
- * How a stored shape keeps indexes on paths, and indexes with options, apart from programs that do not know them. Such a program takes
- * `address.city` for the name of a property, and it changes the entries of all indexes in the shape, so it would leave the index stale.
+ * Protects indexes on paths, and indexes with options, from older releases that do not know them. An older release
+ * would read `address.city` as the name of a single property, and so would leave the index stale when it writes rows.
+ * The stored shape prevents this as follows:
  *
- * - `paths` lists the indexes that have a path. One that is not listed was added by such a program, and its fields are literal.
- * - While there are any, `index` has two more names, at which the writes of such a program fail. Its reads go on.
- * - Such a program can also fill an added index, without any entry. So `paths` says which of them are whole.
+ * - `paths` lists the indexes that are on a path. An index that is not listed was added by an older release, and its
+ *   fields are literal property names.
+ * - While the collection has an index on a path, `index` contains two extra names, called guards. They make the writes
+ *   of older releases fail, while reads keep working.
+ * - An older release may mark a newly added index as filled without creating any entry. `paths` therefore also records
+ *   which indexes are really complete.
  *
- * Indexes with options have two such names of their own, because release 8d504068 removes those of paths with the last path. These
- * indexes are stored only in `withOptions`, which released programs copy without reading it. So none of them fills or removes one.
+ * Indexes with options have two separate guards, because release 8d504068 removes the path guards together with the
+ * last index on a path. Indexes with options are stored only in `withOptions`, which older releases copy without
+ * reading it, so no older release fills or removes them.
  */
 import { hasOptions, pathsOfIndex } from "./indexPaths.ts"
 
 const pathGuards: ReadonlyArray<string> = [
-  // It begins like the fields of an index and is no JSON. Release 4f46eaab throws at every write and delete, and quotes the word.
+  // This name begins like a JSON list of fields, but is invalid JSON. Release 4f46eaab throws at every write and
+  // delete, and its error quotes the advice.
   '["","",upgrade_reefkv_to_write_a_collection_with_an_index_on_a_path]',
-  // Release 646aee5a finds an object in this field of each row, and refuses to write the row. It can still delete rows.
+  // Release 646aee5a reads this field of each row, finds an object, and refuses to write the row. That release can
+  // still delete rows.
   "__proto__"
 ]
 
 const optionGuards: ReadonlyArray<unknown> = [
-  // The same for releases 4f46eaab and 8d504068. Bun quotes the word after the comma, and Node ten characters on each side of it.
+  // This name is invalid JSON, so releases 4f46eaab and 8d504068 throw at every write and delete. Bun's error quotes
+  // the word after the comma, and Node's error quotes ten characters on each side of that comma.
   '["","upgrade",reefkv_must_be_upgraded_to_write_a_collection_with_an_index_that_has_ignoreCase_or_nulls]',
-  // Release 646aee5a cannot make the name of a property of this, so it also fails to delete a row. No entry is left without its row,
-  // and a count can rely on the entries. It is an array because release 8d504068 calls `includes` on each name when it reads.
+  // Release 646aee5a cannot convert this value to a property name, so it fails to write and also to delete a row. No
+  // index entry is therefore left without its row, and a count can rely on the entries. The value is an array because
+  // release 8d504068 calls `includes` on each name when it reads.
   ["upgrade_reefkv", { toString: null }]
 ]
 
@@ -41,7 +50,7 @@ interface WithOptions {
 }
 
 export interface WithLiterals {
-  /** Fields of indexes that look like paths, and are names of properties. */
+  /** The indexed fields that look like paths, but are literal property names. */
   readonly literal?: ReadonlyArray<string>
 }
 
@@ -50,13 +59,15 @@ const namesLikePaths = ({ adding, index, unique }: Indexes): ReadonlyArray<strin
     (name) => pathsOfIndex(name).length > 0
   )
 
-/** Whether the index has fields that look like paths, and all of them are names of properties. */
+/** True if the index has fields that look like paths, and all of these fields are literal property names. */
 export const isLiteralInShape = ({ literal }: WithLiterals, name: string): boolean => {
   const paths = literal === undefined || hasOptions(name) ? [] : pathsOfIndex(name)
   return paths.length > 0 && paths.every((field) => literal?.includes(field))
 }
 
-/** The shape as it is stored. Without an index on a path or with options it is the same. */
+/**
+ * Converts a shape to its stored form, with guards. A shape without an index on a path or with options is unchanged.
+ */
 export const withGuards = <Shape extends Indexes>(shape: Shape & WithLiterals): object => {
   const whole = (names: ReadonlyArray<string>, unique: boolean) =>
     names.map((field) => ({ field, unique, state: "whole" }))

@@ -1,22 +1,25 @@
 /**
- * Decodes some top-level fields of a value, and skips the others without building them. It handles the kinds of items that
- * decodePlain.ts does, and declines all other values. The tests compare it with `decodeValue`.
+ * Decodes selected top-level fields of a value, and skips the other fields without building them. It handles the same
+ * kinds of CBOR items as decodePlain.ts, and declines any other value. The tests compare it with `decodeValue`.
  *
- * The walk always reaches the end of the value. So a malformed item after the wanted fields is still declined, and the last
- * of two fields with one name counts, as in the decoder.
+ * It always walks to the end of the value. A malformed item after the wanted fields is therefore still detected, and if
+ * a name occurs twice, the last field wins, as in the decoder.
  */
 import { argumentFollows, initialBytes, majorTypes } from "./cborHeads.ts"
 import { decodeValueAt } from "./values.ts"
 
 /**
- * Puts the value of each name at the same position of `values`, or undefined if the object lacks the field. Returns false if the
- * whole value has to be decoded instead.
+ * Stores the value of each wanted field in `values`, in the order of the names, with undefined for a missing field.
+ * Returns false if the whole value has to be decoded instead.
  */
 export type FieldPicker = (encoded: Uint8Array, values: Array<unknown>) => boolean
 
 const declined = -1
 
-/** The bytes after the initial byte that hold the argument. The caller has excluded the reserved and indefinite forms. */
+/**
+ * Returns how many bytes of argument follow the initial byte. The caller must have excluded the reserved and indefinite
+ * forms.
+ */
 const argumentBytesOf = (initial: number): number => {
   const bits = initial & 0x1f
   return bits < argumentFollows ? 0 : 1 << (bits - argumentFollows)
@@ -24,7 +27,10 @@ const argumentBytesOf = (initial: number): number => {
 
 const hasShortArgument = (initial: number): boolean => (initial & 0x1f) <= argumentFollows + 2
 
-/** The number or length of the item at `at`, which has at most 32 bits. NaN if the bytes end too early. */
+/**
+ * Reads the argument (a number or a length) of the item at `at`, which must have at most 32 bits. Returns NaN if the
+ * bytes end too early.
+ */
 const argumentAt = (bytes: Uint8Array, at: number): number => {
   const bits = (bytes[at] as number) & 0x1f
   if (bits < argumentFollows) return bits
@@ -50,7 +56,7 @@ const itemSizes = new Uint8Array(256).map((_, initial) => {
 
 const double = new DataView(new ArrayBuffer(8))
 
-/** Numbers and dates are decoded here, because `decodeValueAt` first copies the bytes. */
+/** Decodes one item. Numbers and dates are decoded directly, because `decodeValueAt` would first copy the bytes. */
 const itemAt = (bytes: Uint8Array, start: number, end: number): unknown => {
   const initial = bytes[start] as number
   if (initial >> 5 <= majorTypes.negative && hasShortArgument(initial)) {
@@ -67,7 +73,10 @@ const isAt = (name: Uint8Array, bytes: Uint8Array, start: number): boolean => {
   return true
 }
 
-/** Encoding a name takes as long as picking from several rows. Names can come from a request, so the cache has bounds. */
+/**
+ * Caches the UTF-8 bytes of field names, because encoding a name takes as long as picking from several rows. The cache
+ * is bounded, because names can come from a request.
+ */
 const encodedNames = new Map<string, Uint8Array>()
 const encodedNamesMax = 1_024
 const cachedLengthMax = 256
@@ -81,7 +90,10 @@ const encodedName = (name: string): Uint8Array => {
   return encoded
 }
 
-/** Bundlers turn the constants of a module into variables, which V8 checks at each use. Parameters stay constants. */
+/**
+ * Creates the picking function. Its constants are passed as parameters, because bundlers turn module-level constants
+ * into variables, which V8 checks at each use.
+ */
 const makePick = (sizes: Uint8Array, { array, map, text }: typeof majorTypes, { time }: typeof initialBytes) => {
   /** Returns the position after the item that begins at `start`, which may be beyond `end`, or `declined`. */
   const endOfItem = (bytes: Uint8Array, start: number, end: number): number => {
@@ -151,7 +163,7 @@ const makePick = (sizes: Uint8Array, { array, map, text }: typeof majorTypes, { 
 const pick = makePick(itemSizes, majorTypes, initialBytes)
 
 export const fieldPickerOf = (names: ReadonlyArray<string>): FieldPicker => {
-  // UTF-8 has no lone surrogates, so the bytes of such a name would be those of another one.
+  // Decline a name with a lone surrogate. UTF-8 cannot represent it, so its bytes would match a different name.
   if (!names.every((name) => name.isWellFormed())) return () => false
   const wanted = names.map(encodedName)
   const lengthBits = wanted.reduce((bits, { length }) => bits | (1 << length), 0)

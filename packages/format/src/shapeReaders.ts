@@ -1,11 +1,11 @@
 /**
- * Compiles a reader for a shape that occurs very often. It compares the names without a loop, and reads short texts and
- * small integers itself. These rules hold:
+ * Compiles a reader for a shape that occurs very often. The reader compares the field names without a loop, and decodes
+ * short strings and small integers inline. These rules hold:
  *
- * 1. The code consists of the fixed pieces below and of integers. It never contains stored text.
- * 2. A reader returns exactly what decodePlain.ts would. It leaves all other items to that decoder, and at the first name
- *    that differs, the rest of the object too. So no byte is decoded twice.
- * 3. A reader compares each position with `end`, because the decoder's buffer still holds earlier values there.
+ * 1. The generated code consists only of the fixed snippets below and of integers. It never contains stored text.
+ * 2. A reader returns exactly what decodePlain.ts would. It delegates all other items to that decoder. At the first
+ *    name that differs, it delegates the rest of the object, so no byte is decoded twice.
+ * 3. A reader checks each position against `end`, because beyond `end` the decoder's buffer still holds earlier values.
  */
 import type { ShapeField, ShapeReader } from "./ShapeField.ts"
 
@@ -18,11 +18,14 @@ export interface DecoderParts {
   moveTo(at: number): void
   item(depth: number): unknown
   textAt(start: number, end: number): unknown
-  /** Reads the fields after `matched`. `values` has the `count` values so far. */
+  /** Reads the fields after `matched`. `values` contains the `count` values read so far. */
   fieldsAfter(matched: ShapeField, values: Array<unknown>, count: number, depth: number): unknown
 }
 
-/** A condition that holds unless the field's name is at `at`. It compares four bytes at a time. */
+/**
+ * Returns the source of a condition that is true if the bytes at `at` are not this field's name. It compares four bytes
+ * at a time.
+ */
 const nameDiffers = ({ lastMask, length, words }: ShapeField): string => {
   const wordDiffers = (word: number, i: number): string => {
     const mask = i === length >> 2 ? lastMask : -1
@@ -31,9 +34,13 @@ const nameDiffers = ({ lastMask, length, words }: ShapeField): string => {
   return [`${length} > end - at`, ...words.map(wordDiffers)].join(" || ")
 }
 
-// The next three pieces get an item's initial byte in `head`. Each sets `value`, and moves `at` behind the item.
+// The next three code snippets expect an item's initial byte in `head`. Each sets `value`, and moves `at` past the
+// item.
 
-/** The initial bytes 96 to 119 hold the length of a text, and after 120 the next byte does. `head` becomes that length. */
+/**
+ * Reads a short string. For the initial bytes 96 to 119, the length is the byte minus 96; for 120, the length is in the
+ * next byte. The snippet stores the length in `head`.
+ */
 const shortText = `
   if (head >= 96 && head <= 120) {
     head = head < 120 ? head - 96 : bytes[++at];
@@ -42,7 +49,10 @@ const shortText = `
     value = textAt(at - head, at);
   }`
 
-/** An integer below 24 is its initial byte. One byte follows after 24, and two after 25. */
+/**
+ * Reads a small integer. An initial byte below 24 is the value itself. After 24 the value is in the next byte, and
+ * after 25 in the next two bytes.
+ */
 const smallInteger = `
   if (head < 24) {
     value = head;
@@ -69,7 +79,10 @@ const checkName = (field: ShapeField, index: number): string => `
   fieldsRead = ${index};
   if (${nameDiffers(field)}) break knownShape;`
 
-/** The reader's caller has compared the first name. */
+/**
+ * Returns the source that reads one field. The first field's name is not checked, because the reader's caller has
+ * already matched it.
+ */
 const readField = (field: ShapeField, index: number, sampleValue: unknown): string => `
   ${index === 0 ? "" : checkName(field, index)}
   at += ${field.length};
@@ -78,7 +91,10 @@ const readField = (field: ShapeField, index: number, sampleValue: unknown): stri
   if (at > end || typeof value === "symbol") return notPlain;
   value${index} = value;`
 
-/** `sample` has the values of one object, whose types choose the fast paths. Throws where generating code is forbidden. */
+/**
+ * Compiles the reader for a shape. `sample` contains the field values of one object, whose types select the fast paths.
+ * Throws if the runtime forbids generating code.
+ */
 export const compileReader = (
   decoder: DecoderParts,
   fields: ReadonlyArray<ShapeField>,

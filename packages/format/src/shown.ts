@@ -1,12 +1,12 @@
-/** Paths and keys of users in messages. */
+/** Formats users' keys and property paths for error messages. */
 import { shown, shownLengthMax } from "@reefkv/wire/internal"
 
 export { shown, textOf } from "@reefkv/wire/internal"
 
-/** Both ends of a longer path are shown. */
+/** The maximum number of path parts shown. A longer path is shortened in the middle. */
 const pathPartsMax = 16
 
-/** `links.0.url` */
+/** Formats a property path, such as `links.0.url`. */
 export const shownPath = (path: ReadonlyArray<unknown>): string => {
   const half = pathPartsMax / 2
   const parts = path.length > pathPartsMax ? [...path.slice(0, half), "…", ...path.slice(-half)] : path
@@ -15,7 +15,7 @@ export const shownPath = (path: ReadonlyArray<unknown>): string => {
 
 const partsShownMax = 32
 
-/** `[1, "EUR"]`, for messages. */
+/** Formats a key for an error message, such as `[1, "EUR"]`. */
 export const describeKey = (key: ReadonlyArray<unknown>): string =>
   `[${Array.from(key.slice(0, partsShownMax), shownPart).join(", ")}]`
 

@@ -1,6 +1,6 @@
 /**
- * Timestamps of the cluster: milliseconds since the epoch, and an 18-bit counter. All programs have the same ones, so times that
- * are stored are compared with them and not with the clock of a machine.
+ * A cluster timestamp consists of the milliseconds since the epoch and an 18-bit counter. All programs get their
+ * timestamps from the same source, so stored times are compared with timestamps and not with a machine's clock.
  */
 const counterBits = 18n
 

@@ -1,4 +1,6 @@
-/** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
+/**
+ * Exports for ReefKV's own packages only. The public exports are repeated here, so that a file needs only one import.
+ */
 export { tooLarge } from "../Copier.ts"
 export type { IndexFault, IndexReport } from "../check/IndexReport.ts"
 export { isPlainDate } from "../encodePlain.ts"
