@@ -1,11 +1,11 @@
-/** The words in which `status` and `queues` describe queues. */
+/** Formats the lines in which `status` and `queues` describe queues. */
 import { shown } from "@reefkv/format"
 import type { Count, QueueFailures, QueueOverview } from "@reefkv/format/internal/browse"
 import { terminalLine } from "@reefkv/wire"
 
-/** A shorter wait is ordinary. */
+/** A queue is reported as stuck if its oldest message has waited at least this long. */
 const longWaitMs = 60_000
-/** So are fewer retries, unless they fail repeatedly. */
+/** A queue with at least this many retries needs attention. Fewer retries are normal, unless they fail repeatedly. */
 const manyRetries = 5
 const queuesMax = 10
 const errorCharsMax = 200
@@ -44,7 +44,7 @@ const retryLines = ({ isFailing, name, retriesDue, retryError, retrying }: Failu
   ]
 }
 
-/** Groups and ids are not shortened, because the commands need them. */
+/** Groups and ids are printed in full, because the user needs them for the suggested commands. */
 const heldLines = ({ heldGroupCount: all, heldGroups = [], name }: Failures): ReadonlyArray<string> => {
   if (all === undefined || heldGroups.length === 0) return []
   const rest = { ...all, count: all.count - heldGroups.length }

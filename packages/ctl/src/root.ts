@@ -1,4 +1,4 @@
-/** The root command: what all commands share. */
+/** The root command, with the flags and helpers that all commands share. */
 
 import { expandHome, Shell } from "@reefkv/process"
 import { terminalJson, terminalText } from "@reefkv/wire"
@@ -52,7 +52,7 @@ export const pdApi = Effect.gen(function* () {
   })
 })
 
-/** What is wrong, what to do next, and the cluster in numbers. */
+/** The cluster's health report: problems, suggested actions and statistics. */
 export const clusterHealth = Effect.gen(function* () {
   const api = yield* pdApi
   return (yield* api.ownHealth) ?? (yield* pdHealth(api, addressesIn((yield* root).pd)))
@@ -60,17 +60,22 @@ export const clusterHealth = Effect.gen(function* () {
 
 export const needsReefKv = Effect.flatMap(pdApi, (api) => api.needsReefKv)
 
-/** By id; fails with the scheduler's message if it knows no such store. */
+/** Fetches a store by its id. Fails with the scheduler's message if the store is unknown. */
 export const storeOf = (id: number) => Effect.flatMap(pdApi, (api) => api.store(id))
 
 const printForTerminal = (text: string, escaped: (text: string) => string) =>
   Shell.use((shell) => shell.printLine(shell.isTerminal === true ? escaped(text) : text))
 
-/** Keys and values. Programs read them from a pipe, so only a terminal gets more escapes than they have. */
+/**
+ * Prints keys and values. Extra escaping is applied only on a terminal, because programs read this output from a pipe.
+ */
 export const printData = (text: string) => printForTerminal(text, terminalText)
 export const printJson = (json: string) => printForTerminal(json, terminalJson)
 
-/** Prints `value` as JSON, or what `text` makes of it. A text for people is always escaped: a pipe often ends in a pager. */
+/**
+ * Prints `value` as JSON with `--json`, and otherwise the result of `text`. The text is always escaped, because a pipe
+ * often leads to a pager.
+ */
 export const print = Effect.fnUntraced(function* (value: unknown, text: () => string) {
   const { json } = yield* root
   yield* json ? printJson(JSON.stringify(value, null, 2)) : printData(terminalText(text()))

@@ -1,9 +1,9 @@
-/** What the tab key offers at the prompt: commands, flags, and the values of flags that have few. */
+/** Tab completion at the prompt, for commands, flags, and the values of flags with a fixed set of choices. */
 import type { Completions } from "effect/cli"
 
 type Command = Completions.CommandDescriptor
 
-/** The continuations of the last word of `line`, and that word. */
+/** Returns the completions for the last word of `line`, and the word itself. */
 export const completeLine = (root: Command, line: string): [continuations: Array<string>, word: string] => {
   const words = line.trimStart().split(/\s+/)
   const word = words.pop() ?? ""

@@ -1,6 +1,6 @@
 /**
- * The words of a line that was typed at the prompt. Quotes keep spaces together, as in a shell. A backslash is an ordinary
- * character, so that keys can be copied from logs: `get a\000\377`.
+ * Splits a line that was typed at the prompt into words. Quotes keep spaces together, as in a shell. A backslash is an
+ * ordinary character, so that keys can be copied from logs: `get a\000\377`.
  */
 
 const splitWords = (line: string): ReadonlyArray<string> | undefined => {
@@ -27,7 +27,10 @@ const splitWords = (line: string): ReadonlyArray<string> | undefined => {
 const flags = String.raw`(?:(?:--json|--(?!json\s)[a-z]+(?:=|\s+)(?:[^\s"']|"[^"]*"|'[^']*')+)\s+)*`
 const unquotedSql = new RegExp(String.raw`^(\s*${flags}sql\s+${flags})([^\s"'-].*)$`, "s")
 
-/** Undefined if a quote is not closed. An unquoted query of `sql` is the rest of the line, and keeps its own quotes. */
+/**
+ * Returns the words of a line, or undefined if a quote is not closed. An unquoted query after `sql` takes the rest of
+ * the line as one word, and the quotes inside it are kept.
+ */
 export const splitLine = (line: string): ReadonlyArray<string> | undefined => {
   const [, start = line, query] = unquotedSql.exec(line) ?? []
   return splitWords(start)?.concat(query ?? [])

@@ -1,6 +1,6 @@
 /**
- * A replica of a region with its raft state: from the status port of a running store, or from the files of a stopped
- * one. Names are those of the status port.
+ * A replica of a region with its Raft state, read from the status port of a running store or from the files of a
+ * stopped store. The field names match the status port's JSON.
  */
 import type { LogEntryText, RegionStatus } from "@reefkv/core"
 import { epochOf, hex } from "@reefkv/wire"
@@ -10,21 +10,24 @@ const Member = Schema.Struct({ id: Schema.Number, store_id: Schema.Number, role:
 
 export const Replica = Schema.Struct({
   id: Schema.Number,
-  /** Hex. */
+  /** The key in hex. */
   start_key: Schema.String,
   end_key: Schema.String,
   epoch: Schema.Struct({ conf_ver: Schema.Number, version: Schema.Number }),
   peers: Schema.Array(Member),
   peer_id: Schema.Number,
   leader_peer_id: Schema.Number,
-  /** The role of the replica: `leader`, `follower`, …, `damaged`, and `stopped` for files. */
+  /**
+   * The role of the replica, such as `leader`, `follower` or `damaged`. It is `stopped` if the replica was read from
+   * files.
+   */
   role: Schema.String,
   term: Schema.Number,
   applied_index: Schema.Number,
   commit_index: Schema.Number,
   last_index: Schema.Number,
   last_term: Schema.Number,
-  /** The log begins after it. */
+  /** The first entry of the log has the index after this one. */
   truncated_index: Schema.Number,
   damage: Schema.NullOr(Schema.String),
   /** The last consistency check of this replica. */
@@ -34,7 +37,10 @@ export const Replica = Schema.Struct({
 })
 export type Replica = typeof Replica.Type
 
-/** How far the leader knows each member to be. Empty if the store does not lead the region. */
+/**
+ * A replica with the leader's replication progress for each member. `progress` is empty if the store does not lead the
+ * region.
+ */
 export const LedReplica = Schema.Struct({
   ...Replica.fields,
   progress: Schema.Array(
@@ -52,7 +58,7 @@ const LogEntry = Schema.Struct({ index: Schema.Number, term: Schema.Number, byte
 export const LogEntries = Schema.Array(LogEntry)
 export type LogEntries = ReadonlyArray<LogEntryText>
 
-/** The same for a region in the files of a stopped store. */
+/** Converts a region from the files of a stopped store to the status port's format. */
 export const replicaOf = ({ region, ...status }: RegionStatus): LedReplica => {
   const { confVer, version } = epochOf(region)
   return {

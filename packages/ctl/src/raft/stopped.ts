@@ -1,4 +1,4 @@
-/** The files of a stopped store, for the commands with `--data-dir`. */
+/** Opens the files of a stopped store, for the commands with `--data-dir`. */
 import { readStoredStore, type StoredStore } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { layerStoppedStore } from "@reefkv/process"

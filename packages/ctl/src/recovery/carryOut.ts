@@ -1,4 +1,4 @@
-/** Asks the stores for the changes of a plan, by the service `recoverypb.Recovery`. */
+/** Carries out a recovery plan by calling the `recoverypb.Recovery` service of the stores. */
 import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
 import { metapb, recoverypb, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -9,7 +9,10 @@ import type { Kept, Lost } from "./plan.ts"
 const ANSWER_MS = 10_000
 const { methods } = services.Recovery
 
-/** Undefined if the change is made. Otherwise the reason why not yet, or why not at all. */
+/**
+ * Undefined if the store made the change. Otherwise it holds the reason for the refusal and whether the refusal is
+ * temporary.
+ */
 export type Outcome = { readonly reason: string; readonly isTemporary: boolean } | undefined
 
 const outcomeOf = ({ isTemporary, refusal, region }: recoverypb.RecoveryResponse): Outcome =>

@@ -1,11 +1,11 @@
-/** A recovery plan in words, with plain warnings. */
+/** Describes a recovery plan for the user, with warnings about what may be lost. */
 
 import { plural } from "@reefkv/backup/internal/data"
 import { showEnd, showStart } from "../keys.ts"
 import { table } from "../table.ts"
 import type { Lost, Plan } from "./plan.ts"
 
-/** Longer lists are cut in the table. `--json` has all of them. */
+/** Longer lists are truncated in the table. `--json` prints all rows. */
 const ROWS_MAX = 100
 
 const cutRows = (rows: ReadonlyArray<ReadonlyArray<string>>, head: ReadonlyArray<string>): string => {

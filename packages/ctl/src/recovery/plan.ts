@@ -1,10 +1,12 @@
 /**
- * Which replica is kept of each region that has lost its quorum for good, and which keys have none.
+ * Plans a recovery. It picks the replica to keep for each region that has lost its quorum permanently, and finds the
+ * key ranges that have no replica left.
  *
- * The newest member list of a region is the one with the highest conf_ver, of the scheduler or of a replica. If it has
- * no quorum without the failed stores, the replica is kept whose log is furthest ahead: by the term of its last entry,
- * then by its index. So it has every entry that any other one has acknowledged. A replica that is behind a split can
- * overlap newer regions; it is used only where these have no replica left.
+ * A region's newest member list is the one with the highest conf_ver, whether the scheduler or a replica reports it. If
+ * that list has no quorum without the failed stores, the plan keeps the replica with the most up-to-date log, comparing
+ * first the term of the last entry and then its index. That replica has every entry that any other surviving replica
+ * has acknowledged. A replica that has not applied a split can overlap newer regions; it is kept only if those regions
+ * have no replica left.
  */
 import { metapb } from "@reefkv/wire"
 import type { PdRegion } from "../pdFormats.ts"
@@ -20,27 +22,32 @@ export interface Kept extends HexRange {
   readonly regionId: number
   readonly storeId: number
   readonly epoch: Epoch
-  /** Above all epochs that are known of the region and of its keys. */
+  /**
+   * The epoch after the recovery. It is newer than every known epoch of this region and of the regions that overlap it.
+   */
   readonly nextEpoch: Epoch
   /** The highest term that the scheduler knows. */
   readonly term: number
   readonly lastTerm: number
   readonly lastIndex: number
-  /** The stores of its other replicas that are left. These are replaced by copies. */
+  /**
+   * The stores that hold the region's other surviving replicas. Those replicas are replaced by copies of the kept
+   * replica.
+   */
   readonly otherStoreIds: ReadonlyArray<number>
 }
 
 export interface Lost extends HexRange {
   /** The region that had these keys. */
   readonly regionId: number
-  /** For the new region: above all versions that are known of these keys. */
+  /** The epoch version for the new, empty region. It is higher than every known version for these keys. */
   readonly version: number
 }
 
 export interface Plan {
   readonly kept: ReadonlyArray<Kept>
   readonly lost: ReadonlyArray<Lost>
-  /** Regions that have their quorum. */
+  /** The number of regions that still have a quorum. */
   readonly healthyCount: number
 }
 
@@ -89,7 +96,7 @@ const hasQuorum = ({ members }: View, failed: ReadonlySet<number>): boolean =>
     return voters.filter(({ storeId }) => !failed.has(storeId)).length * 2 > voters.length
   })
 
-/** `replicas`: all of all stores that have not failed. */
+/** `replicas` must contain all replicas of all stores that have not failed. */
 export const planRecovery = (
   failed: ReadonlySet<number>,
   known: ReadonlyArray<PdRegion>,

@@ -1,4 +1,4 @@
-/** What the scheduler and all stores that are left know of the regions. */
+/** Collects what the scheduler and all surviving stores know about the regions. */
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
 import type { PdStore } from "../pdFormats.ts"
@@ -10,7 +10,7 @@ import type { OnStore } from "./plan.ts"
 const Regions = Schema.Struct({ regions: Schema.Array(Replica) })
 const Status = Schema.Struct({ store_id: Schema.Number })
 
-/** Fails if a store that is said to be lost is alive. */
+/** Fails if a store that the user named as lost is alive. */
 export const checkFailed = Effect.fnUntraced(function* (ids: ReadonlyArray<number>) {
   yield* needsReefKv
   for (const id of ids) {
@@ -24,7 +24,7 @@ export const checkFailed = Effect.fnUntraced(function* (ids: ReadonlyArray<numbe
   }
 })
 
-/** A store has at most so many regions in one answer; the next one begins after the last. */
+/** Reads all replicas of a store, page by page. Each page begins at the end key of the previous page's last region. */
 const replicasOn = Effect.fnUntraced(function* (store: PdStore) {
   const found = new Map<number, OnStore>()
   for (let from = ""; ; ) {
@@ -37,7 +37,10 @@ const replicasOn = Effect.fnUntraced(function* (store: PdStore) {
   }
 })
 
-/** Every store that has not failed must answer: its replica of a region may be the one that is furthest ahead. */
+/**
+ * Reads the regions from the scheduler and from all stores that have not failed. Every such store must answer, because
+ * it may hold the most up-to-date replica of a region.
+ */
 export const readSituation = Effect.fnUntraced(function* (failed: ReadonlySet<number>) {
   const api = yield* pdApi
   const left = (yield* api.stores).filter(({ store }) => !failed.has(store.id))

@@ -1,4 +1,4 @@
-/** What `export --collection` and `import --collection` share. */
+/** Flags and helpers that `export --collection` and `import --collection` share. */
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
 import { restoreChecks } from "@reefkv/client/internal"
@@ -40,7 +40,10 @@ export interface CollectionFlags {
 
 export const usageError = (message: string) => new CtlError({ message: terminalLine(message), exitCode: 2 })
 
-/** `given` has the values by the names that the user types. A switch is given if it is true. */
+/**
+ * Fails with a usage error if any flag in `given` is set. `given` maps the names that the user types to their values; a
+ * switch counts as set if it is true.
+ */
 export const refuseGiven = (
   why: string,
   given: Readonly<Record<string, boolean | Option.Option<unknown>>>
@@ -83,7 +86,7 @@ export const openRowStore = Effect.fnUntraced(function* (options: { readonly may
       message: "the restore of this database is not finished. Wait for it, or run it again"
     })
   }
-  // The scope of the command closes the clients.
+  // The close function does nothing, because the command's scope closes the clients.
   const rowStore: RowStore = { store: makeKv(both, async () => {}), isEmbedded: Option.isSome(data) }
   return { reads: both.txn.snapshot(), rowStore }
 })

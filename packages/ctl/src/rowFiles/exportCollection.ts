@@ -15,7 +15,10 @@ const isMissing = (error: NodeJS.ErrnoException): undefined => {
   if (error.code !== "ENOENT") throw error
 }
 
-/** A regular file gets its name only when it is whole, so a failed export does not replace a good one. */
+/**
+ * A regular file is written under a temporary name and renamed when it is complete, so that a failed export does not
+ * replace a good file.
+ */
 const writeFile = Effect.fnUntraced(function* (file: string, start: string, texts: Stream.Stream<string, CtlError>) {
   const before = yield* onFile(file, () => lstat(file).catch(isMissing))
   const isReplaced = before?.isFile() ?? true
@@ -67,7 +70,7 @@ export const exportCollection = Effect.fnUntraced(function* (
     yield* Stream.runForEach(texts, format === "csv" ? printData : printJson)
     return yield* onFile("standard output", async () => syncStandardOutput())
   }
-  // Excel reads a file without a byte order mark in the encoding of the system.
+  // Start CSV with a byte order mark. Without it, Excel reads the file in the system's encoding.
   yield* writeFile(file, format === "csv" ? "\ufeff" : "", texts)
   progress?.end()
   yield* print({ exported }, () => `${plural(exported, "row")} written to ${file}`)

@@ -77,7 +77,7 @@ const typesOf = Effect.fnUntraced(function* (given: ReadonlyArray<string>) {
   return types
 })
 
-/** The size is 0 if it is not known. */
+/** Opens the file or standard input. The returned size is 0 if it is unknown. */
 const openInput = Effect.fnUntraced(function* (file: string | undefined) {
   if (file === undefined) return { stream: process.stdin as Readable, size: 0 }
   const handle = yield* Effect.acquireRelease(
@@ -166,7 +166,7 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
     Effect.onInterrupt(
       Effect.fnUntraced(function* () {
         stopping.abort()
-        // The running write ends first, so that the line is exact.
+        // Wait for the running write, so that the reported line number is exact.
         yield* Effect.promise(() => Promise.allSettled([importing]))
         progress?.end()
         yield* Console.error(terminalLine(`note: ${stateText(state, "Continue")}`))

@@ -1,4 +1,7 @@
-/** Progress for a person. A script gets none, and neither does a terminal that also shows the rows. */
+/**
+ * Creates a progress bar that ends with the scope. Returns undefined if standard error is not a terminal, or if
+ * `isWanted` is false because the terminal also shows the rows.
+ */
 import { Effect } from "effect"
 import { Progress } from "../Progress.ts"
 

@@ -3,7 +3,7 @@ import type { Loss } from "@reefkv/client/internal/salvage"
 import { describeStored } from "@reefkv/format/internal"
 import { compareBytes, EMPTY, equalBytes, hex, type KeyMode, keyText, nextKey, splitKeyspace } from "@reefkv/wire"
 
-/** `start` and `end` are a user's keys. An empty `end` is no bound. */
+/** A loss whose `start` and `end` are user keys, without the keyspace prefix. An empty `end` means no upper bound. */
 export interface UserLoss extends Loss {
   readonly kind: KeyMode
   readonly keyspace: number
@@ -11,7 +11,7 @@ export interface UserLoss extends Loss {
   readonly isOpen: boolean
 }
 
-/** Sorts the losses, and joins the doubtful ranges that overlap and have one cause. */
+/** Sorts the losses and merges overlapping doubtful ranges that have the same cause. */
 export const userLosses = (losses: ReadonlyArray<Loss>): ReadonlyArray<UserLoss> => {
   const joined: Array<Loss> = []
   for (const loss of losses.toSorted((a, b) => compareBytes(a.start, b.start))) {

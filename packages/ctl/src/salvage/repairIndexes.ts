@@ -1,4 +1,7 @@
-/** Makes the indexes of a salvaged database agree with its rows. Only the rows and entries that a loss touches can differ. */
+/**
+ * Makes the indexes of a salvaged database agree with its rows. Only rows and index entries within a lost range can
+ * disagree.
+ */
 import { makeKv } from "@reefkv/client/parts"
 import { type Range, shapeKey } from "@reefkv/format/internal"
 import { compareIndexes, findNames, findShapes, Suspects, sourceLine } from "@reefkv/format/internal/browse"
@@ -7,7 +10,9 @@ import { onFile } from "../CtlError.ts"
 import { openDirectory } from "../directory.ts"
 import { replaceShape } from "./replaceShape.ts"
 
-/** `losses` is sorted and not empty. Also repairs the references. Returns lines for the user. */
+/**
+ * Repairs the indexes and the references, and returns report lines for the user. `losses` must be sorted and not empty.
+ */
 export const repairIndexes = Effect.fnUntraced(function* (directory: string, losses: ReadonlyArray<Range>) {
   const clients = yield* openDirectory(directory)
   const store = makeKv(clients, async () => {})
@@ -17,7 +22,8 @@ export const repairIndexes = Effect.fnUntraced(function* (directory: string, los
   const repair = async (name: string): Promise<ReadonlyArray<string>> => {
     const { examples, faults, repaired, undecided } = await compareIndexes(transaction, name, {
       repair: true,
-      // An older shape can name other indexes.
+      // If the shape itself is suspect, check all rows: the salvage may have brought back an older shape with different
+      // indexes.
       suspects: suspects.has(shapeKey(name)) ? undefined : suspects
     })
     const rowsWith = (isRepaired: boolean) => {

@@ -1,6 +1,7 @@
 /**
- * A reference is stored in two shapes, and a salvage can lose either or bring back an older one. The child's shape has
- * the whole reference, so the parent's list of children is derived from it. What cannot be derived is reported.
+ * Repairs references after a salvage. A reference is stored in the shapes of both the child and the parent collection,
+ * and a salvage can lose either shape or bring back an older version. The child's shape has the whole reference, so the
+ * parent's list of children is rebuilt from it. References that cannot be rebuilt are reported.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { findOrphans, type ShapeChange, type StoredShape, updateShape } from "@reefkv/database/internal/rows"
@@ -20,12 +21,12 @@ const orphanLines = async (store: ByteStore, name: string, signal: AbortSignal):
     if (first === undefined) return []
     return [`${name}: missing parents: ${missing}. For example, ${orphanText(first)}. ctl check-references lists them`]
   } catch (error) {
-    // A failed report must not cost the user the salvaged rows.
+    // Report the error instead of throwing, because a failed check must not abort the salvage.
     return [`${name}: its references could not be checked: ${messageOf(error)}`]
   }
 }
 
-/** `shapes` has all collections. Returns lines for the user. */
+/** `shapes` must contain all collections. Returns report lines for the user. */
 export const repairReferences = async (
   store: ByteStore,
   shapes: ReadonlyMap<string, Relations>,
@@ -37,7 +38,7 @@ export const repairReferences = async (
       shape.references?.some(({ parent }) => parent === name) ? [child] : []
     )
     const lostChildren = referencedBy.filter((child) => !children.includes(child))
-    // Without rows, the parent's key types are unknown, so it cannot get a shape.
+    // A parent that has no rows left cannot get a new shape, because its key types are unknown.
     const lostParents = references.map(({ parent }) => parent).filter((parent) => !shapes.has(parent))
     lines.push(
       ...lostChildren.map((child) => lostLine(child, name)),

@@ -1,6 +1,6 @@
 /**
- * Gives a collection whose shape is lost a shape without indexes, to which the program then adds its own. Without any shape, the
- * program would take the collection for empty, and its indexes for whole.
+ * Writes a replacement shape without indexes for a collection whose shape is lost. The program then adds its indexes
+ * again. Without any shape, the program would assume that the collection is empty and that its indexes are complete.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import {
@@ -33,7 +33,10 @@ async function* pagesOf(transaction: Transact, prefix: Uint8Array) {
   }
 }
 
-/** A small bigint is unpacked as a number, but a number is packed in another way. */
+/**
+ * Infers the types of a key's parts. A small bigint unpacks as a number, so it is detected by packing the part again: a
+ * number gives different bytes.
+ */
 const keyTypesOf = (packed: Uint8Array): ReadonlyArray<string> => {
   const types: Array<string> = []
   for (const [at, part] of unpackKey(packed, []).entries()) {
@@ -43,7 +46,7 @@ const keyTypesOf = (packed: Uint8Array): ReadonlyArray<string> => {
   return types
 }
 
-/** Returns false if no row is left, or the keys are those of another program. */
+/** Returns false, and writes no shape, if no row is left or if the keys were written by another program. */
 export const replaceShape = async (transaction: Transact, name: string): Promise<boolean> => {
   const head = rowsOf(name)
   let key: ReadonlyArray<string> | undefined

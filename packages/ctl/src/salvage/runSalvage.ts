@@ -24,7 +24,8 @@ export const runSalvage = Effect.fnUntraced(function* (
   const losses = found.map(describeLoss)
   const unverified = userLosses(copied.unverified).map((range) => ({ ...describeLoss(range), type: "unverified" }))
   const lines = [...new Set([...losses, ...unverified].map(({ cause, type, what }) => `${type}: ${what} (${cause})`))]
-  // The list comes first, so that no database appears whose losses were not told.
+  // Print the losses before publishing, so that the salvaged database never appears without its losses having been
+  // reported.
   yield* print({ losses, notes, ...(unverified.length > 0 && { unverified }) }, () =>
     [...(lines.length > 0 ? lines : ["No key is lost."]), ...notes].map(terminalLine).join("\n")
   )

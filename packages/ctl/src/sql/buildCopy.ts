@@ -16,13 +16,17 @@ import { keyIndexes } from "./keyIndexes.ts"
 
 const attempt = <A>(work: (signal: AbortSignal) => Promise<A>) => Effect.tryPromise({ try: work, catch: failureOf })
 
-/** All reads of `db` and `reads` have one timestamp, so the names, the columns and the rows fit together. */
+/**
+ * Opens a snapshot. `db` and `reads` read at the same timestamp, so that the names, the columns and the rows are
+ * consistent.
+ */
 const openSnapshot = Effect.gen(function* () {
   const { reads, rowStore } = yield* openRowStore({ mayCreate: false })
   const timestamp = yield* reads.timestamp
   const store = { ...rowStore.store, snapshot: () => rowStore.store.snapshot({ timestamp }) }
   const warn = makeWarn()
-  // That advice is for the program, and wrong for the stand-in migrations of `asStored`.
+  // Suppress the `value-not-stored` warning. Its advice is meant for the program, and is wrong for the placeholder
+  // migrations of `asStored`.
   const onEvent: OnEvent = (event) => (event.type === "value-not-stored" ? undefined : warn(event))
   const db = yield* Effect.acquireRelease(
     Effect.sync(() => makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent })),
@@ -37,7 +41,7 @@ const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted
   const defined = definitions?.names ?? []
   const { db, reads } = yield* openSnapshot
   const { catalog, chosen } = yield* chooseTables(reads, wanted, defined)
-  // A hold reads its key, which must be within the client's rights.
+  // Holding the snapshot reads a key, so pass a key that the client has the right to read.
   if (chosen[0] !== undefined) yield* holdInScope(reads, shapeKey(chosen[0]))
   const plain = chosen.filter((name) => !defined.includes(name))
   const notes: Array<string> = []
@@ -58,7 +62,8 @@ const copyInto = Effect.fnUntraced(function* (scope: Scope.Scope, wanted: Wanted
       const columns = isWhole ? [] : fields.map((field) => field.name)
       return { ...found, byKey: await keyIndexes(db, collection, columns) }
     })
-    // Without the stored indexes, a correlated subquery would scan its table once for each outer row.
+    // Copy the collection's stored indexes. Without them, a correlated subquery would scan its table once for each
+    // outer row.
     const { indexes = [] } = (plain.includes(name) ? yield* findShape(reads, name) : undefined) ?? {}
     const isColumn = (field: string): boolean => Object.hasOwn(table.columns ?? {}, field)
     const stored = indexes.map(({ fields }) => fields).filter((fields) => fields.every(isColumn))

@@ -6,7 +6,7 @@ import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 
-/** Empty `names` mean all collections. */
+/** An empty `names` selects all collections. */
 export type Wanted = { readonly query: string } | { readonly names: ReadonlyArray<string> }
 
 export interface Catalog {
@@ -16,18 +16,18 @@ export interface Catalog {
   readonly isComplete: boolean
 }
 
-/** SQLite's comments, strings, three kinds of quoted names, and words. */
+/** Matches SQLite's comments, strings, three kinds of quoted names, and plain words. */
 const tokens = /--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|[\w$\x80-\uffff]+/gs
-/** A longer word would exceed the size of a key. */
+/** A longer word is not looked up as a collection name, because it would exceed the maximum key size. */
 const wordLengthMax = 1_000
 
-/** The words that may be names of tables. A false match only costs time. */
+/** Returns the words of a query that may be table names. A false match only costs time. */
 const namesIn = (query: string): ReadonlyArray<string> =>
   (query.match(tokens) ?? [])
     .filter((token) => !/^(--|\/\*|\d)/.test(token))
     .flatMap((token, at, all) => {
       const quote = token.charAt(0)
-      // SQLite also accepts a string where only a name can stand.
+      // SQLite accepts a single-quoted string as a table name, so keep strings that follow FROM or JOIN.
       if (quote === "'" && !/^(from|join)$/i.test(all[at - 1] ?? "")) return []
       if (quote === "[") return token.slice(1, -1)
       return "'\"`".includes(quote) ? token.slice(1, -1).replaceAll(quote + quote, quote) : token
@@ -79,7 +79,7 @@ export const chooseTables = Effect.fnUntraced(function* (
   const named = [...new Set("query" in wanted ? namesIn(wanted.query) : wanted.names)]
   const catalog = yield* readCatalog(reads, named, defined)
   const { isComplete, tables } = catalog
-  // SQL ignores case. Of two collections that differ only in case, the exact name chooses one.
+  // SQL ignores case. If two collection names differ only in case, an exact match wins.
   const matching = (name: string): ReadonlyArray<string> =>
     tables.includes(name) ? [name] : tables.filter((table) => folded(table) === folded(name))
   const chosen = [...new Set(named.flatMap(matching))]

@@ -1,14 +1,17 @@
-/** Finds the columns of a collection whose schema does not state all fields. Any row can add a field, so all are read. */
+/**
+ * Finds the columns of a collection whose schema does not declare all fields. Any row can add a field, so all rows are
+ * read.
+ */
 import { setImmediate } from "node:timers/promises"
 import { type Database, unchecked } from "@reefkv/database/internal/api"
 import { type AnyCollection, inputOutlineOf, isFields, readShape } from "@reefkv/database/internal/rows"
 import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql/internal"
 
-/** SQLite allows 2,000 columns, also in the result of a join. */
+/** Half of SQLite's limit of 2,000 columns, because that limit also applies to the result of a join. */
 const columnsMax = 1_000
 const rowsPerProgress = 1_024
 
-/** A definition that returns the rows of each version unchanged. */
+/** Builds a collection definition that returns rows of every version as stored, without migrating them. */
 export const asStored = async (db: Database, name: string): Promise<AnyCollection> => {
   const shape = await readShape(db.raw.snapshot(), name)
   if (shape === undefined) throw new Error(`there is no collection ${name}`)
@@ -39,7 +42,7 @@ interface Scan {
 
 interface Found {
   readonly table: SqlTable
-  /** Says why fields have no columns of their own. */
+  /** Explains why some fields have no columns of their own. */
   readonly note?: string
 }
 
@@ -56,7 +59,7 @@ const visitValues = async (
     if (problem !== undefined) return problem
     if (++rows % rowsPerProgress > 0) continue
     onProgress(rows)
-    // An embedded store can answer without the event loop, which must run to notice Ctrl-C.
+    // Yield to the event loop so that Ctrl-C is noticed. An embedded store can answer reads without ever yielding.
     await setImmediate(undefined, { signal })
   }
   return undefined
@@ -72,7 +75,7 @@ const mayBeLoose = ({ schema }: AnyCollection): boolean =>
     one.type === "object" ? one.isLoose || one.rest || one.hasTransform : one.type !== "literal"
   ) ?? true
 
-/** Adds the fields that a loose schema allows beside those that it states. */
+/** Adds columns for the undeclared fields that a loose schema allows. */
 const findFurtherColumns = async (scan: Scan, { fields, keys }: Layout): Promise<Found> => {
   const { collection } = scan
   const stated = new Set([...fields.map(({ name }) => name), ...(collection.keyFields ?? [])])
@@ -99,7 +102,10 @@ const findFurtherColumns = async (scan: Scan, { fields, keys }: Layout): Promise
   return { table: tableWith(collection, types), ...(note !== undefined && { note }) }
 }
 
-/** If the schema states fields, a query has the same columns as in `openSql`. A saved file must lose no field. */
+/**
+ * Chooses the columns of a collection. If the schema declares fields, a query gets the same columns as in `openSql`. A
+ * saved file (`isSaved`) also gets columns for undeclared fields, so that no field is lost.
+ */
 export const findColumns = async (scan: Scan, isSaved: boolean): Promise<Found> => {
   const { collection } = scan
   const { layout } = layoutOf({ collection })

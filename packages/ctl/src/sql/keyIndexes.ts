@@ -1,13 +1,16 @@
-/** Only a definition has `keyFields`. Without them, a subquery by a field like `id` would scan its table for each row. */
+/**
+ * Chooses SQLite indexes for the fields that repeat the row's key. `keyFields` is known only from a definition, and
+ * without an index a subquery on a field such as `id` would scan its table for each row.
+ */
 import type { Database } from "@reefkv/database/internal/api"
 import { type AnyCollection, isFields } from "@reefkv/database/internal/rows"
 
-/** An index changes no answer, so the first rows are enough to choose it. */
+/** Sampling the first rows is enough, because the choice of an index cannot change a query's result. */
 const sampledRows = 256
-/** In a table of few rows, many fields can equal the key by chance. */
+/** Limits the indexes per key part, because in a small table many fields can equal the key by chance. */
 const fieldsPerPartMax = 4
 
-/** The key "7" also counts for the id 7. */
+/** Compares as strings, so that the key "7" matches the id 7. */
 const repeats = (field: unknown, part: unknown): boolean =>
   (typeof field !== "object" || field instanceof Uint8Array || field instanceof Date) && String(field) === String(part)
 

@@ -1,4 +1,4 @@
-/** Prints a result. Tables and JSON lines are escaped as by `rows`, and CSV as by `export`. */
+/** Prints a query result. Tables and JSON lines are escaped as in `ctl rows`, and CSV as in `ctl export`. */
 import { syncStandardOutput } from "@reefkv/disk"
 import { jsonOf } from "@reefkv/format/internal/browse"
 import type { SqlResult } from "@reefkv/sql/internal"
@@ -33,7 +33,7 @@ const formats: Record<ResultFormat, (result: SqlResult) => LineOf> = {
     ({ columns }) =>
     (row) =>
       JSON.stringify(Object.fromEntries(columns.map((name, at) => [name, jsonOf(row[at])]))),
-  // Readers skip an empty line, so a single empty cell is quoted.
+  // CSV readers skip empty lines, so a row with a single empty cell is written as `""`.
   csv: () => (row) => csvLines([row.map((cell) => cellOf(cell ?? ""))], ",") || '""'
 }
 

@@ -26,7 +26,8 @@ const runQuery = Effect.fnUntraced(function* (query: string, format: ResultForma
   const results = yield* Effect.tryPromise({
     try: (signal) => copy.select([{ sql: query }], { signal }),
     catch: (error) => {
-      // The copy knows only the tables that the query names.
+      // Replace the error's list of tables with the full catalog, because the copy contains only the tables that the
+      // query names.
       const [, name] =
         /^sql: no such table: (.*?); (?:the tables are|there are no tables)/s.exec(messageOf(error)) ?? []
       return name === undefined ? failureOf(error) : unknownTable(name, catalog)
@@ -38,7 +39,7 @@ const runQuery = Effect.fnUntraced(function* (query: string, format: ResultForma
 const taken = (path: string): CtlError => new CtlError({ message: `${path} exists. Delete it, or choose another name` })
 
 const saveFile = Effect.fnUntraced(function* (file: string, names: ReadonlyArray<string>, module: string | undefined) {
-  // SQLite would apply the journal of an earlier file of this name to the new one.
+  // Also refuse leftover journal files, because SQLite would apply them to the new file.
   for (const path of [file, `${file}-wal`, `${file}-journal`]) {
     if (yield* onFile(file, async () => lstatSync(path, { throwIfNoEntry: false }))) return yield* taken(path)
   }
