@@ -1,10 +1,11 @@
 /**
- * Values are CBOR (RFC 8949). Dates, maps, sets, bigints and typed arrays have their standard tags. Three kinds have a form that
- * tells them from their neighbours here, and that a reader without this knowledge takes for bytes or for a plain error:
+ * Values are stored as CBOR (RFC 8949). Dates, maps, sets, bigints and typed arrays use their standard tags. Three more
+ * types get a tagged form, by which this package restores their exact type. Other CBOR readers see plain bytes or a
+ * plain error:
  *
- *    Buffer        tag 64 (an array of bytes) on a byte string
- *    ArrayBuffer   tag 55799 (which has no meaning of its own) on a byte string
- *    Error         tag 27 on [name, message, { stack, cause, … }, its enumerable properties]
+ *     Buffer        tag 64 (an array of bytes) on a byte string
+ *     ArrayBuffer   tag 55799 (which has no meaning of its own) on a byte string
+ *     Error         tag 27 on [name, message, { stack, cause, … }, its enumerable properties]
  */
 
 import { isBytes } from "@reefkv/wire"
@@ -15,16 +16,20 @@ import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
 import { decodePlain, longBytesMax, notPlain, plainBytesMax } from "./decodePlain.ts"
 import { encodePlain, isPlainDate, plainDepthMax } from "./encodePlain.ts"
 
-// Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
+// Records are disabled because they are an extension that only cbor-x reads. Byte strings are copied so that they do
+// not keep the whole received message alive.
 const options = { useRecords: false, mapsAsObjects: true, tagUint8Array: false, copyBuffers: true }
 const encoder = new Encoder(options)
-/** The other one writes -0 as the integer 0. */
+/** The encoder for values that contain -0, which `encoder` would write as the integer 0. */
 const floatEncoder = new Encoder({ ...options, alwaysUseFloat: true })
 
-/** For the package's own records, which have only plain objects, arrays, numbers, bigints and text, and to measure values. */
+/**
+ * Encodes without validation. Use it to measure a value, and for this package's own records, which contain only plain
+ * objects, arrays, numbers, bigints and strings.
+ */
 export const encodeValue = (value: unknown): Uint8Array => encoder.encode(value)
 
-/** For a value of a program. Throws Unstorable if `decodeValue` would return something else. */
+/** Encodes a user's value. Throws Unstorable if the value would not survive a round trip through `decodeValue`. */
 export const encodeExactly = (value: unknown, limits?: Limits): Uint8Array => {
   const fitsPlain = limits === undefined || (limits.depthMax >= plainDepthMax && limits.bytesMax >= plainBytesMax)
   const plain = fitsPlain ? encodePlain(value) : undefined
@@ -34,7 +39,10 @@ export const encodeExactly = (value: unknown, limits?: Limits): Uint8Array => {
   return (copier.hasNegativeZero ? floatEncoder : encoder).encode(copy)
 }
 
-/** The library makes a DataView for each new source, which takes longer than to decode a short value. Its results are copies. */
+/**
+ * A reusable input buffer for short values. The library creates a DataView for each new source array, which takes
+ * longer than decoding a short value. Reuse is safe because the library copies what it returns.
+ */
 const shortValue = new Uint8Array(plainBytesMax)
 // The library's types lack the second argument.
 const decodeUpTo: (source: Uint8Array, end: number) => unknown = encoder.decode.bind(encoder)
@@ -56,7 +64,7 @@ export const decodeValueAt = (source: Uint8Array, start: number, end: number): u
   }
 }
 
-/** The value as a read would return it. */
+/** Returns a deep copy of the value, exactly as storing and reading it would. */
 export const copyOf = (value: unknown): unknown => {
   if (typeof value !== "object" || value === null) return value
   return isPlainDate(value) ? new Date(value.getTime()) : decodeValue(encodeExactly(value, noLimits))
@@ -64,11 +72,15 @@ export const copyOf = (value: unknown): unknown => {
 
 const byteOrderMark = Uint8Array.of(0xef, 0xbb, 0xbf)
 
-/** The library makes byte strings of the class of its source, so that must not be a Buffer. */
+/**
+ * Prepares bytes for the library's decoder. The result is a plain Uint8Array, because the library gives decoded byte
+ * strings the class of its source, and they must not be Buffers.
+ */
 const sourceOf = (bytes: Uint8Array, mayHaveMark: boolean): Uint8Array => {
   if (bytes.constructor === Uint8Array && !mayHaveMark) return bytes
   const source = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-  // The library gives long strings, and nothing else, by `subarray` to a TextDecoder that drops one byte order mark at the start.
+  // Preserve a leading byte order mark. The library passes long strings, and nothing else, through `subarray` to a
+  // TextDecoder, which drops one such mark. The replaced `subarray` adds a second mark for it to drop.
   return mayHaveMark ? Object.assign(source, { subarray: withSecondMark }) : source
 }
 
@@ -93,7 +105,8 @@ const errorOrRegExp = ([name, text, third = {}, properties]: [string, string, st
   return error
 }
 
-// The library's types demand a class and an encoder too. It is a part of the package's bundle, so other users of it are not affected.
+// The cast is needed because the library's types also demand a class and an encoder. The extensions are global, but
+// affect no other user of the library, because this package bundles its own copy.
 const addDecoder = cbor.addExtension as (extension: { tag: number; decode: (item: never) => unknown }) => void
 addDecoder({
   tag: tags.buffer,

@@ -1,7 +1,13 @@
-/** What clients and stores agree on for `PrewriteRequest.reads`. */
+/**
+ * The limits and rules that clients and stores share for `PrewriteRequest.reads`, which lists a transaction's reads for
+ * the store to validate.
+ */
 import type { PrewriteRequest } from "./generated/kvrpcpb.ts"
 
-/** A store checks at most so many single keys, and as many in all ranges together. With more it only locks the writes. */
+/**
+ * A store validates at most this many single keys, and at most this many keys in all ranges together. If there are
+ * more, it only locks the written keys.
+ */
 export const CHECKED_KEYS_MAX = 1_024
 export const CHECKED_RANGES_MAX = 64
 

@@ -1,13 +1,17 @@
 /**
- * A Map and a Set for long-lived owners whose entries are added and deleted with each request.
+ * A Map and a Set for long-lived objects that add and delete entries with each request.
  *
- * When V8 resizes the table of a Map or Set, the old table keeps its entries and points to the new table, for the sake
- * of open iterators. Once one table is in the old generation, it keeps all later tables and their entries alive until
- * the next full collection. So every finished request is copied into the old generation, and the heap grows by hundreds
- * of megabytes. These classes break that chain: they move their entries into a new collection at intervals.
+ * When V8 resizes the hash table of a Map or Set, the old table keeps its entries and points to the new table, so that
+ * open iterators can follow. Once one table is in the old generation, it keeps all later tables and their entries alive
+ * until the next full garbage collection. Every finished request is then promoted to the old generation, and the heap
+ * grows by hundreds of megabytes. These classes break the chain of tables by periodically copying their entries into a
+ * new collection.
  */
 
-/** The entries move after this many deletions, or after twice as many as there are entries, so a deletion costs O(1). */
+/**
+ * The entries are copied after at least this many deletions, and at least twice as many deletions as there are entries.
+ * A deletion therefore costs amortized O(1).
+ */
 export const deletionsMin = 256
 
 const isDue = (deletions: number, size: number): boolean => deletions >= deletionsMin && deletions >= 2 * size
@@ -33,11 +37,14 @@ export class ChurnMap<K, V> {
     }
     return true
   }
-  /** Returns a copy, like `values`. */
+  /** Returns the keys as a new array, in insertion order. */
   keys(): Array<K> {
     return [...this.map.keys()]
   }
-  /** Returns a copy in the order of insertion. An iterator would miss the changes after a move. */
+  /**
+   * Returns the values as a new array, in insertion order. An iterator would miss changes made after the entries move
+   * to a new Map.
+   */
   values(): Array<V> {
     return [...this.map.values()]
   }
@@ -53,7 +60,7 @@ export class ChurnSet<T> {
   has(item: T): boolean {
     return this.set.has(item)
   }
-  /** `matches` must not change the set. */
+  /** Returns the first item for which `matches` is true. `matches` must not change the set. */
   find(matches: (item: T) => boolean): T | undefined {
     for (const item of this.set) if (matches(item)) return item
     return undefined
@@ -69,7 +76,10 @@ export class ChurnSet<T> {
     }
     return true
   }
-  /** Returns a copy in the order of insertion. An iterator would miss the changes after a move. */
+  /**
+   * Returns the items as a new array, in insertion order. An iterator would miss changes made after the items move to a
+   * new Set.
+   */
   values(): Array<T> {
     return [...this.set]
   }

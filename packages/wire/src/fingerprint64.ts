@@ -1,8 +1,8 @@
 /**
- * The hash of a key in deadlock errors: FarmHash's `Fingerprint64`. Clients hash their own keys with it, and compare, to find
- * out whether the statement that failed may run again. It must therefore be the same function, bit for bit.
+ * The hash of a key in deadlock errors: FarmHash's `Fingerprint64`. Clients compare it with the hashes of their own
+ * keys, to decide whether the failed statement may be retried. It must therefore match their function bit for bit.
  *
- * With bigint, and so slow: for keys, not for data. Source: google/farmhash `farmhashna`.
+ * This implementation uses bigint and is slow, so use it only for keys. Source: google/farmhash `farmhashna`.
  */
 const k0 = 0xc3a5c85c97cb3127n
 const k1 = 0xb492b66fbe98f273n
@@ -40,7 +40,7 @@ export const fingerprint64 = (bytes: Uint8Array): bigint => {
 
 const word = (view: DataView, at: number): bigint => view.getBigUint64(at, true)
 
-/** 17 to 64 bytes. */
+/** Hashes an input of 17 to 64 bytes. */
 const ofMiddle = (view: DataView, factor: bigint): bigint => {
   const length = view.byteLength
   const isShort = length <= 32
@@ -60,7 +60,7 @@ const ofMiddle = (view: DataView, factor: bigint): bigint => {
 
 type Pair = readonly [bigint, bigint]
 
-/** 32 bytes from `at`, mixed into two words. */
+/** Mixes the 32 bytes at offset `at` into two words. */
 const mix32 = (view: DataView, at: number, a: bigint, b: bigint): Pair => {
   const last = word(view, at + 24)
   const first = u64(a + word(view, at))

@@ -4,11 +4,11 @@
  */
 export type Flavor<T, Name extends string> = T & { readonly __flavor?: Name }
 
-/** Counted up from 1 by the scheduler, so they fit a JavaScript number. */
+/** The scheduler allocates region, peer and store ids counting up from 1, so they fit a JavaScript number. */
 export type RegionId = Flavor<number, "RegionId">
 export type PeerId = Flavor<number, "PeerId">
 export type StoreId = Flavor<number, "StoreId">
 
-/** Drawn at random from 64 bits when a cluster or a member of the scheduler is made, so they need a bigint. */
+/** Cluster ids and scheduler member ids are random 64-bit numbers, so they need a bigint. */
 export type ClusterId = Flavor<bigint, "ClusterId">
 export type MemberId = Flavor<bigint, "MemberId">

@@ -1,5 +1,5 @@
 /**
- * The public face of the package; README.md says what is where. Messages come as one namespace per protobuf package:
+ * The package's public exports; README.md has an overview. Messages are exported as one namespace per protobuf package:
  * `metapb.Region` is both the type and the codec.
  */
 

@@ -8,9 +8,9 @@ import { Writer } from "./Writer.ts"
 export interface Codec<T> {
   /** Full protobuf name, such as `metapb.Region`. */
   readonly name: string
-  /** A message with all fields: the given ones, and proto3 defaults for the rest. */
+  /** Creates a message from the given fields, with proto3 defaults for all other fields. */
   create(partial?: Partial<T>): T
-  /** Writes the message before the content of `writer`, which writes from the end (see Writer). */
+  /** Prepends the message to the content of `writer`, which fills its buffer from the end (see Writer). */
   encode(message: T, writer: Writer): void
   /** Reads fields until `end`. Skips unknown fields; if a field appears twice, the last value counts. */
   decode(reader: Reader, end: number): T
@@ -36,7 +36,10 @@ export interface Service {
 // Encoding is synchronous and not recursive, so the process needs only one buffer.
 const writer = new Writer()
 
-/** Encodes a message into new bytes. Throws WireError if a number does not fit its field, or above 1 GiB. */
+/**
+ * Encodes a message into a new array. Throws WireError if a number does not fit its field, or if the message exceeds 1
+ * GiB.
+ */
 export function encode<T>(codec: Codec<T>, message: T): Uint8Array {
   return written(codec, message).finish()
 }
@@ -46,7 +49,10 @@ export function encodeBorrowed<T>(codec: Codec<T>, message: T): Uint8Array {
   return written(codec, message).since(0)
 }
 
-/** Returns bytes that stay valid, for a part of the result of `encodeBorrowed`. A very large message is not copied. */
+/**
+ * Makes a part of the result of `encodeBorrowed` safe to keep. The bytes are copied, except for a very large message,
+ * whose buffer is handed over instead.
+ */
 export function keepBorrowed(bytes: Uint8Array): Uint8Array {
   return writer.givesUp(bytes) ? bytes : new Uint8Array(bytes)
 }

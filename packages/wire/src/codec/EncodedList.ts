@@ -1,9 +1,10 @@
 /**
- * A repeated message field that is kept in its encoded form, so that a long list costs no object per element. `encodedLists` in
- * scripts/emit.ts names these fields; a message can have one.
+ * A repeated message field that is kept in its encoded form, so that a long list needs no object per element.
+ * `encodedLists` in scripts/emit.ts lists these fields. A message can have at most one.
  *
- * The message still has the field as an ordinary property, which decodes the list when it is first read. From then on the array is the
- * field's value, because the reader may change it. Code that wants to avoid this asks `encodedListOf` first.
+ * The message still exposes the field as an ordinary property, which decodes the list on first access. From then on the
+ * decoded array is the field's value, because the caller may modify it. To avoid decoding, call `encodedListOf` before
+ * accessing the property.
  */
 import { Reader } from "./Reader.ts"
 
@@ -23,7 +24,7 @@ export class EncodedList<T> {
     this.read = read
   }
 
-  /** The byte fields of the elements are views of `bytes`. */
+  /** Decodes all elements. Their byte fields are views of `bytes`. */
   decode(): Array<T> {
     const reader = new Reader(this.bytes)
     const elements: Array<T> = []
@@ -67,7 +68,10 @@ export const withEncodedList = <Name extends string, T, Message extends Record<N
   return Object.defineProperty(message, name, accessors)
 }
 
-/** The encoded form of the message's list. Undefined if the list is an array, for example because its property has been read. */
+/**
+ * Returns the encoded form of the message's list. Returns undefined if the list is an ordinary array, for example
+ * because the property has been accessed.
+ */
 export const encodedListOf = (message: object): EncodedList<unknown> | undefined =>
   (message as Partial<Holder>)[kept]?.list
 
@@ -84,7 +88,7 @@ export class ListParts {
     else bounds.push(start, end)
   }
 
-  /** The list is a view of `input` if its elements are adjacent. */
+  /** Builds the list. If its elements are adjacent, it is a view of `input`; otherwise they are copied. */
   finish<T>(input: Uint8Array, fieldNumber: number, read: ReadElement<T>): EncodedList<T> {
     const { bounds, count } = this
     if (bounds.length === 2) return new EncodedList(input.subarray(bounds[0], bounds[1]), count, fieldNumber, read)

@@ -31,13 +31,18 @@ export class Reader {
   // The two halves of the last 64-bit varint, both unsigned.
   private low = 0
   private high = 0
-  /** The last message that `alike` has read: its function, result, start and end. */
+  /**
+   * The cache of `alike`: the read function, the result, and the start and end of the last message that it has read.
+   */
   private alikeRead: unknown
   private alikeMessage: unknown
   private alikeStart = 0
   private alikeEnd = 0
 
-  /** Messages, strings and byte fields so far. Each is an object, which can take a hundred times its bytes in the input. */
+  /**
+   * The number of messages, strings and byte fields read so far. It is limited because each becomes an object, which
+   * can take a hundred times its size in the input.
+   */
   private parts = 0
   private readonly partsMax: number
 
@@ -95,7 +100,7 @@ export class Reader {
   uint53(): number {
     const { buffer, limit } = this
     let pos = this.pos
-    // Four bytes have 28 bits, which is enough for most ids, indexes and lengths.
+    // Fast path for varints of up to four bytes (28 bits), which covers most ids, indexes and lengths.
     if (pos + 4 <= limit) {
       let byte = buffer[pos++] as number
       let value = byte & 0x7f
@@ -156,7 +161,7 @@ export class Reader {
     return view.getFloat64(0, true)
   }
 
-  /** Four bytes, the lowest first. */
+  /** Reads a little-endian 32-bit number. */
   fixed32(): number {
     if (this.pos + 4 > this.limit) throw this.truncated()
     const value = new DataView(this.buffer.buffer, this.buffer.byteOffset + this.pos, 4).getUint32(0, true)
@@ -174,7 +179,7 @@ export class Reader {
     return this.buffer.subarray(start, start + length)
   }
 
-  /** Passes the next length-delimited bytes, and returns their start. They end at `pos`. */
+  /** Skips the next length-delimited field, and returns the offset at which its bytes start. They end at `pos`. */
   skipBytes(): number {
     const length = this.partLength()
     this.advance(length)
@@ -202,7 +207,10 @@ export class Reader {
     return this.pos + length
   }
 
-  /** Calls `read`, unless the last message that was read like this had the same bytes. Then both are the same object. */
+  /**
+   * Decodes a nested message with `read`. If it has the same bytes as the previous message read through `alike`,
+   * returns the previous object instead.
+   */
   alike<A>(end: number, read: (reader: Reader, end: number) => A): A {
     const { alikeEnd, alikeStart, buffer, pos: start } = this
     let same = 0
@@ -210,7 +218,7 @@ export class Reader {
       while (start + same < end && buffer[start + same] === buffer[alikeStart + same]) same++
       if (start + same === end) {
         this.pos = end
-        // The same function has made it.
+        // The cast is safe, because the same `read` function created the cached message.
         return this.alikeMessage as A
       }
     }

@@ -39,7 +39,7 @@ export class WireError extends Error {
     this.detail = detail
   }
 
-  /** The same error with `subject` set, unless a nested message has set it already. */
+  /** Returns this error with `subject` set, unless a nested message has already set it. */
   within(subject: string): WireError {
     return this.subject === "" ? new WireError(this.reason, this.detail, this.offset, subject) : this
   }

@@ -1,18 +1,21 @@
 /**
- * Writes protobuf's wire format from the end to the beginning of one reused buffer.
+ * Writes protobuf's wire format into one reused buffer, from the end towards the beginning.
  *
- * In the format the length of a nested message comes before its bytes. Written from the end, the message is complete when
- * its length is needed, so no second pass is necessary. For this, generated encoders write fields, list elements and map
- * entries in reverse order, and each value before its tag.
+ * In the format, the length of a nested message precedes its bytes. When writing backwards, the message is already
+ * complete when its length is needed, so no second pass is necessary. Generated encoders therefore write fields, list
+ * elements and map entries in reverse order, and each value before its tag.
  *
- * A number that does not fit its field throws WireError: sending it truncated would be worse.
+ * A number that does not fit its field throws WireError, instead of being sent truncated.
  */
 import { WireError } from "./WireError.ts"
 
 const INITIAL_BYTES = 4 * 1024
 /** If a large message has grown the buffer above this, the next `reset` replaces it by a small one. */
 const RETAINED_BYTES_MAX = 4 * 1024 * 1024
-/** A small request can ask for the same large value thousands of times. The reply must fail before the memory does. */
+/**
+ * The maximum size of a message. A small request can ask for the same large value thousands of times, and encoding the
+ * reply must fail before memory runs out.
+ */
 const MESSAGE_BYTES_MAX = 2 ** 30
 /** Strings up to this length are copied byte by byte, which is faster than TextEncoder if they are ASCII. */
 const SHORT_STRING_MAX = 48
@@ -44,7 +47,10 @@ export class Writer {
     this.alikeMessage = undefined
   }
 
-  /** True if `bytes` lie in a buffer that is too large to be used again. The writer has then given it up, so they stay valid. */
+  /**
+   * If `bytes` lie in the current buffer and that buffer is too large to be reused, releases the buffer and returns
+   * true. The bytes then stay valid.
+   */
   givesUp(bytes: Uint8Array): boolean {
     if (this.buffer.length <= RETAINED_BYTES_MAX || bytes.buffer !== this.buffer.buffer) return false
     this.reset()
@@ -71,7 +77,10 @@ export class Writer {
     this.varint32(this.buffer.length - this.pos - mark)
   }
 
-  /** Calls `write`, unless the last message that was written like this is the same object. Then its bytes are copied. */
+  /**
+   * Encodes a nested message with `write`. If it is the same object as the previous message written through `alike`,
+   * copies the previous bytes instead.
+   */
   alike<A>(message: A, write: (message: A, writer: Writer) => void): void {
     if (this.alikeMessage === message) {
       const length = this.alikeTo - this.alikeFrom
@@ -140,14 +149,14 @@ export class Writer {
     new DataView(this.buffer.buffer, this.buffer.byteOffset + pos, 8).setFloat64(0, value, true)
   }
 
-  /** Four bytes, the lowest first. */
+  /** Writes a little-endian 32-bit number. */
   fixed32(value: number): void {
     if (value >>> 0 !== value) throw outOfRange("fixed32", value)
     const pos = this.room(4)
     new DataView(this.buffer.buffer, this.buffer.byteOffset + pos, 4).setUint32(0, value, true)
   }
 
-  /** A length and the bytes. */
+  /** Writes the bytes with a length prefix. */
   bytes(value: Uint8Array): void {
     const length = value.length
     const pos = this.room(length)
@@ -157,13 +166,13 @@ export class Writer {
     this.varint32(length)
   }
 
-  /** Bytes that are encoded already. */
+  /** Writes bytes that are already encoded, without a length prefix. */
   raw(bytes: Uint8Array): void {
     const pos = this.room(bytes.length)
     this.buffer.set(bytes, pos)
   }
 
-  /** A length and the string in UTF-8. */
+  /** Writes the string as UTF-8, with a length prefix. */
   string(value: string): void {
     const length = value.length
     if (length > SHORT_STRING_MAX) {

@@ -1,15 +1,18 @@
 /**
- * Messages with a checksum: an additional first field with a CRC-32 of all bytes after it. Other readers skip it as an
- * unknown field.
+ * Adds a checksum to messages: an extra first field with a CRC-32 of all bytes after it. Other protobuf readers skip it
+ * as an unknown field.
  *
- * Used for Raft messages between stores: a wrong byte in an entry would be stored for good. TCP's 16-bit checksum can miss
- * it, and protobuf has none.
+ * It is used for Raft messages between stores, where a corrupt byte in an entry would be stored permanently. TCP's
+ * 16-bit checksum can miss such corruption, and protobuf has no checksum.
  */
 import { crc32 } from "@reefkv/checksum"
 import type { Codec } from "./Codec.ts"
 import { WireError } from "./WireError.ts"
 
-/** Above all numbers that kvproto uses, and outside the range that protobuf reserves. */
+/**
+ * The field number of the checksum. It is above all numbers that kvproto uses, and outside the range that protobuf
+ * reserves.
+ */
 export const SEAL_FIELD_NUMBER = 16_000
 const sealTag = (SEAL_FIELD_NUMBER << 3) | 5
 

@@ -1,4 +1,7 @@
-/** The error that programs receive. The clients and `@reefkv/format` throw it, so it is defined below both. */
+/**
+ * The error that programs receive. It is defined in this package because both the clients and `@reefkv/format` throw
+ * it.
+ */
 
 import { Data, Equal, Hash } from "effect"
 import { fromHex } from "../keys/bytes.ts"
@@ -10,7 +13,10 @@ const brand = Symbol.for("reefkv/KvError")
 /** A failed call. `message` contains the call, the problem and, if possible, what to do. */
 export class KvError extends Data.TaggedError("KvError")<{
   readonly reason: KvErrorReason
-  /** The cause, if the reason has several. An error that wraps another one keeps its code. */
+  /**
+   * The specific cause, if `reason` can have several causes. An error that wraps another error keeps the wrapped
+   * error's code.
+   */
   readonly code?: KvErrorCode | undefined
   readonly message: string
   /** See `key`. */
@@ -20,26 +26,30 @@ export class KvError extends Data.TaggedError("KvError")<{
   readonly cause?: unknown
 }> {
   static {
-    // Bundlers rename classes, and runtimes print the name of the class.
+    // Set the name explicitly, because bundlers rename classes and runtimes print the class name.
     Object.defineProperty(KvError, "name", { value: "KvError" })
-    // Effect makes errors look like plain objects when they are printed, without the stack.
+    // Disable Effect's custom inspection, which prints errors as plain objects without a stack trace.
     Object.defineProperty(KvError.prototype, Symbol.for("nodejs.util.inspect.custom"), { value: undefined })
     Object.defineProperty(KvError.prototype, brand, { value: true })
   }
 
-  /** A store that stays open through a hot reload throws the errors of the module that was loaded before. */
+  /**
+   * Makes `instanceof` also accept errors from another copy of this module. A store that stays open through a hot
+   * reload throws the errors of the previously loaded copy.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     // biome-ignore lint/complexity/noThisInStatic: a subclass keeps the usual meaning
     if (this !== KvError) return Function.prototype[Symbol.hasInstance].call(this, value)
     return typeof value === "object" && value !== null && brand in value
   }
 
-  /** The key of a `conflict` or `exists`. */
+  /** The key that caused an error with the reason `conflict` or `exists`. */
   get key(): Uint8Array | undefined {
     return this.keyHex === undefined ? undefined : fromHex(this.keyHex)
   }
 
-  // Effect compares errors of calls that fail together. By default the hash of an error has a random part.
+  // Use a deterministic hash. Effect compares the errors of calls that fail together, and an error's default hash has a
+  // random part.
   [Hash.symbol](): number {
     return Hash.string(this.message)
   }

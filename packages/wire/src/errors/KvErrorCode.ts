@@ -1,6 +1,6 @@
 // To add a code, list it here and pass it to `new KvError`. The compiler then asks for its row in reefkv's `errorReasons.ts`.
 
-/** The cause of a `KvError`, if its `reason` has several. Later releases add codes. */
+/** The specific cause of a `KvError`, if its `reason` can have several causes. Later releases may add codes. */
 export type KvErrorCode =
   | "history-collected"
   | "history-restored"

@@ -1,4 +1,7 @@
-/** The border to the servers' HTTP API: the only module that reads its error texts. Releases from 0.1 on send these words. */
+/** The only module that parses the error texts of the servers' HTTP API. All releases from 0.1 on send these texts. */
 
-/** The server lacks the route. Status 404 does not tell that from a missing member or store. */
+/**
+ * True if the server does not know the route. Status 404 alone does not distinguish that from a missing member or
+ * store.
+ */
 export const isUnknownPath = (text: string): boolean => text.startsWith("unknown path")

@@ -1,6 +1,6 @@
 /**
- * The texts with which a request is refused for its size. The protocol has no field for that, and a client must tell these refusals
- * from others: no repetition helps, and nothing of the request was done.
+ * The error texts for a request that is too large. The protocol has no field for this cause, so clients recognize it by
+ * these texts. They must, because a retry cannot help, and no part of the request was applied.
  */
 
 export const keyTooLarge = (bytes: number, bytesMax: number): string =>

@@ -96,7 +96,7 @@ export function raftEntryTooLarge(regionId: RegionId, entryBytes: number, entryB
   })
 }
 
-/** A new leader cannot serve this request yet, because it does not know the highest timestamp that PD has handed out. */
+/** A new leader cannot serve this request yet, because it does not know the highest timestamp that PD has issued. */
 export function maxTimestampNotSynced(regionId: RegionId): RegionError {
   return RegionError.create({
     message: `the leader of region ${regionId} has not synced its max timestamp yet`,
@@ -169,7 +169,10 @@ export function isWitness(regionId: RegionId): RegionError {
   })
 }
 
-/** The store has another peer of the region, because the region was moved away and back since. */
+/**
+ * The store has a different peer of the region than the request names, because the region has since been moved away and
+ * back.
+ */
 export function mismatchPeerId(requestPeerId: PeerId, storePeerId: PeerId): RegionError {
   return RegionError.create({
     message: `the request is for peer ${requestPeerId}, this store has peer ${storePeerId}`,

@@ -2,7 +2,10 @@
 import { Context } from "effect"
 import { OWN_CALLER_ID } from "../roundedRegion.ts"
 
-/** The client that restores a new cluster. The scheduler serves it while all other clients must wait. */
+/**
+ * The caller id of the client that restores a new cluster. The scheduler serves this client while all other clients
+ * must wait.
+ */
 export const RESTORE_CALLER_ID = "reefkv-restore"
 
 export const CallerId = Context.Reference<string>("@reefkv/wire/CallerId", { defaultValue: () => OWN_CALLER_ID })

@@ -1,48 +1,55 @@
 /**
- * What the writer of a continuous backup has last reported, and what follows from it. The scheduler, or an embedded directory,
- * keeps the report, so a backup whose writer is gone shows as a problem too. The fields have the names of the HTTP API.
+ * The status report of a continuous backup's writer, and the problems derived from it. The scheduler, or an embedded
+ * directory, keeps the last report, so a backup whose writer is gone shows as a problem too. The field names are those
+ * of the HTTP API.
  */
 
 const states = ["restoring", "starting", "base", "following", "failing", "stopped"] as const
 
 export interface BackupReport {
-  /** The folder or `s3://bucket/prefix`. */
+  /** The backup's destination: a folder or `s3://bucket/prefix`. */
   readonly to: string
-  /** `option`: the option of `open` or the setting `backup.to`. `follow`: `ctl backup --follow`. */
+  /**
+   * How the backup was started. `option` means the option of `open` or the setting `backup.to`, and `follow` means `ctl
+   * backup --follow`.
+   */
   readonly source: "option" | "follow"
   /** The process that runs the writer, for messages. */
   readonly writer: string
-  /** The id of the archive's log. Only a follower with `--machine` reports it. */
+  /** The id of the archive's log. Only `ctl backup --follow --machine` reports it. */
   readonly log?: string | undefined
-  /** Comes with `log`. Equal values mean the same machine. */
+  /** Identifies the writer's machine. It is reported together with `log`. */
   readonly place?: string | undefined
-  /** The addresses of the cluster's processes that have another folder than the writer, as text. */
+  /** The addresses, as one text, of the cluster's processes that do not see the same backup folder as the writer. */
   readonly unshared_with?: string | undefined
   readonly state: (typeof states)[number]
   /** Transactions that are older than this are in the archive. */
   readonly lag_ms: number
-  /** The option `interval`, if it is above its default. So much lag is intended. */
+  /** The option `interval`, if it is above its default. A lag of this size is intended. */
   readonly interval_ms?: number | undefined
-  /** Unix milliseconds, oldest first. */
+  /** The time ranges to which the database can be restored, in Unix milliseconds, oldest first. */
   readonly restorable: ReadonlyArray<{ readonly from_ms: number; readonly until_ms: number }>
   readonly problem?: string | undefined
-  /** The backup works, but its server is unsafe. */
+  /** Set if the backup works, but the archive's server is unsafe. */
   readonly warning?: string | undefined
-  /** The writer has sent everything, and the directory was closed. */
+  /** True if the writer has sent everything, and the database's directory was closed. */
   readonly is_complete?: boolean | undefined
-  /** Unix milliseconds, by the clock of the process that keeps the report. */
+  /** When the report was made, in Unix milliseconds by the clock of the process that keeps the report. */
   readonly reported_ms: number
 }
 
 /** A writer that has not reported for this long counts as stopped. It is longer than an election or a takeover. */
 export const backupSilentMs = 30_000
-/** The option `interval`. The default leaves the rest of a second for the upload, and the alert BackupFarBehind allows the maximum. */
+/**
+ * The limits and the default of the option `interval`. The default keeps the lag below a second, including the upload.
+ * The alert BackupFarBehind does not fire even at the maximum.
+ */
 export const backupIntervalMs = { min: 100, default: 750, max: 3_600_000 } as const
 export const isBackupInterval = (ms: number): boolean => ms >= backupIntervalMs.min && ms <= backupIntervalMs.max
 export const backupIntervalText = "a duration between 100ms and 1h"
 /** A lag that exceeds the interval by more than this is a problem. */
 const backupLagMsMax = 30_000
-/** A report has only the newest intervals. */
+/** The maximum number of ranges in `restorable`. Only the newest are kept. */
 export const backupIntervalsMax = 32
 
 const isTime = (value: unknown): value is number => typeof value === "number" && value >= 0 && value <= 8.64e15
@@ -81,14 +88,20 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
   }
 }
 
-/** A database has one option, so a report of the option also replaces that of the option's earlier archive. */
+/**
+ * True if `next` replaces `last`, which is the case for the same destination. A database can have only one backup from
+ * the option, so such a report also replaces the report for the option's earlier destination.
+ */
 export const replacesReport = (next: BackupReport, last: BackupReport): boolean =>
   next.to === last.to || (next.source === "option" && last.source === "option")
 
 /**
- * The reports of a cluster that `next` replaces. A follower replaces that of its log, and that of an earlier log in its folder.
- * At its start it also replaces a report without a log, which can be its own from a run without `--machine`. If that report has
- * a running writer, it returns within a second.
+ * Returns the reports of a cluster that `next` replaces.
+ *
+ * A report from `ctl backup --follow` replaces the report for the same log, and the report for an earlier log in the
+ * same folder on its machine. When the follower starts, it also replaces a report without a log, which can be its own
+ * from a run without `--machine`. If that report belongs to another running writer, that writer reports again within a
+ * second.
  */
 export const replacedBy = (next: BackupReport, known: ReadonlyArray<BackupReport>): ReadonlyArray<BackupReport> => {
   const named = known.filter((last) => replacesReport(next, last))
@@ -98,14 +111,17 @@ export const replacedBy = (next: BackupReport, known: ReadonlyArray<BackupReport
   return [...own, ...named.filter((last) => isStart && last.log === undefined && !own.includes(last))]
 }
 
-/** Unique among the reports of a database. */
+/** Returns a key that is unique among the reports of a database. */
 export const reportKey = ({ log, to }: BackupReport): string => (log === undefined ? to : `${to}#${log}`)
 
-/** Tells apart the archives that have equal paths. It is empty or begins with a space. */
+/** Returns a suffix for messages that distinguishes archives with the same path. It is empty or begins with a space. */
 export const writerNote = ({ log, writer }: BackupReport): string =>
   log === undefined ? "" : ` (archive ${log}, ${writer})`
 
-/** The report as it holds at `nowMs`: a silent writer has stopped, and the lag of a stopped writer grows. */
+/**
+ * Adjusts a report to the time `nowMs`. A writer that has been silent for too long counts as stopped, and the lag of a
+ * stopped writer keeps growing.
+ */
 export const backupAsOf = (report: BackupReport, nowMs: number): BackupReport => {
   const ageMs = Math.max(0, nowMs - report.reported_ms)
   if (report.is_complete === true || (report.state !== "stopped" && ageMs <= backupSilentMs)) return report
@@ -115,8 +131,9 @@ export const backupAsOf = (report: BackupReport, nowMs: number): BackupReport =>
 }
 
 /**
- * A new writer knows nothing until it has read the archive. It inherits the last report, because otherwise a process that
- * restarts again and again, and never reaches the archive, would always show a small lag.
+ * Carries the lag and the restorable ranges of the last report over to a new writer, which knows neither until it has
+ * read the archive. A process that keeps restarting and never reaches the archive would otherwise always show a small
+ * lag.
  */
 export const continueReport = (last: BackupReport | undefined, next: BackupReport): BackupReport => {
   if (last?.to !== next.to || next.restorable.length > 0 || next.state === "base" || next.state === "following")
@@ -125,7 +142,10 @@ export const continueReport = (last: BackupReport | undefined, next: BackupRepor
   return { ...next, restorable: last.restorable, lag_ms: Math.max(next.lag_ms, lagMs) }
 }
 
-/** Only these changes are saved at once. Lag and times are saved at intervals. */
+/**
+ * True if `next` differs from `last` in a way that must be saved at once. Changes of the lag and of times are saved
+ * only periodically.
+ */
 export const hasNewState = (last: BackupReport | undefined, next: BackupReport): boolean =>
   last?.to !== next.to ||
   last.state !== next.state ||
@@ -141,17 +161,23 @@ export const lagText = (ms: number): string => {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
 }
 
-/** Two problems with the same cause differ only in their figures, such as the lag and the names of objects. */
+/**
+ * Removes the words with digits, such as the lag and object names, from a problem's text. Two problems with the same
+ * cause then compare equal.
+ */
 export const causeOf = (problem: string): string => problem.replace(/\S*\d\S*( (s|min|h)\b)?/g, "")
 
 export interface BackupProblem {
-  /** `backup-begins` is no failure: the first copy of a large database takes time. */
+  /**
+   * `backup-stands` means that the backup needs attention. `backup-begins` is not a failure: the first copy of a large
+   * database takes time.
+   */
   readonly kind: "backup-stands" | "backup-begins"
   readonly text: string
   readonly advice: string
 }
 
-/** `report` comes from `backupAsOf`. */
+/** Returns the problem that a report shows, if any. `report` must be a result of `backupAsOf`. */
 export const findBackupProblem = (report: BackupReport, place: "cluster" | "directory"): BackupProblem | undefined => {
   const { lag_ms, problem, restorable, source, state, to } = report
   if (report.is_complete === true) return undefined
@@ -204,21 +230,25 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
 }
 
 /**
- * What a process can ask of the writer in a directory's owner. An earlier release answers an unknown request like `status`.
+ * A request to the backup writer, which runs in the process that owns the directory, from another process. An earlier
+ * release treats an unknown request as `status`.
+ *
  * - `flush` is answered when the archive has all earlier commits.
- * - `vacancy`: background work waits for the archive.
- * - `catch-up` is answered when a durable standby has all writes that were acknowledged before.
- * - `stay` and `leave`: the `open` with this id would continue a durable backup after the owner, or is closing.
+ * - `vacancy` says that background work is waiting, so the writer should take over the archive if it has no live
+ *   holder.
+ * - `catch-up` is answered when a durable standby has all previously acknowledged writes.
+ * - `stay ID` says that the `open` with this id would continue a durable backup after the owner has closed.
+ * - `leave ID` says that the `open` with this id is closing.
  */
 export type BackupRequest = "status" | "flush" | "vacancy" | "catch-up" | `${"stay" | "leave"} ${string}`
 
 export interface BackupAnswer {
   readonly report: BackupReport
-  /** Another database may hold the archive, so a write would ask for it. */
+  /** True if another database may hold the archive, so that a write would first have to take it over. */
   readonly isStandby?: boolean
-  /** Set if the archive will never have some acknowledged writes. */
+  /** If set, the reason why some acknowledged writes will never reach the archive. */
   readonly droppedBecause?: string | undefined
-  /** The owner acknowledges a commit only when the archive has it. */
+  /** True if the owner acknowledges a commit only when the archive has it. */
   readonly isDurable?: boolean
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
@@ -226,11 +256,14 @@ export interface BackupAnswer {
   readonly behindBecause?: string | undefined
 }
 
-/** An object of the log in the leader's folder. `SharedFolder.ts` in the package `backup` has the protocol. */
+/**
+ * Describes an object of the backup log in the leader's folder, so that other processes can check that they share the
+ * folder. The protocol is in `SharedFolder.ts` of the package `backup`.
+ */
 export interface FolderSample {
   readonly number: number
   readonly checksum: string
-  /** It changes if the folder or the object is moved or replaced. */
+  /** A value that changes if the folder or the object is moved or replaced. */
   readonly version: string
 }
 
@@ -238,7 +271,10 @@ export interface FolderCheck {
   /** The process that asks, and its `backup.to`. */
   readonly address: string
   readonly to: string
-  /** The sample that the process lacks, or `found`. Without a result, the process asks for a sample. */
+  /**
+   * The outcome of looking for a sample: `found`, or the sample that is missing in this process's folder. If absent,
+   * the process is requesting a sample.
+   */
   readonly result?: FolderSample | "found" | undefined
 }
 

@@ -9,7 +9,7 @@ export type ReadFile = (path: string) => string | undefined
 
 export const readSystemFile: ReadFile = (path) => {
   try {
-    // Not an import, because this package also runs in browsers.
+    // Load the module here instead of importing it, because this package also runs in browsers.
     return process.getBuiltinModule("node:fs").readFileSync(path, "latin1")
   } catch {
     // Which of these files exist depends on the system, and a sandbox may forbid them.
@@ -18,9 +18,9 @@ export const readSystemFile: ReadFile = (path) => {
 }
 
 interface ControlGroup {
-  /** Undefined for cgroup v2, which has one hierarchy for all controllers. */
+  /** The controllers of the group's hierarchy. Undefined for cgroup v2, which has one hierarchy for all controllers. */
   readonly controllers: ReadonlyArray<string> | undefined
-  /** Below the mount point of the hierarchy. Empty for its root. */
+  /** The group's path, relative to the mount point of the hierarchy. Empty for the root. */
   readonly path: string
 }
 
@@ -28,8 +28,8 @@ const withParents = (path: string): ReadonlyArray<string> =>
   path === "/" || path === "" ? [""] : [path, ...withParents(path.slice(0, path.lastIndexOf("/")))]
 
 /**
- * The process's own groups and all their parents. A container may see its own group as the root, under another path
- * than /proc/self/cgroup names. The walk to the root finds that group as well.
+ * Returns the process's own groups and all their parents. In a container, the process's group may be mounted as the
+ * root, although /proc/self/cgroup gives another path. Walking up to the root finds that group as well.
  */
 export const controlGroups = (read: ReadFile): ReadonlyArray<ControlGroup> =>
   [...(read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(\/.*)$/gm)].flatMap(([, names, own = "/"]) =>
@@ -46,6 +46,6 @@ export const groupMemoryLimit = (read: ReadFile): number => {
   const limits = controlGroups(read)
     .flatMap(memoryFilesOf)
     .map((file) => Number(read(file)))
-  // The text "max" and a missing file are NaN.
+  // The filter drops the text "max" and missing files, which both parse as NaN.
   return Math.min(...limits.filter((bytes) => bytes > 0))
 }
