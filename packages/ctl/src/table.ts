@@ -1,7 +1,7 @@
-/** Text in columns, for people. */
+/** Formats text as a table for the terminal. */
 import { terminalLine } from "@reefkv/wire"
 
-/** Columns are as wide as their widest cell; those named in `right` are aligned to the right, as numbers are. */
+/** Each column is as wide as its widest cell. The columns named in `right` are right-aligned, which suits numbers. */
 export const table = (
   head: ReadonlyArray<string>,
   cellRows: ReadonlyArray<ReadonlyArray<string>>,

@@ -1,13 +1,19 @@
-/** What the readers of JSON Lines and CSV give to an import. */
+/** The types and errors that the JSON Lines and CSV readers pass to an import. */
 
 import type { AnyCollection } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
 import type { DateOrder } from "./options.ts"
 
-/** The file or a flag is wrong. The message is a sentence for the user. `fileLine` is undefined if no line is to blame. */
+/**
+ * An error in the file or in a flag. The message is a sentence for the user. `fileLine` is undefined if the error is
+ * not tied to a line.
+ */
 export class BadInput extends Error {
   readonly fileLine: number | undefined
-  /** The order that fits a date which contradicts `--date-order`. Earlier dates may then have been misread. */
+  /**
+   * Set if a date contradicts `--date-order` but is valid in this other order. Earlier dates may then have been
+   * misread.
+   */
   readonly otherDateOrder: DateOrder | undefined
 
   constructor(message: string, fileLine?: number, otherDateOrder?: DateOrder) {
@@ -23,17 +29,20 @@ export interface FileRow {
   readonly value: unknown
   /** Infinity if the row does not expire. */
   readonly expiresMs: number
-  /** Only an exported row has a version. Its value is a schema's output; any other value is new input. */
+  /**
+   * Only exported rows have a version. The value of such a row is already the schema's output; the value of any other
+   * row is new input.
+   */
   readonly version: number | undefined
   /** The collection from which the row was exported, if the file names it. */
   readonly source?: string
-  /** The stored shape of that collection, in the first row of an export. */
+  /** The stored shape of the source collection. Only the first row of an export has it. */
   readonly shape?: unknown
-  /** The highest serial id that the collection has had. */
+  /** The highest serial id that the source collection has used. */
   readonly lastId?: unknown
-  /** See convertedParts.ts. */
+  /** The digests of fields, which reveal edits made after the export. See convertedParts.ts. */
   readonly digests?: unknown
-  /** Undefined if the file does not tell; see rowDigest.ts. */
+  /** Whether the row was edited after the export. Undefined if the file has no digest for the row; see rowDigest.ts. */
   readonly isEdited?: boolean
 }
 
@@ -41,7 +50,7 @@ export interface Entry {
   /** The line on which the row begins, from 1. */
   readonly line: number
   readonly chars: number
-  /** Throws if the row is wrong. A row that is skipped is not read. */
+  /** Parses the row, and throws if it is invalid. Parsing is lazy so that skipped rows need not be parsed. */
   read(): FileRow
 }
 
@@ -63,7 +72,7 @@ export const missingKey = (): BadInput =>
     "the key of the rows is not known. Name its fields with --key-fields, or give a --definition that has keyFields"
   )
 
-/** Returns the types of the key's parts. */
+/** Checks that `--key-fields` names one field for each part of the key. Returns the types of the parts. */
 export const checkKeyFields = ({ keyTypes, name }: Destination, fields: ReadonlyArray<string>) => {
   if (keyTypes === undefined) throw missingCollection(name)
   if (fields.length === keyTypes.length) return keyTypes

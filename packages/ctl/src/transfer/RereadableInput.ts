@@ -1,8 +1,8 @@
-/** Keeps the start of an input, because a pipe cannot be opened a second time. */
+/** Buffers the start of an input so that it can be read again, because a pipe cannot be reopened. */
 
 /** No further chunk is kept once this size is reached. */
 const keptBytesMax = 2 ** 20
-/** The writer of a pipe may stay silent, and that must not hold back an error. */
+/** How long `start` waits for more input. The writer of a pipe may stall, and that must not delay an error message. */
 const rereadWaitMsMax = 250
 
 export class RereadableInput {
@@ -45,7 +45,8 @@ export class RereadableInput {
   }
 
   async close(): Promise<void> {
-    // A stalled source would first finish its read. The import has failed then, and the process ends.
+    // Do not close a stalled source, because closing would wait for its pending read. In that case the import has
+    // failed and the process is about to exit.
     if (!this.isStalled) await this.source.return?.()
   }
 }

@@ -1,4 +1,7 @@
-/** Keeps the serial ids of an import apart: those that it generates, those in the file, and those that the source has used. */
+/**
+ * Prevents collisions between the serial ids that an import generates, the ids in the file, and the ids that the source
+ * collection has used.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 import { type AnyCollection, fieldOf, keepIds, lockLastId, readShape } from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
@@ -9,7 +12,10 @@ export class SerialIds {
   private readonly name: string
   /** Undefined unless the definition generates serial ids. */
   private readonly field: string | undefined
-  /** Ascending runs of ids. Only an id of the file or of another writer begins a new run. */
+  /**
+   * The ids that this import has generated, as ascending runs. A new run begins only after an id taken by the file or
+   * by another writer.
+   */
   private readonly generated: Array<{ readonly first: number; last: number }> = []
   /** The last id of the exported collection, or 0. */
   lastExported = 0
@@ -35,7 +41,7 @@ export class SerialIds {
     else this.generated.push({ first: id, last: id })
   }
 
-  /** Throws if the row would replace one to which this import has given the id. */
+  /** Throws if the row would replace an earlier row for which this import generated the same id. */
   check({ key, value }: FileRow): void {
     const { field, generated } = this
     if (field === undefined) return
@@ -53,7 +59,10 @@ export class SerialIds {
     }
   }
 
-  /** Exported rows are stored without `create` or `load`, which would record their ids. */
+  /**
+   * Records the highest id in use. This is needed because exported rows are stored without `create` or `load`, which
+   * normally record ids.
+   */
   async keep(): Promise<void> {
     const { field, lastExported, name, store } = this
     if (field === undefined && lastExported === 0) return

@@ -1,16 +1,19 @@
-/** Reads the date in a CSV cell, which a spreadsheet saves as it displays it. Neither the order nor the century is guessed. */
+/**
+ * Parses the date in a CSV cell. A spreadsheet saves dates in their display format. The parser never guesses the order
+ * of day and month, or the century.
+ */
 import { shown } from "@reefkv/format"
 import { BadInput } from "./FileRow.ts"
 import type { DateOrder, ImportOptions } from "./options.ts"
 import { instantOf, isoPartsOf, type TimeParts } from "./scalars.ts"
 
-/** No date is longer. The bound keeps the patterns from backtracking through a long text. */
+/** No valid date is longer. The limit keeps the patterns from backtracking through a long text. */
 const dateCharsMax = 100
 
 const months = "january february march april may june july august september october november december".split(" ")
 const weekdays = "sunday monday tuesday wednesday thursday friday saturday".split(" ")
 
-// The patterns get lower case and single spaces.
+// The patterns expect lower-case input with single spaces.
 const weekdayPattern = /\b(sun|mon|tue|wed|thu|fri|sat)(?:day|s|sday|nesday|r|rs|rsday|urday)?\b\.?/
 const clockPart = String.raw`(?<hour>\d\d?)(?:(?<mark>[:.])(?<minute>\d\d)(?:\k<mark>(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]))`
 const zonePart = String.raw`(?:utc|gmt)?(?<offset>[+-]\d\d(?::?\d\d)?)|(?<utc>z|utc|gmt)`
@@ -44,7 +47,8 @@ const monthAndDayOf = (cell: string, { day, first, month, name, second }: Groups
     if (at < 0) throw notADate(cell)
     return [at + 1, day]
   }
-  // 31/12/2024 is refused too, so that the need for the flag does not depend on the days in a file.
+  // Even an unambiguous date such as 31/12/2024 is refused, so that the need for the flag does not depend on which days
+  // a file contains.
   if (order === undefined) {
     throw new BadInput(
       `${shown(cell)} has day and month in an unknown order. Add --date-order dmy for 31/12/2024 or --date-order mdy for 12/31/2024`
@@ -80,11 +84,11 @@ const dateOf = (cell: string, dateOrder: DateOrder | undefined, timeZone: string
   const iso = isoPartsOf(cell)
   if (iso !== undefined) return instantOf(cell, iso, timeZone)
   if (cell.length > dateCharsMax) throw notADate(cell)
-  // This includes the narrow no-break space that some programs put before AM and PM.
+  // `\s` also matches the narrow no-break space that some programs put before AM and PM.
   const text = cell.toLowerCase().replace(/\s+/g, " ")
   const [, weekday] = weekdayPattern.exec(text) ?? []
   const rest = text.replace(weekdayPattern, "").replace(/^[, ]+/, "")
-  // 10:00-11:00 may be a span of time, and not a time with an offset.
+  // Reject 10:00-11:00, because it may be a time span instead of a time with a UTC offset.
   if (/(?: \d\d?[:.]\d\d|m\.?)-\d\d(?::\d\d)?$/.test(rest)) throw notADate(cell)
   const time = timePattern.exec(rest)
   const day = dayOf(cell, rest.slice(0, time?.index).replace(/[, ]+$/, ""), dateOrder)
@@ -94,7 +98,10 @@ const dateOf = (cell: string, dateOrder: DateOrder | undefined, timeZone: string
   throw new BadInput(`${shown(cell)} is read as ${day}, which is another day of the week`)
 }
 
-/** Uses UTC, because a missing zone or a skipped hour says nothing about the order. */
+/**
+ * True if the cell is a valid date in `order`. It parses in UTC, so that a missing zone or an hour skipped by daylight
+ * saving does not affect the result.
+ */
 const fitsOrder = (cell: string, order: DateOrder): boolean => {
   try {
     dateOf(cell, order, "UTC")

@@ -1,7 +1,8 @@
 /**
- * Checks an exported value, which may have been edited, against the schema. The value is already the schema's output, so the
- * result of the check is not stored. Complaints about what a newer program has made do not count, and neither do those about
- * what a transform has made or what did not fit at the export, unless it was edited.
+ * Validates an exported value against the schema, because it may have been edited. The value is already the schema's
+ * output, so the validator's result is not stored. Issues about fields that a newer program added are ignored. Issues
+ * about parts that a transform produced, or that did not fit the schema at export time, are ignored unless those parts
+ * were edited.
  */
 
 import {
@@ -20,10 +21,14 @@ import { editedFieldsOf, fieldAt, hasConvertedPart, isConverted, wasMisfit } fro
 import { BadInput, type FileRow } from "./FileRow.ts"
 import { type Misfit, misfitsOf, type Path, untidyTexts } from "./misfits.ts"
 
-/** Whether the schema describes the stored part at the path, and not only the input that it was made from. */
+/**
+ * True if the schema describes the stored part at the path. False if it describes only the input from which a transform
+ * made that part.
+ */
 const describes = (outline: Outline, [name, ...rest]: Path): boolean => {
   if (isConverted(outline)) return false
-  // A union or a check of a whole object complains at its own path about a part.
+  // A union or a whole-object check reports an issue at its own path even if a nested part caused it, so no nested part
+  // may be converted.
   if (name === undefined) return !hasConvertedPart(outline)
   const objects = outline().filter((option) => option.type === "object")
   if (objects.length === 0) {
@@ -65,7 +70,8 @@ export const checkExported = async (
   try {
     result = await schema["~standard"].validate(copyOf(value))
   } catch (error) {
-    // A transform need not be able to take its own output.
+    // A transform may throw on its own output, so the error counts only if the schema describes the value or the value
+    // was edited.
     if (counts([])) throw error
     return checkTexts(await misfitsOf(outline, value))
   }

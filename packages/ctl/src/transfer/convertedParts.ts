@@ -1,23 +1,30 @@
 /**
- * The parts of a row that a transform of the program has made. The schema describes only their input, so it cannot tell an
- * exported value from an edited one. An export therefore has a digest of each such field, and of each field that was
- * stored although it does not fit the schema, such as a text from before a `trim()`.
+ * Detects edits to the parts of a row that the program's transforms produced. The schema describes only the input of a
+ * transform, so it cannot tell an exported value from an edited one. An export therefore includes a digest of each such
+ * field. It also includes a digest of each stored field that does not fit the schema, such as a text written before
+ * `trim()` was added.
  */
 import { createHash } from "node:crypto"
 import { isFields, type Option, type Outline, variantsOf } from "@reefkv/database/internal/rows"
 import { fieldOf } from "./fieldTypes.ts"
 import { toTagged } from "./taggedJson.ts"
 
-/** A lazy schema can make new parts without end. */
+/** Limits the traversal, because a lazy schema can generate new parts endlessly. */
 const partsMax = 10_000
-/** 48 bits. A digest finds edits, and is no signature. */
+/** Eight characters hold 48 bits. That is enough, because a digest only detects edits and is not a signature. */
 const digestChars = 8
-/** Follows the digest of a field that did not fit. Any other field must fit the definition of the import, which may be stricter. */
+/**
+ * Appended to the digest of a field that did not fit the schema at export time. All other fields must fit the import's
+ * definition, which may be stricter.
+ */
 const misfitMark = "!"
 
 const converts = ({ hasTransform, isTidied }: Option): boolean => hasTransform === true && isTidied !== true
 
-/** The schema still describes a text that it only trims, or whose case it changes. */
+/**
+ * True if a transform produces this part. Trimming a text or changing its case does not count, because the schema still
+ * describes the result.
+ */
 export const isConverted = (outline: Outline): boolean => outline().some(converts)
 
 export const hasConvertedPart = (outline: Outline, seen = new Set<Outline>()): boolean => {
@@ -33,13 +40,16 @@ export const hasConvertedPart = (outline: Outline, seen = new Set<Outline>()): b
   )
 }
 
-/** Whether a transform has made the field or a part of it. Undefined stands for the whole value. */
+/** True if a transform produced the field or a part of it. An undefined `name` means the whole value. */
 export const isConvertedField = (outline: Outline, name: string | undefined): boolean => {
   const part = name === undefined ? outline : fieldOf(outline, name)
   return isConverted(outline) || (part !== undefined && hasConvertedPart(part))
 }
 
-/** With the absent fields of the schema. A value that is no object counts as one field without a name. */
+/**
+ * Returns the value's fields, plus the schema's fields that the value lacks. A value that is not an object counts as
+ * one field with an empty name.
+ */
 export const fieldsOf = (outline: Outline, value: unknown): Map<string, unknown> => {
   if (!isFields(value)) return new Map([["", value]])
   const fields = new Map(Object.entries(value))
@@ -71,7 +81,7 @@ export const wasExportedAs = (digests: unknown, name: string, part: unknown): bo
 export const wasMisfit = (digests: unknown, name: string): boolean =>
   isFields(digests) && String(digests[name]).endsWith(misfitMark)
 
-/** The fields that differ from their digests. Without digests, none is known. */
+/** Returns the fields that differ from their digests. Returns an empty list if the row has no digests. */
 export const editedFieldsOf = (outline: Outline, value: unknown, digests: unknown): ReadonlyArray<string> => {
   if (!isFields(digests)) return []
   const fields = fieldsOf(outline, value)

@@ -1,4 +1,7 @@
-/** Decides from the header, the schema and the flags what each column of a CSV file is. The cells have no say in that. */
+/**
+ * Decides the meaning and type of each CSV column from the header, the schema and the flags. The contents of the cells
+ * are not considered.
+ */
 
 import {
   anything,
@@ -21,22 +24,25 @@ export interface ValueColumn {
   /** Undefined if the column holds the whole value. */
   readonly field: string | undefined
   readonly outline: Outline
-  /** Undefined if it is not known. That is an error only if a cell has text. */
+  /** Undefined if the type is unknown. An unknown type is an error only if a cell of the column has text. */
   readonly type: CellType | undefined
   /** The type was given with `--type`. */
   readonly isStated: boolean
-  /** A transform may store another type than it takes. */
+  /** True if a transform may store a different type than it accepts. */
   readonly isTransformed: boolean
-  /** The schema takes no such field, so only a row whose export names its type can have it. */
+  /** True if the schema has no such field. Only a row whose export records the field's type may then have it. */
   readonly isUnknown: boolean
   /** What an empty cell means. Undefined leaves the field out. */
   readonly empty: "" | null | undefined
 }
 
 export interface Columns {
-  /** Without the empty names at the end. */
+  /** The column names, without trailing empty names. */
   readonly names: ReadonlyArray<string>
-  /** Removes the guard against formulas if the file is an export. In any other file an apostrophe is data. */
+  /**
+   * Returns the text of a cell. In an exported file it removes the apostrophe that guards against formulas; in any
+   * other file an apostrophe is data.
+   */
   readonly textOf: (cell: string) => string
   /** Undefined if the definition takes the key from the value. */
   readonly key: ReadonlyArray<{ readonly at: number; readonly type: CellType }> | undefined
@@ -53,7 +59,8 @@ export const columnsOf = async (
   const outline = outlineIn(definition)
   const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
   const hasTypes = header.some((cell) => cell.trim() === own.export)
-  // Such an export can have a computed or unknown field that differs from one of the schema only in case.
+  // Keep the names of an export that records types, because it can have a computed or unknown field that differs from a
+  // schema field only in case.
   const spelled = (name: string): string => (hasTypes ? name : inSchemasCase(name, outline))
   const all = header.map((cell) => spelled(textOf(cell).trim()))
   const types = new Map(Array.from(given, ([name, type]) => [spelled(name), type]))
@@ -123,14 +130,17 @@ export const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
   ...new Set(outline().flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
 ]
 
-/** `Email` is the field `email`, unless the schema could have both. */
+/**
+ * Returns the schema's spelling of a column name, so `Email` becomes `email`. The name is kept if the schema accepts it
+ * as it is, or if several fields match.
+ */
 const inSchemasCase = (name: string, outline: Outline): string => {
   if (fieldOf(outline, name) !== undefined) return name
   const [field = name, other] = fieldsIn(outline).filter((one) => one.toLowerCase() === name.toLowerCase())
   return other === undefined ? field : name
 }
 
-/** As in a record, or in one variant of a union. */
+/** True if a valid value can lack the field, as with a record or a union in which only some variants have it. */
 const mayLack = (outline: Outline, field: string): boolean =>
   outline().some((option) => option.type === "object" && !option.fields.has(field))
 
@@ -144,11 +154,14 @@ const unknownColumn = (name: string, outline: Outline): BadInput => {
   )
 }
 
-/** As for `overwrite` of zod. */
+/** True if the field's transform keeps the type of its input, as zod's `overwrite` does. */
 const keepsType = (schema: Schema | undefined, field: string | undefined): boolean =>
   outputOfField(outputPartOf(schema && partOf(schema)), field)?.output === "ordered"
 
-/** The outlines of arktype and Effect do not show optional fields, so the schema is asked what an empty object lacks. */
+/**
+ * Finds the required fields by validating an empty object, because the outlines of arktype and Effect do not show which
+ * fields are optional.
+ */
 const requiredFieldsOf = async (schema: Schema): Promise<ReadonlySet<unknown> | undefined> => {
   const { vendor, validate } = schema["~standard"]
   if (vendor !== "arktype" && vendor !== "effect") return undefined

@@ -4,18 +4,24 @@ import { CsvError, Parser } from "csv-parse"
 import { BadInput } from "./FileRow.ts"
 
 export interface CsvRecord {
-  /** The line on which it begins. */
+  /** The line on which the record begins. */
   readonly line: number
   readonly lastLine: number
   readonly cells: ReadonlyArray<string>
-  /** The positions of the cells that are `""`. Postgres writes an empty text so, and NULL without quotes. */
+  /**
+   * The positions of the cells written as `""`. Postgres writes an empty string that way, and NULL as an empty cell
+   * without quotes.
+   */
   readonly emptyTexts: ReadonlyArray<number>
   readonly delimiter: string
-  /** The header ends with CR or CRLF, which an export does not write. */
+  /** True if the header ends with CR or CRLF. Our own export never writes those line ends. */
   readonly hasOtherLineEnds: boolean
 }
 
-/** Holds the largest row as text. Without a bound, a quote that is never closed would take the rest of the file. */
+/**
+ * The limit on a record, large enough for the largest row as text. Without a limit, an unclosed quote would consume the
+ * rest of the file.
+ */
 const recordBytesMax = 64 * 2 ** 20
 /** The delimiter is found in the header, which must end within this number of characters. */
 const headerCharsMax = 2 ** 20
@@ -25,11 +31,14 @@ const sepLine = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i
 
 interface Text {
   readonly text: string
-  /** The text is right only before this line. */
+  /** Set if the input has an encoding error. The text is valid only before `line`. */
   readonly bad?: { readonly line: number; readonly error: TextError }
 }
 
-/** TextReader refuses what is not UTF-8 or UTF-16, with the line. It drops the line ends, which a quoted cell must keep. */
+/**
+ * Decodes the chunks. TextReader is used only to detect input that is not UTF-8 or UTF-16 and to report its line. It
+ * cannot supply the text, because it drops line ends, which a quoted cell must keep.
+ */
 const textOf = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Text> {
   const checker = new TextReader()
   const checked = (lines: Iterable<string>): Pick<Text, "bad"> => {
@@ -60,7 +69,7 @@ const textOf = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerat
 
 interface Start {
   readonly delimiter: string
-  /** Each delimiter of the header is followed by a space, so such spaces are no part of the cells. */
+  /** True if every delimiter in the header is followed by a space. Such spaces are then not part of the cells. */
   readonly isSpaced?: boolean
   /** The text without the line `sep=`. */
   readonly text: string
@@ -72,7 +81,7 @@ interface Head {
   readonly text: string
   /** The line on which `text` begins. */
   readonly line: number
-  /** The delimiter of a skipped line `sep=`. */
+  /** The delimiter from a `sep=` line among the skipped lines. */
   readonly delimiter: string | undefined
 }
 
@@ -91,7 +100,7 @@ const withoutTitle = (head: Head, headerLine: number): Head => {
   return { text: head.text.slice(skipped), line, delimiter }
 }
 
-/** Undefined if the header may go on in the next chunk. */
+/** Determines the delimiter from the header. Returns undefined if the header may continue in the next chunk. */
 const startOf = (head: Head, isAll: boolean): Start | undefined => {
   const { line } = head
   if (head.delimiter !== undefined) return { delimiter: head.delimiter, text: head.text, line }
@@ -122,8 +131,9 @@ const problems = new Map([
 ])
 
 /**
- * The positions of the cells that are in quotes in `raw`, the text of their record. A quote within a cell is text, as in `5" disk`.
- * Undefined if a cell only begins like a quoted one: the parser lets that pass too, but a lost quote would join two rows.
+ * Returns the positions of the cells that are quoted in `raw`, the text of the record. A quote inside a cell is
+ * ordinary text, as in `5" disk`. Returns undefined if a cell begins with a quote but is not quoted as a whole. The
+ * parser accepts such a cell, but we reject it because a missing quote would join two rows.
  */
 const quotedIn = (raw: string, cells: ReadonlyArray<string>, isSpaced: boolean): Array<number> | undefined => {
   const quoted: Array<number> = []
@@ -139,10 +149,14 @@ const quotedIn = (raw: string, cells: ReadonlyArray<string>, isSpaced: boolean):
   return quoted
 }
 
-/** Returns a function that takes the next text, or undefined at the end. It throws after the last good record. */
+/**
+ * Returns a function that takes the next piece of text, or undefined at the end, and yields its records. On a parse
+ * error it first yields the good records and then throws.
+ */
 const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
   let line = first
-  // A program that puts the whole header in quotes does so with each text, also with a missing one.
+  // If the whole header is quoted, the writer quotes every text cell, even a missing one. Then `""` does not mean an
+  // empty string.
   let quotesAll: boolean | undefined
   let hasOtherLineEnds: boolean | undefined
   const records: Array<CsvRecord> = []
@@ -154,14 +168,14 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
     relax_quotes: true,
     relax_column_count: true,
     max_record_size: recordBytesMax,
-    // The stream drops the records in its buffer at an error, so they are taken here.
+    // Collect the records here, because the stream drops its buffered records when an error occurs.
     on_record: (parsed: unknown) => {
-      // The library's types do not follow the option `raw`.
+      // The library's types do not reflect the `raw` option.
       const { raw, record: cells } = parsed as { raw: string; record: Array<string> }
       const quoted = quotedIn(raw, cells, isSpaced)
       if (quoted === undefined) throw new BadInput(strayQuote, line)
       const lastLine = cells.reduce((sum, cell) => sum + (cell.match(lineBreak)?.length ?? 0), line)
-      // Ctrl-Z ends the files of some programs for Windows.
+      // Skip empty records, and the Ctrl-Z with which some Windows programs end a file.
       if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a")) {
         quotesAll ??= quoted.length === cells.length
         const emptyTexts = quotesAll ? [] : quoted.filter((at) => cells[at] === "")

@@ -1,6 +1,9 @@
-/** What the writer and the reader of CSV agree on: the names of our own columns, and the guard against formulas. */
+/**
+ * Conventions that the CSV writer and reader share: the names of the reserved columns, and the guard against
+ * spreadsheet formulas.
+ */
 
-/** The columns that are no fields of the value. */
+/** The reserved columns, which are not fields of the value. */
 export const own = {
   value: "$value",
   version: "$version",
@@ -14,22 +17,23 @@ export const keyColumnsOf = (parts: number): ReadonlyArray<string> =>
 
 const reserved = /^\$+(key\d*|value|version|expires|empty|export)$/
 
-/** A field with the name of one of our columns gets another dollar sign. */
+/** Returns the column name for a field. A field that is named like a reserved column gets an extra dollar sign. */
 export const columnOfField = (field: string): string => (reserved.test(field) ? `$${field}` : field)
 
-/** Undefined for one of our columns. */
+/** Returns the field name for a column, or undefined for a reserved column. */
 export const fieldOfColumn = (column: string): string | undefined =>
   !reserved.test(column) ? column : column.startsWith("$$") ? column.slice(1) : undefined
 
 /**
- * Source: OWASP, "CSV Injection". A spreadsheet that expects another delimiter also begins a cell after a semicolon, a tab or
- * a line break, because it does not see the quotes. Apostrophes before such a start get one more, so that the guard can be undone.
+ * Matches the characters that start a formula. Source: OWASP, "CSV Injection". A spreadsheet that expects another
+ * delimiter ignores our quotes, and so also starts a cell after a semicolon, a tab or a line break. If apostrophes
+ * already precede a formula start, one more is added, so that the guard can be undone.
  */
 const sign = `[ "\\u00a0]*[=+\\-@＝＋－＠]`
 const formulaStart = String.raw`'*(?:${sign}|[\t\r\n])`
 const unguardedStart = new RegExp(String.raw`^(?=${formulaStart})|(?<=[;\t\r\n])(?='*${sign})`, "g")
 const guardedStart = new RegExp(String.raw`^'(?=${formulaStart})|(?<=[;\t\r\n])'(?='*${sign})`, "g")
 
-/** A spreadsheet shows the result as text. */
+/** Puts an apostrophe before each formula start, so that a spreadsheet shows the cell as text. */
 export const guarded = (text: string): string => text.replace(unguardedStart, "'")
 export const unguarded = (text: string): string => text.replace(guardedStart, "")

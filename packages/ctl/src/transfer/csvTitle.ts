@@ -1,6 +1,7 @@
 /**
- * Explains a failed import of a CSV file that has a title above its header. A title can fail in many ways: as an unknown
- * column, by its quotes or delimiters, or only when the schema checks the next row. So the search follows any failure.
+ * Explains a failed import of a CSV file that has a title above its header. A title can cause many different errors: an
+ * unknown column, bad quotes or delimiters, or a schema error in the next row. The search for a better header line
+ * therefore runs after any failure.
  */
 import { TextError } from "@reefkv/wire"
 import { fieldsIn } from "./csvColumns.ts"
@@ -12,7 +13,10 @@ import type { ImportOptions } from "./options.ts"
 import type { RereadableInput } from "./RereadableInput.ts"
 
 const searchedLinesMax = 20
-/** One cell of a title or a row can equal a column's name by chance. */
+/**
+ * A header must have this many expected names, because a single cell of a title or a row can equal a column name by
+ * chance.
+ */
 const convincingNamesMin = 2
 
 const headerAt = async (input: RereadableInput, line: number | undefined): Promise<CsvRecord | undefined> => {
@@ -27,7 +31,10 @@ const headerAt = async (input: RereadableInput, line: number | undefined): Promi
 const namesIn = (cells: ReadonlyArray<string>): ReadonlyArray<string> =>
   [...new Set(cells.map((cell) => cell.trim().toLowerCase()))].filter((name) => name !== "")
 
-/** The first line with the most expected names, if it has more than the line that the import took as the header. */
+/**
+ * Returns the first line with the most expected column names, provided it has more of them than the line that the
+ * import used as the header.
+ */
 const betterHeaderLine = async (
   input: RereadableInput,
   to: Destination,
@@ -54,7 +61,7 @@ const betterHeaderLine = async (
   return bestLine
 }
 
-/** The hint can be wrong, so the message keeps the original problem. */
+/** Adds a `--header-line` hint to the error. The message keeps the original problem, because the hint can be wrong. */
 export const withTitleHint = async (
   error: BadInput,
   input: RereadableInput,

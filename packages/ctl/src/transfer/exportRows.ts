@@ -1,4 +1,6 @@
-/** The rows of a collection as text, from one snapshot: as they are stored, or as a definition reads them. */
+/**
+ * Exports the rows of a collection as text from one snapshot, either as they are stored or as a definition reads them.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
   type AnyCollection,
@@ -32,7 +34,7 @@ import { withRowDigest } from "./rowDigest.ts"
 import { toTagged } from "./taggedJson.ts"
 import type { ExportedRow } from "./writeCsv.ts"
 
-/** `PageSize` also bounds their bytes. */
+/** The most rows in a page. `PageSize` also limits the bytes of a page. */
 const pageRowsMax = 1_024
 
 const pagesOf = async function* (
@@ -73,7 +75,7 @@ const pagesOf = async function* (
   }
 }
 
-/** Each text is whole lines, without the last line end. */
+/** Each yielded string holds whole lines, without the final line end. */
 export const exportRows = async function* ({ store }: RowStore, options: ExportOptions): AsyncGenerator<string> {
   const { collection: name, onProgress } = options
   const definition = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
@@ -99,7 +101,7 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
             expires: Number.isFinite(expiresMs) ? new Date(expiresMs) : undefined,
             digests,
             lastId: count + i === 0 ? lastId : undefined,
-            // On a line of its own, every filter of jq would have to skip it.
+            // The shape is part of the first row. If it had its own line, every jq filter would have to skip that line.
             shape: count + i === 0 ? toTagged({ ...withoutReferences(shape), changes: 0 }) : undefined
           })
         )

@@ -1,4 +1,4 @@
-/** What a schema says about the types in a file, which has only text or JSON. */
+/** Uses a schema to find the types of the values in a file, which itself has only text or JSON. */
 
 import {
   type AnyCollection,
@@ -21,7 +21,10 @@ import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
 export const outlineIn = (definition: AnyCollection | undefined): Outline =>
   (definition && inputOutlineOf(definition.schema)) ?? anything
 
-/** Undefined if the schema lists its fields, and this is none of them. */
+/**
+ * Returns the outline of a field. Returns undefined if the schema has a closed list of fields that does not include
+ * `name`.
+ */
 export const fieldOf = (outline: Outline, name: string): Outline | undefined => {
   const objects = outline().filter((option) => option.type === "object")
   const isOpen = objects.length === 0 || objects.some(({ isLoose }) => isLoose)
@@ -38,7 +41,7 @@ const typeOf = (option: Option): CellType | "unknown" => {
   return type === "string" || type === "number" || type === "boolean" || type === "bigint" ? type : "unknown"
 }
 
-/** Without null and undefined. */
+/** Returns the types that the outline allows, ignoring null and undefined. */
 export const typesOf = (outline: Outline): ReadonlyArray<CellType | "unknown"> => [
   ...new Set(
     outline()
@@ -47,7 +50,10 @@ export const typesOf = (outline: Outline): ReadonlyArray<CellType | "unknown"> =
   )
 ]
 
-/** JSON can tell numbers, booleans and containers apart. Text beside any other type is in doubt. */
+/**
+ * Returns the cell type for an outline, or undefined if it is ambiguous. A union of numbers, booleans and containers is
+ * read as JSON, which tells them apart. A union of text and any other type is ambiguous.
+ */
 export const typeIn = (outline: Outline): CellType | undefined => {
   const [first, ...others] = typesOf(outline)
   if (first === "unknown" || others.includes("unknown")) return undefined
@@ -55,12 +61,15 @@ export const typeIn = (outline: Outline): CellType | undefined => {
 }
 
 export interface JsonStyle {
-  /** Tags count everywhere. Otherwise they count only where the schema wants something that JSON lacks. */
+  /**
+   * If true, type tags are decoded everywhere. Otherwise they are decoded only where the schema expects a type that
+   * JSON lacks.
+   */
   readonly hasTags: boolean
   readonly timeZone: string | undefined
 }
 
-/** Makes the dates, bigints, sets and maps that the schema wants from what other programs write for them. */
+/** Converts JSON from other programs to the dates, bigints, sets and maps that the schema expects. */
 export const typedJson = (
   json: unknown,
   outline: Outline,

@@ -1,4 +1,4 @@
-/** Stores the rows of a file in their order. After a bad row, exactly the rows before it are stored. */
+/** Stores the rows of a file in order. If a row is bad, exactly the rows before it are stored. */
 
 import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn, print, realClock } from "@reefkv/database/internal"
 import { CollectionError, type Database, KvError } from "@reefkv/database/internal/api"
@@ -44,7 +44,10 @@ interface BatchEnd {
   readonly stop?: BadInput | undefined
 }
 
-/** Rejects with BadInput, or with KvError if the store fails. `onProgress` has then reported what is stored. */
+/**
+ * Rejects with BadInput, or with KvError if the store fails. In both cases `onProgress` has already reported what was
+ * stored.
+ */
 export const importRows = async (
   { isEmbedded, store }: RowStore,
   chunks: AsyncIterable<Uint8Array>,
@@ -55,7 +58,7 @@ export const importRows = async (
   const declared = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
   const leaseMs = isEmbedded ? embeddedLeaseMs : clusterLeaseMs
   const onEvent = makeWarn()
-  // `Import` completes the indexes before its first write.
+  // The callback does nothing, because `Import` completes the indexes itself before its first write.
   const shapes = new Shapes(store, realClock, leaseMs, () => {}, onEvent)
   const shape = (await shapes.find(name))?.stored
   const definition = declared === undefined || refersToItself(name, shape) ? declared : withoutSelfReferences(declared)
@@ -91,11 +94,17 @@ class Import {
   private readonly writer: StoredWriter
   private readonly ids: SerialIds
   private readonly options: ImportOptions
-  /** Uniqueness is checked only by a whole index. */
+  /**
+   * True while the definition has indexes that are not fully built. They must be built before the first write, because
+   * only a complete index enforces uniqueness.
+   */
   private lacksIndexes: boolean
   private batch: Array<Pending> = []
   private batchChars = 0
-  /** A batch that a self reference has refused grows to the limits of a transaction, because its parents may follow. */
+  /**
+   * True after a batch was refused for a missing parent in the same collection. The batch then grows up to the limits
+   * of a transaction, because the parent may come later in the file.
+   */
   private isGrowing = false
   private stored = 0
   private expired = 0
@@ -117,7 +126,7 @@ class Import {
     this.lacksIndexes = lacksIndexes
   }
 
-  /** The file has dates, which `clockOffsetMs` turns into the database's time. */
+  /** Imports all entries. `clockOffsetMs` converts the file's expiry dates to the database's clock. */
   async run(entries: AsyncIterable<Entry>, clockOffsetMs: number): Promise<void> {
     let isFirst = true
     try {
@@ -127,7 +136,7 @@ class Import {
         isFirst = false
       }
     } catch (error) {
-      // One of the rows before this one may be bad too. Its error is then the one to report.
+      // Flush the pending rows first. If one of them is bad too, its error is reported instead.
       const stop = error instanceof TextError ? new BadInput(error.message) : error
       await this.flush({ stop: stop instanceof BadInput ? stop : undefined })
       throw stop
@@ -145,7 +154,7 @@ class Import {
     try {
       this.noteSource(skipped.read())
     } catch (error) {
-      // The line may be skipped because it is bad.
+      // Ignore a bad line, because the user may be skipping it for that very reason.
       if (!(error instanceof BadInput)) throw error
     }
   }
@@ -194,7 +203,10 @@ class Import {
     throw stop
   }
 
-  /** Rows with the same result can share a write. `load` has one TTL for all its rows. */
+  /**
+   * Returns how a row must be written. Rows with the same result can share a write. For `load` the result is the expiry
+   * time, because `load` takes one TTL for all its rows.
+   */
   private wayOf({ expiresMs, key, value, version }: FileRow): Way {
     const { definition } = this
     if (definition === undefined || version !== undefined) return "as stored"
@@ -227,7 +239,8 @@ class Import {
       this.report(batch[done]?.line ?? lineAfter)
     }
     const rows = batch.map(({ row }) => row)
-    // A bad row can separate a good row from its parent. The import stops at the good row, but must name the bad one too.
+    // A bad row can lie between a good row and that row's parent. The import then stops at the good row, but the error
+    // must name the bad row too.
     let later = stop
     try {
       const way = this.wayOf(first.row)
@@ -236,7 +249,8 @@ class Import {
         try {
           advance(rows.length, await write(rows))
         } catch (error) {
-          // Before the end of the file, a missing parent may still follow. A KvError is no fault of one row.
+          // Decide whether a row caused the error. A missing parent counts only at the end of the file, because it may
+          // still follow. A KvError is not caused by a single row.
           const isBadRow = isSelfRefusal(error) ? nextLine === undefined : !(error instanceof KvError)
           if (isBadRow) later ??= atLine(error, batch.find(({ row }) => row === this.writer.invalidRow)?.line)
           if (!mayGrow || !isSelfRefusal(error)) return await halveAfter(error, rows, write, advance)
@@ -265,7 +279,7 @@ class Import {
       const nowMs = msOf(await tx.timestamp())
       const alive = rows.filter(({ expiresMs }) => expiresMs > nowMs)
       for (const { expiresMs, value } of alive) {
-        // A transform may change its input, and this can run again.
+        // Copy the value, because a transform may modify its input and the transaction can be retried.
         values.push(
           await tx.in(definition).create(copyOf(value) as never, { fresh: true, ...ttlOf(expiresMs - nowMs) })
         )
@@ -296,7 +310,7 @@ class Import {
     } catch (error) {
       if (!(error instanceof CollectionError) || error.position === undefined) throw error
       onProgress(error.position)
-      // The position is one in the batch, which means nothing to the user.
+      // Throw the cause, because the error's position is relative to the batch and means nothing to the user.
       throw error.cause
     }
   }
@@ -304,13 +318,16 @@ class Import {
 
 const ttlOf = (ms: number) => (Number.isFinite(ms) ? { ttl: `${ms}ms` as const } : {})
 
-/** A number is the expiry time of rows for `load`. */
+/** How a row is written. A number means `load`, with that expiry time. */
 type Way = "as stored" | "created" | number
 
 /** Writes all rows or none, and returns how many have expired. */
 type Write = (rows: ReadonlyArray<FileRow>) => Promise<number>
 
-/** Finds the first bad row by halving. */
+/**
+ * Writes the rows. If that fails, it bisects them to store the rows before the first bad one, and throws that row's
+ * error.
+ */
 const inHalves = async (rows: ReadonlyArray<FileRow>, write: Write, advance: Advance): Promise<void> => {
   try {
     advance(rows.length, await write(rows))
@@ -331,10 +348,10 @@ const halveAfter = async (
   await inHalves(rows.slice(half), write, advance)
 }
 
-/** Counts rows as done, of which `expired` were left out. */
+/** Marks `rows` rows as done. `expired` of them were left out because they had expired. */
 type Advance = (rows: number, expired?: number) => void
 
-/** No row is to blame, and smaller batches would fail too. */
+/** True for a store failure that no row caused, so smaller batches would fail too. */
 const isOfStore = (error: unknown): boolean =>
   error instanceof KvError && error.reason !== "invalid-argument" && error.code !== "too-large"
 

@@ -1,3 +1,6 @@
-/** `export --collection` and `import --collection`. They need the library, so the commands load this file at their first use. */
+/**
+ * The implementation of `export --collection` and `import --collection`. It needs the database library, so the commands
+ * import this file lazily.
+ */
 export { exportRows } from "./exportRows.ts"
 export { importRows } from "./importRows.ts"

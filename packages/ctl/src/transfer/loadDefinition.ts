@@ -6,7 +6,7 @@ import { type AnyCollection, isFields } from "@reefkv/database/internal/rows"
 import { shown, textOf } from "@reefkv/format"
 import { BadInput } from "./FileRow.ts"
 
-/** The module can have its own copy of this package. */
+/** Recognizes a collection by its structure, because the module may use its own copy of the library. */
 const isCollection = (value: unknown): value is AnyCollection =>
   isFields(value) && typeof value["name"] === "string" && Array.isArray(value["keyTypes"]) && "schema" in value
 
@@ -16,7 +16,7 @@ interface Definitions {
   get(name: string): AnyCollection
 }
 
-/** `module` is a path, with `#` and the name of an export if several define the collection. */
+/** `module` is a path. If several exports define the same collection, `#name` after the path selects one export. */
 export const loadDefinitions = async (module: string): Promise<Definitions> => {
   const [, path = module, chosen] = existsSync(module) ? [] : (/^(.+)#([^#]+)$/.exec(module) ?? [])
   const wrong = (problem: string) => new BadInput(`--definition ${module}: ${problem}`)
@@ -24,7 +24,8 @@ export const loadDefinitions = async (module: string): Promise<Definitions> => {
   const exports: object = await import(pathToFileURL(resolve(path)).href).catch((error: unknown) => {
     throw wrong(`the module cannot be loaded: ${textOf(error)}`)
   })
-  // CommonJS has its exports in `default`, and programs often export one object with all collections.
+  // Also look inside exported objects: CommonJS puts its exports in `default`, and programs often export one object
+  // with all collections.
   const candidates = Object.entries(exports)
     .flatMap(
       (entry): Array<[string, unknown]> =>

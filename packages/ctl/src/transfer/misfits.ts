@@ -1,4 +1,7 @@
-/** Finds the parts of a stored value that its schema would refuse or tidy. It runs no transform of the program. */
+/**
+ * Finds the parts of a stored value that its schema would reject or normalize, for example by trimming. It runs none of
+ * the program's transforms.
+ */
 
 import { elementIn, fieldIn, isFields, memoized, type Outline, variantsOf } from "@reefkv/database/internal/rows"
 import { copyOf } from "@reefkv/format"
@@ -7,12 +10,18 @@ import { allows } from "./fieldTypes.ts"
 
 export type Path = ReadonlyArray<PropertyKey>
 
-/** Without a text, the schema refuses the part. */
+/**
+ * The path of a part, and the text that the schema would store instead. If `tidyText` is absent, the schema rejects the
+ * part.
+ */
 export type Misfit = readonly [path: Path, tidyText?: string]
 
 const folded = (text: string): string => text.trim().toUpperCase().normalize("NFKC")
 
-/** The texts whose spaces or case the schema would change. Such a text would slip past a unique index. */
+/**
+ * Yields the texts whose spaces or case the schema would change. Stored unchanged, such a text could bypass a unique
+ * index.
+ */
 export function* untidyTexts(given: unknown, output: unknown, path: Path = []): Generator<Misfit> {
   if (typeof given === "string" && typeof output === "string") {
     if (given !== output && folded(given) === folded(output)) yield [path, output]
@@ -29,7 +38,10 @@ const childrenOf = (outline: Outline, value: unknown): Array<readonly [string, O
   return Array.from(fieldsOf(outline, value), ([name, child]) => [name, fieldIn(variants, name), child])
 }
 
-/** Only zod and valibot can run a part alone. In the other libraries, a trimmed text counts as converted. */
+/**
+ * Validates one part with its own schema. Only zod and valibot can validate a part alone; in the other libraries, a
+ * trimmed text counts as converted.
+ */
 const misfitsInRun = async (outline: Outline, value: unknown, path: Path): Promise<Array<Misfit>> => {
   let found: Array<Misfit> = []
   if (value === undefined && allows(outline, undefined)) return []
@@ -54,7 +66,8 @@ export const misfitsOf = async (outline: Outline, value: unknown, path: Path = [
   if (isConverted(outline)) return []
   if (isPlain(outline)) {
     const whole = await misfitsInRun(outline, value, path)
-    // One run clears most rows. Of the others, the caller needs each field.
+    // One validation of the whole value is enough for most rows. If it fails, check each field, because the caller
+    // needs to know which fields do not fit.
     if (whole.length === 0 || path.length > 0 || !isFields(value)) return whole
   }
   const found: Array<Array<Misfit>> = []

@@ -1,4 +1,4 @@
-/** The wrappers that mongoexport writes. Source: MongoDB's manual, "MongoDB Extended JSON (v2)". */
+/** Decodes the type wrappers that mongoexport writes. Source: MongoDB's manual, "MongoDB Extended JSON (v2)". */
 import { isFields } from "@reefkv/database/internal/rows"
 import { bigintOf, numberOf } from "./scalars.ts"
 

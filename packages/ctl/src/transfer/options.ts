@@ -1,4 +1,7 @@
-/** The arguments of `exportRows` and `importRows`. The commands import this file at the start, so it loads no other module. */
+/**
+ * The arguments of `exportRows` and `importRows`. The commands import this file at startup, so it must not load any
+ * other module.
+ */
 import type { ByteStore } from "@reefkv/client/facade"
 
 export const cellTypes = ["string", "number", "boolean", "bigint", "date", "bytes", "json"] as const
@@ -15,7 +18,7 @@ export interface RowStore {
 interface FileOptions {
   readonly collection: string
   readonly format: "jsonl" | "csv"
-  /** The path of a module. */
+  /** The path of the module that exports the collection's definition. */
   readonly definition: string | undefined
 }
 
@@ -33,7 +36,7 @@ export interface ImportProgress {
 
 export interface ImportOptions extends FileOptions {
   readonly keyFields: ReadonlyArray<string> | undefined
-  /** By the names of columns. `*` stands for each column whose type is not known otherwise. */
+  /** The types given with `--type`, by column name. `*` applies to every column whose type is otherwise unknown. */
   readonly types: ReadonlyMap<string, CellType>
   readonly decimal: "point" | "comma" | undefined
   readonly timeZone: string | undefined
