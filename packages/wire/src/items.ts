@@ -1,15 +1,18 @@
 /**
- * Keys and values as in the files of a backup, one after the other:
+ * Encodes keys and values in the format of backup files, as a sequence of items:
  *
- *   type (1 byte), key length, value length (4 bytes each, big-endian), key, value
+ *     type (1 byte), key length, value length (4 bytes each, big-endian), key, value
  *
- * Type 0 is a value, 1 a deleted key, 2 a value followed by the Unix second of its expiry (8 bytes, a double).
- * Stores write this form too, so that a backup does not have to touch each key.
+ * Type 0 is a value, type 1 a deleted key, and type 2 a value followed by its expiry time in Unix seconds (an 8-byte
+ * double). Stores produce this format too, so that a backup does not have to process each key.
  */
 import { WireError } from "./codec/WireError.ts"
 import { ownedUninitialized, shortenOwned } from "./ownedBytes.ts"
 
-/** The type is named only here, because the declarations of the package must not need those of Node. */
+/**
+ * Allocates an owned Buffer. The type `Buffer` is used only privately, so that the package's type declarations do not
+ * depend on Node's.
+ */
 const ownedBuffer = (length: number): Buffer => ownedUninitialized(length) as Buffer
 
 const headBytes = 9
@@ -18,13 +21,13 @@ const types = { value: 0, deleted: 1, expiring: 2 } as const
 
 export interface Item {
   readonly key: Uint8Array
-  /** Undefined: the key is deleted, which only incremental backups have. */
+  /** The value, or undefined if the key is deleted. Only incremental backups contain deleted keys. */
   readonly value: Uint8Array | undefined
-  /** Unix seconds; 0 if the value does not expire. */
+  /** The expiry time in Unix seconds, or 0 if the value does not expire. */
   readonly expiresAt: number
 }
 
-/** Bytes behind the expected end, so that the last item seldom makes the buffer grow. */
+/** Extra space beyond the expected size, so that the last item seldom makes the buffer grow. */
 const slackBytes = 64 * 1024
 
 /** Appends items to a buffer that grows. */
@@ -33,7 +36,7 @@ export class ItemsWriter {
   private at = 0
   count = 0
 
-  /** `bytes`: the expected size. */
+  /** `bytes` is the expected total size of the items. */
   constructor(bytes: number) {
     this.buffer = ownedBuffer(bytes + slackBytes)
   }
@@ -42,9 +45,10 @@ export class ItemsWriter {
     return this.at
   }
 
-  /** Leaves out the first `keyFrom` bytes of the key. */
+  /** Appends an item, leaving out the first `keyFrom` bytes of the key. */
   add(key: Uint8Array, value: Uint8Array | undefined, expiresAt = 0, keyFrom = 0): void {
-    // A client chooses `keyFrom`. With a negative length, `finish` would return memory that this writer has not written.
+    // Clamp the length, because a client chooses `keyFrom`. With a negative length, `finish` would expose uninitialized
+    // memory.
     const keyBytes = Math.max(0, key.length - keyFrom)
     const valueBytes = value?.length ?? 0
     const start = this.at
@@ -63,7 +67,7 @@ export class ItemsWriter {
     this.count++
   }
 
-  /** The written bytes, a view. The first result owns the buffer (`releaseOwned`). */
+  /** Returns a view of the written bytes. The result of the first call owns the buffer (see `releaseOwned`). */
   finish(): Uint8Array {
     return shortenOwned(this.buffer, this.at)
   }
@@ -82,7 +86,10 @@ const putUint32 = (buffer: Uint8Array, at: number, value: number): void => {
   buffer[at + 3] = value
 }
 
-/** The complete items at the start of `data`, as views, and the number of bytes that they take. Throws WireError. */
+/**
+ * Decodes the complete items at the start of `data`, as views of it. Also returns the number of bytes that they take.
+ * Throws WireError.
+ */
 export const decodeItems = (data: Uint8Array): readonly [Array<Item>, number] => {
   const items: Array<Item> = []
   const view = new DataView(data.buffer, data.byteOffset, data.length)
@@ -104,13 +111,14 @@ export const decodeItems = (data: Uint8Array): readonly [Array<Item>, number] =>
   return [items, at]
 }
 
-/** Smaller buffers may be a pool that other arrays use too. */
+/** The smallest block that `releaseItems` frees. A smaller block may lie in a pool that other arrays use too. */
 const releasedBytesMin = 256 * 1024
 
 /**
- * Detaches the whole buffer of a large block. The caller must be its sole owner, which is not so for a received block.
+ * Frees a large block by detaching its whole buffer. The caller must be the buffer's sole owner, which is not the case
+ * for a received block.
  *
- * @deprecated It cannot check that. ReefKV's own packages use `releaseOwned`.
+ * @deprecated This function cannot verify the ownership. ReefKV's own packages use `releaseOwned`.
  */
 export const releaseItems = ({ buffer, length }: Uint8Array): void => {
   if (length >= releasedBytesMin && buffer instanceof ArrayBuffer) buffer.transfer(0)

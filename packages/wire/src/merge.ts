@@ -1,16 +1,19 @@
-/** Which two regions can become one. The scheduler asks before it orders a merge, and the source's leader before it begins. */
+/**
+ * Decides whether two regions can be merged. The scheduler checks this before it orders a merge, and the source
+ * region's leader checks it before it begins.
+ */
 import type { Region } from "./generated/metapb.ts"
 import { equalBytes } from "./keys/bytes.ts"
 import { type ApiVersion, splitKeyspace } from "./keys/codec.ts"
 import { decodeMemcomparable, isMemcomparable } from "./keys/memcomparable.ts"
 import { findPeer, formatPeer, formatRange, isInJointState } from "./region.ts"
 
-/** The reason why `source` cannot merge into `target` as they are, or undefined. */
+/** Returns the reason why `source` cannot currently be merged into `target`, or undefined if it can. */
 export function whyNotMergeable(source: Region, target: Region, api: ApiVersion): string | undefined {
   return whyRangesCannotMerge(source, target, api) ?? whyPeersCannotMerge(source, target)
 }
 
-/** The part of `whyNotMergeable` that no move of replicas can change. */
+/** Like `whyNotMergeable`, but checks only the conditions that moving replicas cannot change. */
 export function whyRangesCannotMerge(source: Region, target: Region, api: ApiVersion): string | undefined {
   if (source.id === target.id) return `region ${source.id} cannot merge into itself`
   const bound = commonBound(source, target)
@@ -40,7 +43,7 @@ function commonBound(a: Region, b: Region): Uint8Array | undefined {
   return b.endKey.length > 0 && equalBytes(b.endKey, a.startKey) ? b.endKey : undefined
 }
 
-/** False only for a bound with keys of the same keyspace on both sides. */
+/** True unless the bound lies strictly inside a keyspace, with keys of that keyspace on both sides. */
 function isKeyspaceBound(bound: Uint8Array): boolean {
   const key = isMemcomparable(bound) ? decodeMemcomparable(bound) : bound
   return (splitKeyspace(key)?.key.length ?? 0) === 0

@@ -7,13 +7,16 @@ import { type Peer, PeerRole, type Region, type RegionEpoch } from "./generated/
 import type { PeerId, StoreId } from "./ids.ts"
 import { copyBytes, keyInRange, printable, rangesOverlap } from "./keys/bytes.ts"
 
-/** The epoch of a region. Throws if it is missing: only received regions may lack one, and those must not be stored. */
+/**
+ * Returns the epoch of a region, and throws if it is missing. Only a region received from the network may lack an
+ * epoch, and such a region must not be stored.
+ */
 export function epochOf(region: Region): RegionEpoch {
   if (region.regionEpoch === undefined) throw new Error(`region ${region.id} has no epoch`)
   return region.regionEpoch
 }
 
-/** A deep copy. Its keys are no views, so it does not keep the received frame in memory. */
+/** Returns a deep copy. Its keys are copies instead of views, so it does not keep the received frame in memory. */
 export function cloneRegion(region: Region): Region {
   return {
     ...region,
@@ -25,8 +28,9 @@ export function cloneRegion(region: Region): Region {
 }
 
 /**
- * Freezes the region, its epoch and its peers in place, so that it can be shared. Not the keys, and not the list of peers:
- * JavaScriptCore keeps the elements of a frozen array in a hash map, which takes more memory and is slower to read.
+ * Freezes the region, its epoch and its peers in place, so that it can be shared. The keys and the array of peers are
+ * not frozen: JavaScriptCore keeps the elements of a frozen array in a hash map, which takes more memory and is slower
+ * to read.
  */
 export function freezeRegion(region: Region): Region {
   if (region.regionEpoch !== undefined) Object.freeze(region.regionEpoch)
@@ -49,7 +53,7 @@ export function isLearner(peer: Peer): boolean {
   return peer.role === PeerRole.Learner
 }
 
-/** True for every role but learner: in a joint configuration incoming and demoting voters both vote. */
+/** True for every role except learner. In a joint configuration, both incoming and demoting voters vote. */
 export function isVoter(peer: Peer): boolean {
   return peer.role !== PeerRole.Learner
 }
@@ -102,7 +106,7 @@ export function formatRange(startKey: Uint8Array, endKey: Uint8Array): string {
   return `[${start}, ${endKey.length === 0 ? "+∞" : printable(endKey)})`
 }
 
-/** `region 5 [a, b) v3/c2`. */
+/** Formats a region as `region 5 [a, b) v3/c2`. */
 export function formatRegion(region: Region): string {
   return `region ${region.id} ${formatRange(region.startKey, region.endKey)} ${formatEpoch(region.regionEpoch)}`
 }

@@ -1,9 +1,11 @@
 /**
- * The message by which a store says that it accepts no more commands of a BatchCommands stream, as GOAWAY does for a connection.
- * The store will never run a command with an id above `lastAcceptedId`, and still answers the others. The client
- * acknowledges the notice with a half-close, and only then does the store end the stream. So no write of the client meets an ended stream.
+ * The message with which a store announces that it accepts no more commands on a BatchCommands stream, as GOAWAY does
+ * for a connection. The store will never run a command with an id above `lastAcceptedId`, and still answers the earlier
+ * commands. The client acknowledges the notice with a half-close, and only then does the store end the stream. The
+ * client therefore never writes to an ended stream.
  *
- * Only a client that asks for the notice gets it. Such a client numbers its commands upwards from 1, so the id 0 is free.
+ * The notice is sent only to a client that has asked for it. Such a client numbers its commands from 1, so the notice
+ * can use the id 0.
  */
 import type * as tikvpb from "../generated/tikvpb.ts"
 
@@ -16,7 +18,7 @@ export const drainNotice = (lastAcceptedId: number): tikvpb.BatchCommandsRespons
   features: 0
 })
 
-/** Undefined if the message is not a notice. */
+/** Returns the `lastAcceptedId` of a drain notice, or undefined if the message is not a drain notice. */
 export const lastAcceptedIdIn = ({ requestIds, responses }: tikvpb.BatchCommandsResponse): number | undefined => {
   const reply = requestIds[0] === 0 ? responses[0]?.cmd : undefined
   return reply?.case === "empty" ? reply.value.testId : undefined

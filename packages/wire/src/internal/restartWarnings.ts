@@ -1,8 +1,11 @@
-/** Which problems of the cluster's status need not hold up a rolling restart. The scheduler and `ctl` share this list. */
+/**
+ * Decides which problems in the cluster's status need not block a rolling restart. The scheduler and `ctl` share this
+ * list.
+ */
 
 /**
- * A restart neither causes these warnings nor becomes unsafe through them. Any other kind holds it up, including those
- * that a later release adds.
+ * The warnings that a restart does not cause, and that do not make a restart unsafe. Every other kind blocks the
+ * restart, including kinds that a later release adds.
  */
 const unrelatedKinds: ReadonlySet<string> = new Set([
   "low-space",
@@ -24,7 +27,7 @@ const unrelatedKinds: ReadonlySet<string> = new Set([
   "few-replicas"
 ])
 
-/** The regions of these stalled changes have all their replicas. */
+/** The kinds of stalled changes that do not block a restart, because their regions already have all their replicas. */
 const optionalChanges: ReadonlySet<string> = new Set(["placement", "move", "surplus", "eviction"])
 
 export const allowsRestart = (problem: {

@@ -6,7 +6,10 @@
 import { EMPTY } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
 
-/** V8 keeps arrays up to this size in its heap, and gives each its own buffer when native code reads it. That is slow. */
+/**
+ * V8 stores typed arrays up to this size inside its heap. Passing such an array to native code is slow, because V8 must
+ * first allocate a buffer for it.
+ */
 const inHeapBytesMax = 64
 
 /** Negative, zero or positive as `a` sorts before, with or after `b`. */
@@ -46,14 +49,15 @@ export function nextKey(key: Uint8Array): Uint8Array {
   return out
 }
 
-/** A copy with its own memory. `slice` returns a view if the bytes are a Buffer. */
+/** Returns a copy with its own memory. `slice` would not do, because it returns a view if the bytes are a Buffer. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes)
 }
 
 /**
- * The bytes from `start` to `end`, as a view or as a copy, so neither must be changed. The first view of a small array moves its
- * bytes out of the heap, which takes ten times as long as to copy a key.
+ * Returns the bytes from `start` to `end`. The result may be a view or a copy, so neither it nor `bytes` may be
+ * changed. Short parts are copied, because the first view of a small array moves its bytes out of the heap, which takes
+ * ten times as long as copying a key.
  */
 export function partOfBytes(bytes: Uint8Array, start: number, end = bytes.length): Uint8Array {
   if (end - start > inHeapBytesMax) return bytes.subarray(start, end)
@@ -89,8 +93,9 @@ export function rangesOverlap(aStart: Uint8Array, aEnd: Uint8Array, bStart: Uint
 }
 
 /**
- * Node's own `toString("latin1")` ends in this method. Called directly, it also takes a Uint8Array. That is 25 times faster than
- * a Buffer over the same memory, because reading `key.buffer` moves the bytes of a small array (measured on Bun 1.4.5).
+ * The method behind Node's `toString("latin1")`. Called directly, it also accepts a Uint8Array. That is 25 times faster
+ * than wrapping the key in a Buffer, because reading `key.buffer` moves the bytes of a small array (measured on Bun
+ * 1.4.5).
  */
 const { latin1Slice } = Buffer.prototype as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
@@ -101,7 +106,7 @@ export function mapKey(key: Uint8Array): string {
   return mapKeyOfPrefix(key, key.length)
 }
 
-/** The `mapKey` of the first `length` bytes, without a view of them. */
+/** Returns the `mapKey` of the first `length` bytes, without creating a view. */
 export function mapKeyOfPrefix(key: Uint8Array, length: number): string {
   if (key.length > inHeapBytesMax) return latin1Slice.call(key, 0, length)
   shortKey.set(key)
@@ -109,12 +114,13 @@ export function mapKeyOfPrefix(key: Uint8Array, length: number): string {
 }
 const shortKey = new Uint8Array(inHeapBytesMax)
 
-// One word of 64 bits and the same memory as two of 32. A DataView over the array itself would need `bytes.buffer`.
+// Converts between a 64-bit word and two 32-bit halves through shared memory. A DataView on the caller's array would
+// need `bytes.buffer`, which is slow.
 const word = new BigUint64Array(1)
 const halves = new Uint32Array(word.buffer)
 const [LOW, HIGH] = new Uint32Array(new BigUint64Array([1n]).buffer)[0] === 1 ? [0, 1] : [1, 0]
 
-/** Writes eight bytes, the highest first. */
+/** Writes a big-endian 64-bit number. */
 export function putUint64(bytes: Uint8Array, at: number, value: bigint): void {
   word[0] = value
   const high = halves[HIGH as 1] as number
@@ -125,7 +131,7 @@ export function putUint64(bytes: Uint8Array, at: number, value: bigint): void {
   }
 }
 
-/** Reads eight bytes, the highest first. They must exist. */
+/** Reads a big-endian 64-bit number. The array must have eight bytes at `at`. */
 export function getUint64(bytes: Uint8Array, at: number): bigint {
   halves[HIGH as 1] = uint32At(bytes, at)
   halves[LOW as 0] = uint32At(bytes, at + 4)
@@ -186,10 +192,13 @@ export function parsePrintable(text: string): Uint8Array {
   return concatBytes(...parts)
 }
 
-/** The bytes of a text from `hex`. */
+/** The inverse of `hex`. */
 export const fromHex = (hex: string): Uint8Array =>
   Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
 
-/** Also true for the bytes of another realm: under a test runner, a Buffer need not be an instance of the global Uint8Array. */
+/**
+ * True if `value` is a Uint8Array, even one from another realm. Under a test runner, a Buffer need not be an instance
+ * of the global Uint8Array.
+ */
 export const isBytes = (value: unknown): value is Uint8Array =>
   value instanceof Uint8Array || (ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === "Uint8Array")

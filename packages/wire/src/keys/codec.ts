@@ -23,8 +23,9 @@ import { compareBytes, partOfBytes, startsWith } from "./bytes.ts"
 import { decodeMemcomparable, encodeMemcomparable, firstKeyFrom } from "./memcomparable.ts"
 
 /**
- * V1TTL is V1 with an expiry in raw values. DUAL has the raw keys of V1TTL and the transactions of V1, and stores them apart.
- * Clients of all three send V1.
+ * The API versions. V1TTL is V1 with an expiry time in raw values. DUAL combines the raw keys of V1TTL with the
+ * transactions of V1, and stores the two separately. Clients send V1 in their requests for all three of V1, V1TTL and
+ * DUAL.
  */
 export const apiVersions = ["V1", "V1TTL", "V2", "DUAL"] as const
 export type ApiVersion = (typeof apiVersions)[number]
@@ -57,8 +58,8 @@ export function toRegionBound(api: ApiVersion, mode: KeyMode, requestBound: Uint
 }
 
 /**
- * Converts a region bound to the form of request keys. An empty bound stays empty. Throws WireError if it is not
- * memcomparable; with DUAL such a bound stands for the first key after it.
+ * Converts a region bound to the form of request keys. An empty bound stays empty. Throws WireError if the bound should
+ * be memcomparable but is not. With DUAL, such a bound instead yields the first key that sorts after it.
  */
 export function fromRegionBound(api: ApiVersion, mode: KeyMode, bound: Uint8Array): Uint8Array {
   if (bound.length === 0 || isPlainInRegions(api, mode)) return bound
@@ -99,7 +100,10 @@ export function splitKeyspace(
   }
 }
 
-/** The mode of a V2 request key, or undefined if it has no V2 prefix. For checks of each request. */
+/**
+ * Returns the mode of a V2 request key, or undefined if it has no V2 prefix. It allocates nothing, so it can check
+ * every request.
+ */
 export function keyModeOf(requestKey: Uint8Array): KeyMode | undefined {
   if (requestKey.length < PREFIX_BYTES) return undefined
   const byte = requestKey[0]
@@ -132,7 +136,7 @@ export function makeKeyCodec(api: ApiVersion, mode: KeyMode, keyspaceId: number 
   return keyspaceKeyCodec(mode, keyspacePrefix(mode, keyspaceId), keyspaceEnd(mode, keyspaceId))
 }
 
-/** For all keyspaces of V2 together. The user's keys begin with the three bytes of the keyspace id. */
+/** Creates a codec that spans all V2 keyspaces. Its user keys begin with the three bytes of the keyspace id. */
 export function makeAllKeyspacesCodec(mode: KeyMode): KeyCodec {
   return keyspaceKeyCodec(mode, Uint8Array.of(MODE_BYTE[mode]), Uint8Array.of(MODE_BYTE[mode] + 1))
 }

@@ -3,7 +3,9 @@
 /** Up to this length a loop is faster than a view and a call of the runtime. */
 export const loopBytesMax = 48
 
-/** `subarray` of a Buffer takes several times as long, and returns a Buffer. */
+/**
+ * Returns a view of `bytes[start..end)`. A Buffer's `subarray` would take several times as long, and return a Buffer.
+ */
 export const viewOf = (bytes: Uint8Array, start: number, end: number): Uint8Array =>
   new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start)
 

@@ -1,6 +1,12 @@
 /**
- * Ranges of keys as people write them, for rights: `shop/` are all keys that begin with it, `a..m` those from `a` to before `m`,
- * `a..` those from `a` on, and `..` all keys. Keys have the form of `parseKeyText`. A key with two dots needs an escape: `\x2e.`.
+ * Parses the key ranges that users write for access rights:
+ *
+ * - `shop/` means all keys with this prefix.
+ * - `a..m` means the keys from `a` up to, but excluding, `m`.
+ * - `a..` means all keys from `a` on.
+ * - `..` means all keys.
+ *
+ * Keys use the syntax of `parseKeyText`. A key that contains two consecutive dots needs an escape: `\x2e.`.
  */
 import { compareBytes, prefixEnd } from "./bytes.ts"
 import type { KeyRange } from "./codec.ts"
@@ -8,7 +14,7 @@ import { parseKeyText } from "./keyText.ts"
 
 const separator = ".."
 
-/** Throws an Error with a message for the user. */
+/** Parses a key range. Throws an Error with a message for the user if the text is invalid. */
 export const parseKeyRangeText = (text: string): KeyRange => {
   if (text === "") throw new Error("an empty text is no range of keys; write .. for all keys")
   const [from = "", to, ...more] = text.split(separator)
@@ -22,7 +28,10 @@ export const parseKeyRangeText = (text: string): KeyRange => {
   return range
 }
 
-/** For a valid text that probably means other keys: a star is no wildcard, spaces belong to the key, and an open range is no prefix. */
+/**
+ * Returns a warning if a valid range is probably not what the user meant: a star is not a wildcard, spaces are part of
+ * the key, and an open range is not a prefix.
+ */
 export const rangeTextWarning = (text: string): string | undefined => {
   const shown = JSON.stringify(text)
   const star = text.indexOf("*")
@@ -30,7 +39,8 @@ export const rangeTextWarning = (text: string): string | undefined => {
     return `the * in ${shown} is a character of the key, not a wildcard: write ${JSON.stringify(text.slice(0, star) || separator)}`
   }
   const [from = "", to] = text.split(separator)
-  // A single letter, as in `m..` or `..m`, is a bound. A longer text is more likely a prefix, and the dots an ellipsis.
+  // Do not warn about a single letter, as in `m..` or `..m`, which is probably meant as a bound. A longer text is more
+  // likely a prefix followed by an ellipsis.
   if (from !== "" && to === "" && !/^[^/:]$/u.test(from)) {
     return `${shown} is every key from ${JSON.stringify(from)} on, also those with other prefixes. For the keys that begin with it, write ${JSON.stringify(from)}`
   }

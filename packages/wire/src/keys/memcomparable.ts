@@ -28,7 +28,7 @@ export function encodeMemcomparable(key: Uint8Array, suffixBytes = 0): Uint8Arra
   return putMemcomparable(new Uint8Array(memcomparableLength(key.length) + suffixBytes), key)
 }
 
-/** Writes that form to the start of `out`, which must have zeros there. Returns `out`. */
+/** Writes the memcomparable form of `key` to the start of `out`, which must be zeroed there. Returns `out`. */
 export function putMemcomparable(out: Uint8Array, key: Uint8Array): Uint8Array {
   const length = key.length
   let at = 0
@@ -86,7 +86,7 @@ export function copyDecoded(bytes: Uint8Array, start: number, length: number, ou
 
 /** True if `bytes` is exactly one memcomparable key. */
 export function isMemcomparable(bytes: Uint8Array): boolean {
-  // Errors are slow, and this is called for the bounds of all regions.
+  // Reject the obvious cases first, because throwing is slow and this function is called for the bounds of all regions.
   if (bytes.length === 0 || bytes.length % ENCODED_GROUP_BYTES !== 0 || bytes[bytes.length - 1] === FULL_GROUP)
     return false
   try {
@@ -96,11 +96,15 @@ export function isMemcomparable(bytes: Uint8Array): boolean {
   }
 }
 
-/** The first key whose memcomparable form is not below `bound`, which may be any bytes. For a memcomparable key: that key. */
+/**
+ * Returns the first key whose memcomparable form is not below `bound`. `bound` may be any bytes; if it is
+ * memcomparable, the result is the decoded key.
+ */
 export function firstKeyFrom(bound: Uint8Array): Uint8Array {
   let at = 0
   while (bound[at + GROUP_BYTES] === FULL_GROUP) at += ENCODED_GROUP_BYTES
-  // The keys that end with this group differ in their number of trailing zeros, and their markers rise with it.
+  // Find how many bytes of the last group belong to the key. The keys that end in this group differ only in their
+  // number of trailing zeros, and a key with more zeros has a higher marker.
   let used = GROUP_BYTES
   while (used > 0 && (bound[at + used - 1] ?? 0) === 0) used--
   const marked = GROUP_BYTES - (FULL_GROUP - (bound[at + GROUP_BYTES] ?? 0))

@@ -34,7 +34,8 @@ export function encodeRawValue(api: ApiVersion, value: Uint8Array, expirySeconds
   const expiryBytes = api !== "V2" || expirySeconds !== 0 ? EXPIRY_BYTES : 0
   const out = new Uint8Array(value.length + expiryBytes + (api === "V2" ? 1 : 0))
   out.set(value)
-  // Byte by byte: a DataView needs the array's `buffer`, which JavaScriptCore creates only when it is asked for, at a high cost.
+  // Write byte by byte. A DataView would need the array's `buffer`, which JavaScriptCore creates on demand at a high
+  // cost.
   let rest = expirySeconds
   for (let at = value.length + expiryBytes - 1; rest > 0; at--) {
     out[at] = rest % 256
@@ -44,7 +45,10 @@ export function encodeRawValue(api: ApiVersion, value: Uint8Array, expirySeconds
   return out
 }
 
-/** JavaScriptCore makes arrays up to this length without a `buffer`. Their first view takes three times as long as a copy. */
+/**
+ * JavaScriptCore creates arrays up to this length without a `buffer`. The first view of such an array takes three times
+ * as long as a copy.
+ */
 const SHORT_BYTES_MAX = 1000
 const firstBytes = (bytes: Uint8Array, end: number): Uint8Array =>
   bytes.length <= SHORT_BYTES_MAX ? bytes.slice(0, end) : bytes.subarray(0, end)
@@ -56,7 +60,10 @@ export function decodeRawValue(api: ApiVersion, stored: Uint8Array): RawValue {
   return { value: firstBytes(stored, end), expirySeconds: rawExpiry(stored, end, stored.length) }
 }
 
-/** Where the user's value ends in the stored value `bytes[start..end)`. Throws WireError if that is too short or has unknown flags. */
+/**
+ * Returns the offset at which the user's value ends within the stored value `bytes[start..end)`. Throws WireError if
+ * the stored value is too short or has unknown flags.
+ */
 export function rawValueEnd(api: ApiVersion, bytes: Uint8Array, start: number, end: number): number {
   if (api === "V1") return end
   let valueEnd = end

@@ -65,7 +65,7 @@ export function timestampOf(versioned: Uint8Array): bigint {
   return readWord.getBigUint64(0)
 }
 
-/** The last timestamp that was written, and its bytes. All keys of a commit get the same one. */
+/** Caches the last written timestamp and its bytes, because all keys of a commit get the same timestamp. */
 let lastTs = 0n
 const lastBytes = new Uint8Array(TIMESTAMP_BYTES)
 const lastWord = new DataView(lastBytes.buffer)

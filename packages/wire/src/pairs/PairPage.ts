@@ -13,7 +13,10 @@ type ReplyWithPairs = { readonly pairs: ReadonlyArray<KvPair> } | { readonly kvs
 const [errorTag, keyTag, valueTag, commitTsTag] = [10, 18, 26, 32]
 const knownFields = [1, 2, 3, 4]
 
-/** A reply that was built from an array, as by a mock, is encoded first. */
+/**
+ * Returns the encoded pairs of a reply. A reply that holds its pairs as an array, such as a mock's reply, is encoded
+ * first.
+ */
 const encodedPairsOf = (reply: ReplyWithPairs): Uint8Array => {
   const list = encodedListOf(reply)
   if (list !== undefined) return list.bytes
@@ -27,15 +30,18 @@ const encodedPairsOf = (reply: ReplyWithPairs): Uint8Array => {
 export class PairPage {
   static readonly empty: PairPage = new PairPage(EMPTY, [], false)
 
-  /** Nothing overwrites these bytes, and the reader must not change them. A view of them keeps the whole reply in memory. */
+  /**
+   * The buffer with all keys and values. It is never overwritten, and callers must not change it. A view of it keeps
+   * the whole reply in memory.
+   */
   readonly bytes: Uint8Array
   /** The number of pairs. */
   readonly length: number
-  /** The reply has a pair with an error after these pairs. */
+  /** True if the reply continues with a pair that has an error. */
   readonly endsAtError: boolean
-  /** Four for each pair: the start and the end of its key, and those of its value. */
+  /** Four offsets per pair: the start and end of its key, and the start and end of its value. */
   private readonly offsets: ReadonlyArray<number>
-  /** That of `bytes`, whose getter is a call of the runtime. */
+  /** Caches `bytes.buffer`, because that getter is a call into the runtime. */
   private buffer: ArrayBufferLike | undefined
 
   private constructor(bytes: Uint8Array, offsets: ReadonlyArray<number>, endsAtError: boolean) {
@@ -45,7 +51,10 @@ export class PairPage {
     this.endsAtError = endsAtError
   }
 
-  /** The pairs of a reply up to the first one with an error, without `keyPrefix`. Throws WireError if a key lacks that prefix. */
+  /**
+   * Creates a page from a reply's pairs, up to the first pair with an error. `keyPrefix` is removed from each key.
+   * Throws WireError if a key lacks that prefix.
+   */
   static ofReply(reply: ReplyWithPairs, keyPrefix: Uint8Array = EMPTY): PairPage {
     const encoded = encodedPairsOf(reply)
     if (encoded.length === 0) return PairPage.empty
@@ -81,7 +90,7 @@ export class PairPage {
     return new PairPage(bytes, offsets, false)
   }
 
-  /** Copies the pairs. */
+  /** Creates a page from copies of the pairs. */
   static of(pairs: ReadonlyArray<Pair>): PairPage {
     const bytes = newBytes(pairs.reduce((sum, [key, value]) => sum + key.length + value.length, 0))
     const offsets: Array<number> = []
@@ -109,16 +118,16 @@ export class PairPage {
     return this.offsets[4 * i + 3]!
   }
 
-  /** A view of `bytes`. */
+  /** Returns the key of pair `i`, as a view of `bytes`. */
   key(i: number): Uint8Array {
     return this.view(this.keyStart(i), this.keyEnd(i))
   }
-  /** A view of `bytes`. */
+  /** Returns the value of pair `i`, as a view of `bytes`. */
   value(i: number): Uint8Array {
     return this.view(this.valueStart(i), this.valueEnd(i))
   }
 
-  /** A copy, or undefined if there is no such pair. */
+  /** Returns a copy of the key of pair `i`, or undefined if there is no such pair. */
   copyOfKey(i: number): Uint8Array | undefined {
     return i >= 0 && i < this.length ? this.copy(this.keyStart(i), this.keyEnd(i)) : undefined
   }
@@ -135,7 +144,7 @@ export class PairPage {
     return count >= this.length ? this : new PairPage(this.bytes, this.offsets.slice(0, 4 * count), false)
   }
 
-  /** A page with copies of these pairs and of those of the other pages. */
+  /** Returns a new page with copies of this page's pairs, followed by the pairs of `others`. */
   concat(...others: ReadonlyArray<PairPage>): PairPage {
     return PairPage.of([this, ...others].flatMap((page) => page.views()))
   }
@@ -147,7 +156,7 @@ export class PairPage {
     return pairs
   }
 
-  /** All pairs, with a buffer for each key and each value. A program may keep or change them. */
+  /** Returns copies of all pairs, each key and value in its own buffer. A user's program may keep or change them. */
   copies(): Array<Pair> {
     const pairs: Array<Pair> = []
     for (let i = 0; i < this.length; i++)

@@ -1,6 +1,7 @@
 /**
- * Builds the `repeated KvPair` field of a reply in its encoded form. A pair is first noted as offsets into the caller's arrays, and
- * `copyPending` then copies all noted pairs into a buffer of exactly their size. So a value can be supplied after later pairs.
+ * Builds the `repeated KvPair` field of a reply in its encoded form. A pair is first recorded as offsets into the
+ * caller's arrays, and is then pending. `copyPending` later copies all pending pairs into a buffer of exactly their
+ * size. A pair's value can therefore be supplied after later pairs have been added.
  */
 import { encode } from "../codec/Codec.ts"
 import { EncodedList, encodedListOf } from "../codec/EncodedList.ts"
@@ -24,7 +25,7 @@ export type PairsField = (typeof PairsField)[keyof typeof PairsField]
 export const KeyForm = { plain: 0, memcomparable: 1, encodedPair: 2 } as const
 export type KeyForm = (typeof KeyForm)[keyof typeof KeyForm]
 
-// The numbers that are noted for each pair.
+// The positions, within `numbers`, of the fields that are recorded for each pending pair.
 const formAt = 0
 const keyStartAt = 1
 const keyLengthAt = 2
@@ -35,7 +36,7 @@ const numbersPerPair = 5
 const varintBytes = (value: number): number =>
   value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : value < 0x1000_0000 ? 4 : 5
 
-/** Protobuf omits an empty field. */
+/** Returns the encoded size of a bytes field. It is 0 for an empty field, which protobuf omits. */
 const fieldBytes = (length: number): number => (length === 0 ? 0 : 1 + varintBytes(length) + length)
 
 const putHead = (out: Uint8Array, start: number, tag: number, length: number): number => {
@@ -47,7 +48,7 @@ const putHead = (out: Uint8Array, start: number, tag: number, length: number): n
   return at
 }
 
-/** Copies the full groups of a memcomparable key, eight bytes each without their marker. Returns their number. */
+/** Copies the full eight-byte groups of a memcomparable key without their markers. Returns the number of groups. */
 const copyGroups = (keys: DataView, start: number, keyLength: number, out: DataView, at: number): number => {
   const groups = keyLength >> 3
   for (let from = start, to = at, end = at + 8 * groups; to < end; from += 9, to += 8) {
@@ -57,10 +58,16 @@ const copyGroups = (keys: DataView, start: number, keyLength: number, out: DataV
   return groups
 }
 
-/** Pending values keep the engine's buffers alive. The pages of ReefKV's client are smaller, and need only one copy. */
+/**
+ * `copyIfLarge` copies the pending pairs at this size, because they keep the engine's buffers alive. The pages that
+ * ReefKV's client requests are smaller, so they are copied only once.
+ */
 const pendingBytesMax = 16 * 1024 * 1024
 
-/** Releases each chunk once it is copied, so that a large reply is not in memory twice. An earlier list may be the first one. */
+/**
+ * Concatenates the chunks, and frees each chunk once it is copied, so that a large reply is not in memory twice. The
+ * first chunk is not freed, because an earlier result of `list` may still refer to it.
+ */
 const joined = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
   const all = ownedBytes(chunks.reduce((sum, { length }) => sum + length, 0))
   let at = 0
@@ -72,7 +79,10 @@ const joined = (chunks: ReadonlyArray<Uint8Array>): Uint8Array => {
   return all
 }
 
-/** Frees the page of a reply that has been encoded for a socket, and that nothing reads afterwards. A received page stays. */
+/**
+ * Frees the pairs of a reply after it has been encoded for a socket. Nothing may read the reply afterwards. The pairs
+ * of a received reply are not freed.
+ */
 export const releasePairs = (reply: object): void => {
   const list = encodedListOf(reply)
   if (list !== undefined) releaseOwned(list.bytes)
@@ -95,8 +105,8 @@ export class PairWriter {
   }
 
   /**
-   * Adds a pair with an empty value, and returns its index. `keyLength` is that of the plain key. The bytes must
-   * stay unchanged until `copyPending`, after which its value cannot be set.
+   * Adds a pair with an empty value, and returns its index for `setValue`. `keyLength` is the length of the decoded
+   * key. The key's bytes must stay unchanged until `copyPending`, after which the value can no longer be set.
    */
   addKey(form: KeyForm, keys: Uint8Array, keyStart: number, keyLength: number): number {
     this.numbers.push(form, keyStart, keyLength, 0, 0)
@@ -123,7 +133,7 @@ export class PairWriter {
     }
   }
 
-  /** Keeps the first `count` pairs. The others must be pending. */
+  /** Keeps only the first `count` pairs. The removed pairs must still be pending. */
   truncate(count: number): void {
     const pending = count - this.copied
     this.numbers.length = pending * numbersPerPair
@@ -131,7 +141,7 @@ export class PairWriter {
     this.count = count
   }
 
-  /** Call it when all pairs have their values. */
+  /** Copies the pending pairs if their values are large. Call it only when all pairs have their values. */
   copyIfLarge(): void {
     if (this.pendingValueBytes >= pendingBytesMax) this.copyPending()
   }
@@ -148,7 +158,8 @@ export class PairWriter {
     const pairTag = (this.fieldNumber << 3) | DELIMITED
     const outWords = new LastView().of(out)
     const keyWords = new LastView()
-    // The getter `buffer` is a call of the runtime, and consecutive values are mostly in the same array.
+    // Cache `values.buffer`, because that getter is a call into the runtime, and consecutive values are mostly in the
+    // same array.
     let viewed: Uint8Array | undefined
     let buffer: ArrayBufferLike | undefined
     for (let i = 0, source = 0, at = 0; i < numbers.length; i += numbersPerPair, source += 2) {

@@ -1,10 +1,10 @@
 /**
- * Accounting: how many bytes are in use, and whether a reservation may have more.
+ * Accounts for the memory that replies use, and decides whether a reservation may grow.
  *
- * - A client gets memory only while as much stays free as it then holds. So slow clients always leave room for smaller
- *   replies.
- * - One reply at a time may use the overflow, which is outside the budget. It serves replies that are too large for
- *   the budget.
+ * - A client gets more memory only if the memory that stays free is at least as much as the client then holds. Slow
+ *   clients therefore always leave space for smaller replies.
+ * - One reply at a time may use the overflow, which is extra memory outside the budget. It serves replies that are too
+ *   large for the budget.
  * - A small reply needs no reservation, unless its own client is over its share. It is counted only if it has to be
  *   queued.
  */
@@ -15,12 +15,12 @@ import { Tally } from "./Tally.ts"
 export const SMALL_REPLY_BYTES = 64 * 1024
 /** The share of the budget that a single reply may take. A larger one needs the overflow. */
 const largestShare = 1 / 2
-/** A reply above this size leaves enough garbage to matter. See `ReplyMemory.onGarbage`. */
+/** A reply above this size leaves so much garbage that it counts towards `ReplyMemory.onGarbage`. */
 const GARBAGE_REPLY_BYTES = 4 * 1024 * 1024
 
 export interface BudgetOptions {
   readonly limitBytes: () => number
-  /** Bytes or the overflow have become free. */
+  /** Called when memory or the overflow has become free. */
   readonly onFreed: () => void
   readonly onHeld: (account: Account) => void
   readonly onGarbage: () => void
@@ -30,7 +30,10 @@ export class Budget {
   readonly used = new Tally()
   private readonly options: BudgetOptions
   private garbageBytes = 0
-  /** `builder` is set until the reply is built. After that the bytes are among the unsent ones of the account. */
+  /**
+   * The reply that uses the overflow. `builder` is its reservation, and is set only while the reply is being built.
+   * Afterwards its bytes count among the account's unsent bytes.
+   */
   private overflow: { readonly account: Account; builder: Claim | undefined; bytes: number } | undefined
 
   constructor(options: BudgetOptions) {
@@ -53,7 +56,8 @@ export class Budget {
     const more = bytes - tally.bytes
     const left = this.freeBytes - more
     if (left < 0 || bytes > this.largestBytes) return false
-    // A forwarded reply cannot use the overflow, so it must not depend on an empty budget.
+    // Use a looser rule for a forwarded reply. It cannot use the overflow, so it must be able to fit without the budget
+    // being empty.
     if (isForwarded && client.tally.bytes - tally.bytes <= SMALL_REPLY_BYTES) {
       return left >= Math.min(bytes, this.options.limitBytes() / 4)
     }
@@ -111,7 +115,10 @@ export class Budget {
     return this.overflow?.builder === claim
   }
 
-  /** False if the reservation waits for the replies of its own client. */
+  /**
+   * True if the reservation may use the overflow: it is too large for the budget, or its client holds little memory.
+   * Otherwise it must wait until its own client's replies are sent.
+   */
   mayOverflow({ account, wantedBytes }: Claim): boolean {
     return wantedBytes > this.largestBytes || account.client.tally.bytes <= SMALL_REPLY_BYTES
   }
@@ -122,7 +129,10 @@ export class Budget {
     return true
   }
 
-  /** Frees the overflow once its reply is sent, or fits into the budget and leaves twice as much free. */
+  /**
+   * Frees the overflow once its reply is sent, or once the unsent rest fits into the budget with twice its size still
+   * free.
+   */
   endOverflow(): void {
     if (this.overflow === undefined || this.overflow.builder !== undefined) return
     if (this.overflowBytes > Math.max(SMALL_REPLY_BYTES, this.freeBytes / 3)) return

@@ -1,6 +1,7 @@
 /**
- * Passes bytes to a socket in pieces, as the socket takes them. A single large write would show no progress until its end, so a slow
- * reader could not be told from one that has stopped. The account counts each buffer until all of it is sent.
+ * Writes to a socket in small pieces, following the socket's backpressure. A single large write would show no progress
+ * until its end, so a slow reader would look the same as a stalled reader. Each buffer is counted in the reply account
+ * until all of it is sent.
  */
 import type { ReplyAccount } from "./ReplyAccount.ts"
 
@@ -13,7 +14,7 @@ interface Writable {
 
 export interface PacedWriterOptions {
   readonly account?: ReplyAccount | undefined
-  /** The socket has taken a piece that had to wait. */
+  /** Called when the socket has drained and accepts more data. */
   readonly onProgress: () => void
 }
 
@@ -23,7 +24,7 @@ export class PacedWriter {
   private readonly target: Writable
   private readonly options: PacedWriterOptions
   private readonly buffers: Array<Uint8Array> = []
-  /** The bytes of the first buffer that the target has been given. */
+  /** How many bytes of the first buffer have been passed to the target. */
   private offset = 0
   private isFull = false
   private onSent: (() => void) | undefined
@@ -38,7 +39,7 @@ export class PacedWriter {
     })
   }
 
-  /** `bytes` must not change afterwards. */
+  /** Queues bytes for sending. They must not be changed afterwards. */
   write(bytes: Uint8Array): void {
     this.buffers.push(bytes)
     this.count(bytes.length)
