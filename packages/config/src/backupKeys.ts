@@ -1,4 +1,4 @@
-/** The configuration keys of the continuous backup, of nodes and schedulers. No key has a secret as its value. */
+/** The configuration keys for the continuous backup, used by nodes and schedulers. None of them holds a secret. */
 import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
 import { durationMs, flag, list, text } from "./key.ts"
 

@@ -11,7 +11,10 @@ import { planOfKeys } from "./memoryKeys.ts"
 import { parseTomlFile } from "./toml.ts"
 import { unusedValues, type Written } from "./unusedValues.ts"
 
-/** Sections of keys, both in camelCase. They are kebab-case in files and flags, and upper-case in the environment. */
+/**
+ * Configuration keys grouped in sections. Section and key names are camelCase here, kebab-case in files and flags, and
+ * upper-case in the environment.
+ */
 export type Table = Readonly<Record<string, Readonly<Record<string, Key<unknown>>>>>
 
 export type Values<T extends Table> = {
@@ -21,7 +24,7 @@ export type Values<T extends Table> = {
 export interface Sources {
   readonly toml?: { readonly path: string; readonly text: string } | undefined
   readonly env?: Readonly<Record<string, string | undefined>> | undefined
-  /** From a flag's name without leading dashes (`raftstore.region-max-size`) to its value. */
+  /** Maps a flag's name without leading dashes (`raftstore.region-max-size`) to its value. */
   readonly flags?: Readonly<Record<string, string>> | undefined
 }
 
@@ -42,7 +45,10 @@ export const keyName = (section: string, key: string): string => `${kebab(sectio
 export const envName = (section: string, key: string): string =>
   envPrefix + `${kebab(section)}_${keyPart(key)}`.replaceAll("-", "_").toUpperCase()
 
-/** Variables of control tools and other servers, which may be set in the same environment. */
+/**
+ * The REEFKV_ variables that are not configuration keys. They are ignored, because tools and other servers may use them
+ * in the same environment.
+ */
 const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_PD",
   "REEFKV_CA",
@@ -56,9 +62,9 @@ const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_KV_CONNECT_TOKEN"
 ])
 
-/** A sentence for the log about a key whose value is neither the written one nor the default. */
+/** A log message about a key whose effective value is neither the configured value nor the default. */
 export interface Adjustment {
-  /** The key is set, and its value is not used. */
+  /** True if the user set the key but its value is not used as given. */
   readonly isWarning: boolean
   readonly text: string
 }
@@ -71,7 +77,10 @@ export const decodeConfig = <T extends Table>(table: T, sources: Sources): Effec
     return values
   })
 
-/** `decodeConfig`, with what the rules between keys have changed, and the text of each key that is set. */
+/**
+ * Like `decodeConfig`, but also returns the adjustments made by the rules between keys, and the text of each key that
+ * is set.
+ */
 export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(table: T, sources: Sources) {
   const problems: Array<string> = []
   const written = new Map<string, Written>()
@@ -98,7 +107,7 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
         continue
       }
       decoded[key] = decodedKey.success
-      // Only a warning, because a file that an earlier release accepted may have such a size.
+      // A missing unit is only a warning, because a file that an earlier release accepted may contain such a size.
       if (missingUnit !== undefined) unitWarnings.push(`${subject} ${missingUnit}`)
     }
   }
@@ -119,14 +128,16 @@ const decodeKey = (key: Key<unknown>, text: string, file: string | undefined): R
   return Result.flatMap(
     Result.try({
       try: () => key.locate?.(text.trim(), file) ?? text,
-      // A plain word is answered with the choices alone, like that of any other key.
+      // For a plain word, the error only lists the valid choices, as it does for any other key.
       catch: (error) => (/^[a-z]*$/i.test(text) ? problem : `"${text}" cannot be used: ${(error as Error).message}`)
     }),
     (located) => Result.mapError(Schema.decodeUnknownResult(key.schema)(located), () => problem)
   )
 }
 
-/** Changes `values` of one section by the rules between keys. */
+/**
+ * Applies the rules between keys to the `values` of one section, in place. Returns a message for each changed value.
+ */
 const adjust = (
   section: string,
   keys: Table[string],
@@ -226,7 +237,7 @@ const suggestion = (name: string, known: Iterable<string>): string => {
   let best: string | undefined
   let bestDistance = distanceMax + 1
   for (const candidate of known) {
-    // The right key in the wrong section.
+    // A key with the right name in the wrong section is the best match.
     const distance = keyOf(name) === keyOf(candidate) ? 0 : editDistance(name.toLowerCase(), candidate.toLowerCase())
     if (distance < bestDistance) {
       best = candidate
@@ -250,7 +261,10 @@ const editDistance = (a: string, b: string): number => {
 
 const exampleColumns = 80
 
-/** A TOML file with all keys of the table, their descriptions and their default values. `commentedOut` has names of keys. */
+/**
+ * Returns a TOML file with all keys of the table, their descriptions and their default values. The keys named in
+ * `commentedOut` are written as comments.
+ */
 export const exampleToml = (table: Table, commentedOut: ReadonlyArray<string> = []): string => {
   const lines: Array<string> = []
   for (const [section, keys] of Object.entries(table)) {

@@ -1,12 +1,12 @@
 /**
- * One configuration key: type, default and description. The keys of the TOML file, the environment and the flags, and the
- * example file are all derived from tables of these.
+ * Defines a configuration key: its type, default and description. The TOML keys, the environment variables, the flags
+ * and the example file are all derived from tables of such keys.
  */
 import { counted, parseDuration, unitMs } from "@reefkv/wire/internal"
 import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 
-/** The values of those keys of a section that are set. */
+/** The values of the keys that the user has set in one section. */
 export type Given = Readonly<Record<string, unknown>>
 
 export interface Key<A> {
@@ -16,19 +16,25 @@ export interface Key<A> {
   readonly doc: string
   /** Decodes the text of the value. */
   readonly schema: Schema.Codec<A, string>
-  /** For a value that names a file: replaces the written text. `configFile` has that text. Throws an Error if there is no such file. */
+  /**
+   * Resolves a value that names a file, and returns the text to decode instead. `configFile` is the configuration file
+   * that contains the value, if any. Throws an Error if the named file does not exist.
+   */
   readonly locate?: (written: string, configFile: string | undefined) => string
   /** In TOML the value may also be a table. */
   readonly isPairs?: true
   /** On the command line, the flag without a value means true. */
   readonly isSwitch?: true
-  /** For a size in bytes: says what a text means that has probably lost its unit. Undefined for any other text. */
+  /** Returns a warning if a size in bytes seems to be missing its unit, and undefined otherwise. */
   readonly missingUnit?: (written: string) => string | undefined
-  /** For a key with rules: its value, from the keys that are set in its section, and in `all` sections. */
+  /**
+   * Computes the value of a key that depends on other keys. `given` has the keys that are set in its section, and `all`
+   * has those of every section.
+   */
   readonly resolve?: (given: Given, all: Readonly<Record<string, Given>>) => A
 }
 
-/** The keys of a section in which keys that are left out follow those that are set. */
+/** Defines a section whose unset keys are derived by `complete` from the keys that are set. */
 export const following = <Section extends object>(
   complete: (given: Partial<Section>, all: Readonly<Record<string, Given>>) => Section,
   keys: { readonly [Name in keyof Section]: Key<Section[Name]> }
@@ -87,11 +93,14 @@ export const choice = <const L extends readonly [string, ...Array<string>]>(
     choices.find((one) => one.toLowerCase() === written.toLowerCase())
   )
 
-/** Milliseconds; the text has a unit: `100ms`, `3s`, `10m`, `2h` or `1d`, or several as Go writes them: `1h30m0s`. */
+/**
+ * A duration in milliseconds. The text has a unit (`100ms`, `3s`, `10m`, `2h`, `1d`), or several units as in Go
+ * (`1h30m0s`).
+ */
 export const durationMs = (defaultMs: number, doc: string): Key<number> =>
   readBy('a duration such as "100ms", "3s", "10m"', formatDuration(defaultMs), doc, Schema.Number, (written) => {
     const ms = parseDuration(written)
-    // In floating point 1.1 * 1000 is not a whole number.
+    // Round away floating-point error, because 1.1 * 1000 is not exactly a whole number.
     return ms === undefined ? undefined : safe(Number(ms.toFixed(6)))
   })
 
@@ -100,9 +109,9 @@ export const MIB = 1024 ** 2
 const size = (expects: string, plainUnit: "B" | "MiB", defaultBytes: number, doc: string): Key<number> =>
   readBy(expects, formatSize(defaultBytes), doc, Schema.Number, (written) => parseSize(written, plainUnit))
 
-/** A larger number is hardly meant as MiB. */
+/** A larger number without a unit is unlikely to mean MiB, so it gets no warning. */
 const forgottenUnitMax = 9_999
-/** A size that is this many times below the usual one is implausible. */
+/** A size without a unit gets a warning if it is more than this many times smaller than the usual size. */
 const implausibleFactor = 256
 
 export const missingUnitFor =
@@ -114,7 +123,7 @@ export const missingUnitFor =
     return `has no unit, so it means ${counted(bytes, "byte")}. For ${unit}, write "${bytes}${unit}"`
   }
 
-/** Bytes; the text is a number with a unit (`96MiB`, `1.5GiB`, `512kB`) or without. */
+/** A size in bytes. The text is a number with an optional unit (`96MiB`, `1.5GiB`, `512kB`). */
 export const sizeBytes = (defaultBytes: number, doc: string): Key<number> => ({
   ...size('a size such as "96MiB", "512KiB" or a number of bytes', "B", defaultBytes, doc),
   // A default of 0 stands for a computed size of many MiB.
@@ -135,7 +144,7 @@ const items = (written: string): Array<string> =>
 export const list = (defaultItems: ReadonlyArray<string>, doc: string): Key<ReadonlyArray<string>> =>
   readBy('a list such as "a,b"', defaultItems.join(","), doc, Schema.Array(Schema.String), items)
 
-/** A list of `key=value`; in TOML also a table, as TiKV's labels are. */
+/** A list of `key=value` items. In TOML it can also be a table, like TiKV's labels. */
 export const pairs = (doc: string): Key<ReadonlyArray<string>> => ({ ...list([], doc), isPairs: true })
 
 /** A number from 0 to 1. */
@@ -154,7 +163,7 @@ export const storeIds = (defaultIds: ReadonlyArray<number>, doc: string): Key<Re
 
 const safe = (value: number): number | undefined => (Number.isSafeInteger(value) ? value : undefined)
 
-/** Writes an amount with the first of the units that divides it. */
+/** Formats an amount with the first unit in `units` that divides it evenly. */
 const withUnit = (amount: number, units: Readonly<Record<string, number>>, smallest: string): string => {
   const [unit, factor] = Object.entries(units).find(([, one]) => amount >= one && amount % one === 0) ?? [smallest, 1]
   return `${amount / factor}${unit}`

@@ -1,4 +1,4 @@
-/** The key `storage.memory`, and the keys that follow it unless they are set. */
+/** The key `storage.memory`, and the keys whose defaults are derived from it. */
 import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
 import {
   batchSize,
@@ -12,7 +12,7 @@ import { parseSize } from "@reefkv/wire/internal/parseSize"
 import { Schema } from "effect"
 import { type Given, type Key, missingUnitFor, readBy } from "./key.ts"
 
-/** Bytes, or 0 for `auto`. */
+/** Defines the key. Its value is a number of bytes, or 0 for `auto`. */
 export const memoryKey = (doc: string): Key<number> => ({
   ...readBy(`auto, or a size such as "256MiB" of ${tooLittleText}`, "auto", doc, Schema.Number, (written) => {
     if (written.toLowerCase() === "auto") return 0
@@ -22,7 +22,7 @@ export const memoryKey = (doc: string): Key<number> => ({
   missingUnit: missingUnitFor(memoryBytesMin)
 })
 
-/** The plan of each of the processes that share `storage.memory`. */
+/** Returns the memory plan for one process, when `processes` processes share `storage.memory`. */
 export const planOfMemory = (memoryBytes: number, processes = 1): MemoryPlan =>
   memoryBytes === 0 ? containerPlan(processes) : planFor(memoryBytes / processes)
 
@@ -31,7 +31,10 @@ export const planOfKeys = (all: Readonly<Record<string, Given>>): MemoryPlan =>
 
 const queues = ["openWritesMaxBytes", "maxUncommittedBytes", "maxCommittedBytesPerReady"] as const
 
-/** Shortens the queues that are not set. Each still has room for the largest entry. */
+/**
+ * Lowers the queue limits that the user has not set, to fit the memory plan. Each queue keeps room for the largest Raft
+ * entry.
+ */
 export const withinMemory = (config: StoreConfig, given: Partial<StoreConfig>, plan: MemoryPlan): StoreConfig => {
   const fitting = { ...config }
   for (const name of queues) {

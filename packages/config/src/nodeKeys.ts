@@ -1,4 +1,7 @@
-/** The configuration keys of a node: those of a store and [schedule]. [node] takes the place of their addresses and directories. */
+/**
+ * The configuration keys of a node: the keys of a store, plus [schedule]. The [node] section replaces the address and
+ * directory keys of the store and the scheduler.
+ */
 import { choice, durationMs, integer, type Key, list, text } from "./key.ts"
 import { schedulerKeys } from "./schedulerKeys.ts"
 import { storeKeys } from "./storeKeys.ts"
@@ -6,7 +9,10 @@ import { storeKeys } from "./storeKeys.ts"
 const { log, raftstore, security, server, storage, tracing } = storeKeys
 const { dataDir: _, ...storageWithoutDirectory } = storage
 
-/** Nodes that share a host differ in the port of `host`, and cannot all have the usual other ports. */
+/**
+ * Defines a port key whose default becomes 0 if `node.host` has a non-default port. Such a node probably shares its
+ * machine with other nodes, which cannot all use the usual ports.
+ */
 const port = (name: string, usual: number, doc: string): Key<number> => ({
   ...integer(usual, `${doc} 0 chooses a free port. If node.host has another port than 2379, the default is 0.`),
   resolve: (given) => Number(given[name] ?? (/^(\[.*\]|[^:]*):(?!2379$)\d+$/.test(String(given.host)) ? 0 : usual))

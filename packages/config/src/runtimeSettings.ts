@@ -10,7 +10,10 @@ import { schedulerKeys } from "./schedulerKeys.ts"
 
 type Field = keyof SchedulerConfig
 
-/** The section and the name of each key that PD has too. All other keys are in the section `reefkv`, with times in milliseconds. */
+/**
+ * PD's section and name for each key that PD also has. In the JSON, all other keys are in the section `reefkv`, with
+ * times in milliseconds.
+ */
 const pdNames: Partial<Record<Field, string>> = {
   maxReplicas: "replication.max-replicas",
   locationLabels: "replication.location-labels",
@@ -49,7 +52,10 @@ export const findSetting = (given: string): RuntimeSetting | undefined => {
   return runtimeSettings.find(({ jsonName, name }) => bare === name || bare === jsonName)
 }
 
-/** Reads a value of the JSON, in which a text has the syntax of a file. Returns undefined if the value has the wrong form. */
+/**
+ * Decodes a setting from its JSON value. A string is parsed with the syntax of a configuration file. Returns undefined
+ * if the value has the wrong form.
+ */
 export const settingFromJson = ({ field, key }: RuntimeSetting, json: unknown): unknown => {
   const usual = defaultSchedulerConfig[field]
   if (typeof json === "object") return Array.isArray(json) && Array.isArray(usual) ? json : undefined
@@ -59,19 +65,20 @@ export const settingFromJson = ({ field, key }: RuntimeSetting, json: unknown): 
   return field.endsWith("Bytes") && json > 0 ? Math.ceil(json * MIB) : json
 }
 
-/** Writes a value in the form that every release of the scheduler accepts in a change. PD's unit of sizes is MiB. */
+/** Encodes a value in the JSON form that every release of the scheduler accepts. Sizes are in MiB, as in PD. */
 export const settingToJson = ({ field }: RuntimeSetting, value: unknown): unknown =>
   field.endsWith("Bytes") ? Number(value) / MIB : value
 
-/** Writes a value as a file has it. */
+/** Formats a value in the syntax of a configuration file. */
 export const settingText = ({ field }: RuntimeSetting, value: unknown): string => {
   if (field.endsWith("Ms")) return formatDuration(Number(value))
   return field.endsWith("Bytes") ? formatSize(Number(value)) : String(value)
 }
 
 /**
- * Rewrites an error of the scheduler for the operator: `maxStoreDownMs (300000)` becomes `max-store-down (5m)`. The HTTP API of
- * releases up to 0.4 has only this text. Another wording passes through unchanged.
+ * Rewrites a scheduler error with the names and units of the configuration file: `maxStoreDownMs (300000)` becomes
+ * `max-store-down (5m)`. The HTTP API of releases up to 0.4 sends only the first form. Any other wording passes through
+ * unchanged.
  */
 export const withSettingNames = (message: string): string =>
   message

@@ -1,4 +1,4 @@
-/** The configuration keys for TLS, of stores and schedulers. The names are those of TiKV and PD. */
+/** The TLS configuration keys of stores and schedulers. The names are the same as in TiKV and PD. */
 import { durationMs, list, text } from "./key.ts"
 
 export const securityKeys = {

@@ -1,4 +1,6 @@
-/** How the cluster writes transactional keys in requests and in region bounds. */
+/**
+ * Finds the API version and the keyspace, which determine how keys are encoded in requests and in region boundaries.
+ */
 
 import type { KeyForm } from "@reefkv/backup/internal/data"
 import { type KeyCodec, makeKeyCodec } from "@reefkv/wire"

@@ -1,7 +1,13 @@
-/** Flags that do nothing in a combination get a warning. A refusal would break scripts that pass them without harm. */
+/**
+ * Warns about flags that have no effect in the given combination. An error instead would break scripts that pass such
+ * flags harmlessly.
+ */
 import { Console, Effect, Option } from "effect"
 
-/** `flags` has the values by their names. A switch is given if it is true. */
+/**
+ * Warns about each flag in `flags` that is set. `flags` maps flag names to values; a switch counts as set if it is
+ * true.
+ */
 export const warnOfUnused = (
   why: string,
   flags: Readonly<Record<string, boolean | Option.Option<unknown>>>
@@ -22,7 +28,7 @@ type RootFlags = { readonly pd: string } & Readonly<
 export const warnOfRootFlags = Effect.fnUntraced(function* (flags: RootFlags) {
   const variable = (name: string) => process.env[`REEFKV_${name.toUpperCase()}`] || undefined
   if (Option.isSome(flags.data)) {
-    // Variables may be set for other commands.
+    // Do not warn about values from environment variables, which may be set for other commands.
     const given = Object.fromEntries(
       secrets.map((name) => [name, Option.getOrUndefined(flags[name]) !== variable(name)])
     )

@@ -1,4 +1,4 @@
-/** The kind of keys that a command means in a dual cluster, if no flag says it. */
+/** Chooses the default kind of keys, raw or transactional, for a command in a dual cluster. */
 
 import type { Kind } from "@reefkv/backup/internal/data"
 import type { Clients, KvError } from "@reefkv/client"
@@ -6,10 +6,13 @@ import { Effect, Stream } from "effect"
 import { clientsOf } from "./client.ts"
 import { pdApi } from "./root.ts"
 
-/** The label of stores whose cluster is meant for transactions first. `reefkv start` sets it. */
+/** The store label that makes transactional keys the default kind in a cluster. `reefkv start` sets it. */
 export const txnFirstLabel = { key: "usual-keys", value: "txn" } as const
 
-/** A client with rights for some keys cannot look at all. */
+/**
+ * True if the client sees at least one key. A client with rights for only some keys may not scan everything, which
+ * counts as no keys.
+ */
 const hasKeys = (reads: Pick<Clients["raw"], "scan"> | ReturnType<Clients["txn"]["snapshot"]>) =>
   Stream.runCollect(reads.scan({ limit: 1, keysOnly: true })).pipe(
     Effect.map(({ length }) => length > 0),
@@ -19,7 +22,10 @@ const hasKeys = (reads: Pick<Clients["raw"], "scan"> | ReturnType<Clients["txn"]
     )
   )
 
-/** The only kind that the cluster has. If it has both or none, that is a guess: raw, unless its stores have the label. */
+/**
+ * Returns the only kind of keys that the cluster holds. If it holds both kinds or none, the result is a guess:
+ * transactional if a store has `txnFirstLabel`, otherwise raw.
+ */
 export const usualKind = Effect.gen(function* () {
   const { raw, txn } = yield* clientsOf("DUAL")
   const hasRaw = yield* hasKeys(raw)

@@ -1,4 +1,4 @@
-/** Reads the rows of a CSV file. A row with a `$version` is an exported one, and any other row is new input. */
+/** Reads the rows of a CSV file. A row with a `$version` comes from an export; any other row is new input. */
 
 import { anything, isFields, type Outline } from "@reefkv/database/internal/rows"
 import { type KeyPart, shown } from "@reefkv/format"
@@ -38,8 +38,9 @@ export const readCsv = async function* (
 }
 
 /**
- * A tool that converts the line ends of a file also converts those within cells. That is no edit, so if the row's digest shows that
- * nothing else differs, the row is read as it was exported.
+ * Reads a record, ignoring converted line ends. A tool that converts a file's line ends also converts the line ends
+ * inside cells, which is not an edit. If the row's digest shows that nothing else differs, the row is read as it was
+ * exported.
  */
 const withExportedLineEnds = (record: CsvRecord, read: (record: CsvRecord) => FileRow): FileRow => {
   const row = withEditState(read(record))
@@ -50,7 +51,7 @@ const withExportedLineEnds = (record: CsvRecord, read: (record: CsvRecord) => Fi
 
 const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }: ImportOptions): void => {
   const isLonger = cells.slice(names.length).some((cell) => cell.trim() !== "")
-  // A row that was added to an export has nothing to say in the last column.
+  // A row that the user added to an exported file may omit the final `$export` column.
   const cellsMin = names.at(-1) === own.export ? names.length - 1 : names.length
   if (cells.length < cellsMin || isLonger) {
     const advice = isLonger ? "Put a cell that contains the delimiter in quotes" : "Add the missing cells"
@@ -119,7 +120,8 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
       if (type === "string" ? text === "" : text.trim() === "") {
         if (field !== undefined && isFields(empties) && Object.hasOwn(empties, field)) return [empties[field]]
         if (version !== undefined && wasExportedAs(digests, field ?? "", undefined)) return []
-        // An export names its empty texts, so a column without a schema lacks this field.
+        // An export lists its empty strings in `$empty`. So in an exported row, an empty cell in a column without a
+        // schema means that the field is absent.
         return empty === undefined || (version !== undefined && outline === anything) ? [] : [empty]
       }
       if (exported === "bytes" && Array.isArray(buffers) && buffers.includes(field ?? ""))

@@ -45,7 +45,7 @@ const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOpt
   }
   if (typeof (expires ?? "") !== "string") throw new BadInput("expires must be a time such as 2024-12-31T23:59:00Z")
   return {
-    // The write checks the types of the parts.
+    // The cast is safe because the write checks the types of the key's parts.
     key: key.map(fromTagged) as Array<KeyPart>,
     value: fromTagged(value),
     version,
@@ -61,7 +61,7 @@ const plainRow = (json: Record<string, unknown>, to: Destination, options: Impor
   const { ignoreUnknown, keyFields, timeZone } = options
   const outline = outlineIn(to.definition)
   const isKnown = (name: string) => fieldOf(outline, name) !== undefined
-  // The schema would strip it, so a misspelled optional field would be lost without a word.
+  // Reject unknown fields. The schema would strip them, so a misspelled optional field would be lost silently.
   const unknown = Object.keys(json).find((name) => !isKnown(name) && !keyFields?.includes(name))
   if (unknown !== undefined && !ignoreUnknown) {
     throw new BadInput(`the schema has no field ${shown(unknown)}. Rename it, or add --ignore-unknown`)
@@ -81,7 +81,9 @@ const plainRow = (json: Record<string, unknown>, to: Destination, options: Impor
   return { ...row, key, value: typedJson(value, outline, style) }
 }
 
-/** A part of another type is returned as it is. The write refuses it. */
+/**
+ * Converts JSON to a key part of `type`. A value of another type is returned unchanged, and the write rejects it later.
+ */
 const keyPartOf = (json: unknown, type: string | undefined): KeyPart => {
   if (json instanceof LongInteger) return type === "bigint" ? BigInt(json.digits) : json.toNumber()
   if (isTag(json)) return fromTagged(json) as KeyPart

@@ -4,15 +4,19 @@ import type { AnyCollection, StoredShape } from "@reefkv/database/internal/rows"
 import { orphanText } from "../orphanText.ts"
 import { BadInput } from "./FileRow.ts"
 
-/** A reference is stored in two shapes. An import that copied one of them, as 0.9 would, would store half of it. */
+/**
+ * Removes the references from a shape. A reference is stored in the shapes of both collections, so an import that
+ * copied a single shape, as release 0.9 does, would store only half of the reference.
+ */
 export const withoutReferences = ({ referencedBy: _, references: __, ...shape }: StoredShape): StoredShape => shape
 
 export const refersToItself = (name: string, shape: StoredShape | undefined): boolean =>
   shape?.references?.some(({ parent }) => parent === name) === true
 
 /**
- * An export is in key order, so a row can precede its parent by any distance. The import therefore writes with this
- * definition, and calls `addSelfReferences` at its end. Returns `definition` itself if there is nothing to leave out.
+ * Returns the definition without its references to itself, or `definition` itself if it has none. An export is in key
+ * order, so a row can precede its parent by any distance. The import therefore writes with the returned definition and
+ * calls `addSelfReferences` at the end.
  */
 export const withoutSelfReferences = (definition: AnyCollection): AnyCollection => {
   const { name, references: all = [] } = definition

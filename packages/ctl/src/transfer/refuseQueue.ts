@@ -1,4 +1,7 @@
-/** A queue is stored as a collection, but its rows refer to each other and to running consumers. */
+/**
+ * Throws if the collection is a queue. A queue cannot be exported or imported, because its rows refer to each other and
+ * to running consumers.
+ */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import type { StoredShape } from "@reefkv/database/internal/rows"
 import { isQueueKey, isQueueShape, rowsOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"

@@ -1,9 +1,10 @@
 /**
- * Tells whether an exported row was edited, so that an import can run `onWrite` for it. The digest is of the decoded key and value,
- * so the order of fields or columns and the spelling of numbers do not count.
+ * Detects whether an exported row was edited, so that an import can run `onWrite` for it. The digest covers the decoded
+ * key and value, so the order of fields or columns and the spelling of numbers do not matter.
  *
- * Release 0.6 refuses an exported row with a new property. The digest is therefore an entry of `digests`, under a name that is no
- * field of the value. It begins with the digest of an absent field, and that is all that 0.6 compares.
+ * Release 0.6 rejects an exported row with an unknown property. The row's digest is therefore stored as an entry of
+ * `digests`, under a name that is not a field of the value. The entry begins with the digest of an absent field, which
+ * is the only part that 0.6 compares.
  */
 
 import { isFields } from "@reefkv/database/internal/rows"
@@ -17,7 +18,7 @@ const rowDigest = new RegExp(`^${absent}\\.([\\w-]+)\\.([\\w-]+)$`)
 
 const isUndefined = (json: unknown): boolean => isTag(json) && Object.hasOwn(json as object, "$undefined")
 
-/** Sorts the fields of a result of `toTagged`. An undefined field equals an absent one. */
+/** Sorts the fields in a result of `toTagged`. Undefined fields are dropped, so that they equal absent fields. */
 const sorted = (json: unknown): unknown => {
   if (Array.isArray(json)) return json.map(sorted)
   if (!isFields(json)) return json
@@ -48,7 +49,7 @@ export const withEditState = (row: FileRow): FileRow => {
   if (name === undefined) return row
   const { [name]: digest, ...ofFields } = digests
   const [, ofKey, ofValue] = rowDigest.exec(String(digest)) ?? []
-  // Without columns for the key, it is in the fields of the value.
+  // If the file has no key columns, the key is part of the value, and the value's digest covers it.
   const isEdited = ofValue !== digestOfValue(value) || (key !== undefined && ofKey !== digestOfKey(key))
   return { ...row, isEdited, digests: Object.keys(ofFields).length === 0 ? undefined : ofFields }
 }

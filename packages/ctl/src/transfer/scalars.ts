@@ -1,9 +1,12 @@
-/** Reads numbers, times and bytes from text. A text that can have two meanings is refused, with the way to state one. */
+/**
+ * Parses numbers, times and bytes from text. Ambiguous text is rejected with a message that says how to resolve the
+ * ambiguity.
+ */
 import { shown } from "@reefkv/format"
 import { DateTime, Option } from "effect"
 import { BadInput } from "./FileRow.ts"
 
-/** The digits of an integer above 2^53, until it is known whether a number or a bigint is wanted. */
+/** Holds the digits of an integer above 2^53 until it is known whether the field needs a number or a bigint. */
 export class LongInteger {
   readonly digits: string
 
@@ -22,7 +25,10 @@ export class LongInteger {
 export interface NumberStyle {
   /** The decimal mark, if the user has stated it. */
   readonly decimal: "point" | "comma" | undefined
-  /** Files with semicolons or tabs also come from countries that write a thousand as 1.000. */
+  /**
+   * True if a point may be a thousands separator. Files delimited by semicolons or tabs often come from countries that
+   * write a thousand as 1.000.
+   */
   readonly mayGroupByPoints: boolean
 }
 
@@ -32,7 +38,7 @@ const groupedBy = {
   comma: /^[+-]?[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+(,\d*)?$/
 }
 
-/** Without group marks, and with a decimal point. */
+/** Returns the number's text without thousands separators and with a point as its decimal mark. */
 const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle): string => {
   const text = given.replace(/^\u2212/, "-")
   if (decimal === undefined) {
@@ -51,7 +57,10 @@ const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle):
   throw new BadInput(`${shown(given)} is not a number with a decimal ${decimal}`)
 }
 
-/** A spreadsheet saves an integer of 12 digits or more as it shows it: 1.23457E+11. */
+/**
+ * Detects an integer that a spreadsheet has rounded. A spreadsheet saves an integer of 12 or more digits as displayed:
+ * 1.23457E+11.
+ */
 const isRounded = (text: string): boolean => {
   const [, fraction = "", exponent = "0"] = /^[+-]?\d(?:\.(\d+))?E\+(\d+)$/.exec(text) ?? []
   return Number(exponent) >= 11 && Number(exponent) > fraction.length
@@ -111,7 +120,7 @@ export const isoPartsOf = (text: string): TimeParts | undefined => {
   return day === undefined ? undefined : { day, hour, minute, second, fraction, ownZone }
 }
 
-/** Reads an ISO date. See cellDate.ts for the further forms of CSV. */
+/** Parses an ISO date. cellDate.ts parses the other date formats that CSV allows. */
 export const timeOf = (text: string, zone?: string): Date => {
   const parts = isoPartsOf(text)
   if (parts === undefined) {
@@ -123,14 +132,17 @@ export const timeOf = (text: string, zone?: string): Date => {
   return instantOf(text, parts, zone)
 }
 
-/** A day without a time begins in `zone`, or in UTC as for `new Date`. A time needs a zone of its own, or `zone`. */
+/**
+ * Converts the parts to a Date. A day without a time means midnight in `zone`, or in UTC if `zone` is undefined, as
+ * with `new Date`. A time needs either its own zone or `zone`.
+ */
 export const instantOf = (text: string, parts: TimeParts, zone: string | undefined): Date => {
   const { day, hour, minute = "00", second = "00", fraction = "", ownZone: own } = parts
   const clock = `${day}T${(hour ?? "0").padStart(2, "0")}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}`
   const inUtc = new Date(`${clock}Z`)
   const offset = own === undefined || /^[ZU]/.test(own) ? "Z" : `${own.slice(0, 3)}:${own.slice(3).slice(-2) || "00"}`
   const time = new Date(clock + offset)
-  // `Date` takes February 30 for a day in March.
+  // Check by a round trip, because `Date` accepts February 30 as a day in March.
   if (inUtc.toJSON() !== `${clock}Z` || Number.isNaN(time.getTime())) {
     throw new BadInput(`${shown(text)} is not a valid date`)
   }

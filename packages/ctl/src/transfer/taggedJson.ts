@@ -1,6 +1,6 @@
 /**
- * Every storable value as JSON. What JSON lacks is an object with one property whose name is a tag, such as
- * `{ "$bigint": "7" }`. docs/guide/import-export.md lists the tags.
+ * Converts every storable value to and from JSON. A type that JSON lacks is written as an object with a single property
+ * whose name is a tag, such as `{ "$bigint": "7" }`. docs/guide/import-export.md lists the tags.
  */
 
 import { isFields } from "@reefkv/database/internal/rows"
@@ -46,7 +46,8 @@ export const toTagged = (value: unknown): unknown => {
   if (value instanceof Uint8Array) return { $bytes: base64Of(value) }
   if (ArrayBuffer.isView(value)) return { $binary: [kindOf(value), base64Of(value)] }
   const fields = mapFields(value, toTagged)
-  // All names with a dollar sign are kept free, so that a later tag does not change the meaning of a file.
+  // Wrap any object whose only property begins with a dollar sign. All such names are reserved, so that adding a tag
+  // later cannot change the meaning of a file.
   return onlyNameOf(fields)?.startsWith("$") ? { $object: fields } : fields
 }
 
@@ -55,7 +56,7 @@ const onlyNameOf = (fields: object): string | undefined => {
   return names.length === 1 ? names[0] : undefined
 }
 
-/** The hidden properties that are stored, and the enumerable ones. */
+/** Returns two objects: the error's non-enumerable properties that are stored, and its enumerable properties. */
 const partsOfError = (error: Error): ReadonlyArray<object> => {
   const enumerable = Object.keys(error)
   const hidden = ["name", "message", "stack", "cause", "errors", "code"].filter(
@@ -89,7 +90,7 @@ const ofList = (read: (list: ReadonlyArray<unknown>) => unknown) => (content: un
   Array.isArray(content) ? read(content.map(fromTagged)) : undefined
 const isPair = (one: unknown): one is [unknown, unknown] => Array.isArray(one) && one.length === 2
 
-/** Each returns undefined if the content does not fit the tag. */
+/** The decoder for each tag. A decoder returns undefined if the content is invalid for its tag. */
 const readers = new Map<string | undefined, (content: unknown) => unknown>([
   ["$bigint", ofText((text) => (/^-?\d+$/.test(text) ? BigInt(text) : undefined))],
   ["$number", ofText((text) => (/^(-0|NaN|-?Infinity)$/.test(text) ? Number(text) : undefined))],
@@ -126,7 +127,7 @@ export const fromTagged = (json: unknown): unknown => {
   return value
 }
 
-/** An integer that a number may not hold becomes a LongInteger. */
+/** Parses JSON. An integer outside the safe range of a number becomes a LongInteger. */
 export const parseJson = (text: string): unknown => {
   try {
     return /\d{16}/.test(text) ? JSON.parse(text, keepingDigits) : JSON.parse(text)

@@ -1,4 +1,7 @@
-/** Writes rows as CSV. A first pass over the rows finds the columns, because any row can have a field of its own. */
+/**
+ * Writes rows as CSV. A first pass over all rows finds the columns, because any row can have a field that other rows
+ * lack.
+ */
 
 import {
   type AnyCollection,
@@ -23,7 +26,10 @@ export interface ExportedRow {
   readonly digests: Record<string, string> | undefined
 }
 
-/** Excel has 16,384 columns. Rows with more names, such as records, are written as one column of JSON. */
+/**
+ * Excel allows 16,384 columns. If the rows have more different fields than this, as records can, each value is written
+ * as one column of JSON.
+ */
 const fieldsMax = 16_000
 
 const typeOf = (value: unknown): CellType => {
@@ -33,7 +39,10 @@ const typeOf = (value: unknown): CellType => {
   return value instanceof Uint8Array ? "bytes" : "json"
 }
 
-/** Without the last line end. Other delimiters are quoted too, so that an import finds the right one. */
+/**
+ * Formats records as CSV, without the final line end. Cells that contain any other common delimiter are quoted too, so
+ * that an import detects the right delimiter.
+ */
 export const csvLines = (records: Array<ReadonlyArray<string>>, delimiter: string): string =>
   stringify(records, { delimiter, eof: false, quoted_match: /[,;|\t\r\n]|^\s|\s$/ })
 
@@ -47,7 +56,9 @@ export const cellOf = (value: unknown, type: CellType = typeOf(value)): string =
   return guarded(value instanceof Date ? value.toJSON() : value instanceof Uint8Array ? base64Of(value) : String(value))
 }
 
-/** These give an empty cell, as an absent field does. `$empty` tells them apart. */
+/**
+ * True for values that give an empty cell, just as an absent field does. The `$empty` column tells the two cases apart.
+ */
 const isEmpty = (value: unknown): boolean => (value ?? "") === "" || (value instanceof Uint8Array && value.length === 0)
 
 const joined = (known: CellType | undefined, value: unknown): CellType =>
@@ -55,11 +66,17 @@ const joined = (known: CellType | undefined, value: unknown): CellType =>
 
 export class CsvWriter {
   private readonly keyParts: number
-  /** Undefined if the key needs columns of its own. A row that is older than `keyFields` may lack those fields. */
+  /**
+   * The fields that hold the key, or undefined if the key needs its own columns. That is also the case if a row was
+   * written before `keyFields` was declared and lacks those fields.
+   */
   private keyFields: ReadonlyArray<string> | undefined
   private readonly outline: Outline
   private readonly delimiter: string
-  /** A column with values of several types is JSON. Undefined while all its cells are empty. */
+  /**
+   * The type of each field's column. It is `json` if the values have several types, and undefined while all cells are
+   * empty.
+   */
   private readonly fields = new Map<string, CellType | undefined>()
   private wholeType: CellType | undefined
   private isWhole = false
@@ -67,7 +84,7 @@ export class CsvWriter {
   private hasExpiries = false
   private hasDigests = false
   private readonly hasDefinition: boolean
-  /** Undefined if the key of a row shows it. */
+  /** The last serial id of the collection. It is set to undefined if a row's key already reaches that id. */
   private lastId: number | undefined
 
   constructor(keyParts: number, definition: AnyCollection | undefined, delimiter: string, lastId: number | undefined) {
@@ -79,7 +96,7 @@ export class CsvWriter {
     this.delimiter = delimiter
   }
 
-  /** Call it with all rows before `header` and `lines`. */
+  /** Records the columns that a row needs. Call it for every row before calling `header` or `lines`. */
   survey({ digests, expiresMs, key, value }: ExportedRow): void {
     this.hasDigests ||= digests !== undefined
     if (this.lastId !== undefined && Number(key[0]) >= this.lastId) this.lastId = undefined
@@ -92,7 +109,7 @@ export class CsvWriter {
       if (!this.fields.has(name)) this.fields.set(name, this.firstTypeOf(name))
       if (isEmpty(part)) this.hasEmpties = true
       else this.fields.set(name, joined(this.fields.get(name), part))
-      // A header cannot keep such a name.
+      // Fall back to a single JSON column if a header cannot represent this name, or if there are too many fields.
       this.isWhole ||= name === "" || name !== name.trim() || this.fields.size > fieldsMax
     }
   }
@@ -112,7 +129,7 @@ export class CsvWriter {
 
   lines(rows: ReadonlyArray<ExportedRow>): string {
     const notes = this.notes()
-    // Each row has the notes, because a spreadsheet may sort or filter the rows.
+    // Repeat the notes in every row, because a spreadsheet may sort or filter the rows.
     const notesOf = ({ digests, value }: ExportedRow) =>
       notes === undefined ? [] : [guarded(JSON.stringify({ ...notes, digests, buffers: this.buffersIn(value) }))]
     return csvLines(
@@ -121,13 +138,16 @@ export class CsvWriter {
     )
   }
 
-  /** The cell of a `Buffer` looks like that of a `Uint8Array`. */
+  /** Lists the fields that are a `Buffer`, because their cells look the same as the cells of a `Uint8Array`. */
   private buffersIn(value: unknown): ReadonlyArray<string> | undefined {
     const names = [...fieldsOf(this.outline, value)].flatMap(([name, part]) => (Buffer.isBuffer(part) ? [name] : []))
     return names.length === 0 ? undefined : names
   }
 
-  /** What an import cannot learn from the definition and the cells. Undefined if the file needs no column for that. */
+  /**
+   * Returns the contents of the `$export` column: the facts that an import cannot infer from the definition and the
+   * cells. Returns undefined if the file does not need that column.
+   */
   private notes(): object | undefined {
     const { hasDefinition, hasDigests, lastId, outline } = this
     const columns = this.isWhole ? [[undefined, this.wholeType] as const] : [...this.fields]
@@ -141,13 +161,19 @@ export class CsvWriter {
     return types !== undefined || lastId !== undefined || hasDigests ? { types, lastId } : undefined
   }
 
-  /** An import reads a union as JSON, even if the rows have only one of its types. */
+  /**
+   * A field with a union type starts as `json`, because an import reads a union as JSON even if all rows have the same
+   * type.
+   */
   private firstTypeOf(name: string): CellType | undefined {
     const field = fieldOf(this.outline, name)
     return field !== undefined && typesOf(field).length > 1 ? "json" : undefined
   }
 
-  /** Between tabs, an import doubts whether 1.234 is above a thousand. It has no doubt about 1.2340. */
+  /**
+   * Formats a cell. In a tab-separated file, an import rejects 1.234 because the point may be a thousands separator, so
+   * that number is written as 1.2340.
+   */
   private cellOf(value: unknown, type?: CellType): string {
     const cell = cellOf(value, type)
     return this.delimiter !== "," && typeof value === "number" && /\.\d{3}$/.test(cell) ? `${cell}0` : cell
