@@ -28,7 +28,7 @@ const cacheBytes: Key<number> = {
 const completeRaftstore = (given: Partial<StoreConfig>, all: Readonly<Record<string, Given>>): StoreConfig =>
   withinMemory(completeStoreConfig(given), given, planOfKeys(all))
 
-/** The keys that several stores on one machine cannot share, or that the command which starts them must choose. */
+/** The keys that must differ between stores on one machine, or that the command starting those stores must choose. */
 export const singleStoreKeys = [
   "server.addr",
   "server.advertise-addr",

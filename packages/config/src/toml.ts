@@ -1,7 +1,7 @@
-/** Parses TOML, with errors that say how to write what editors and habits make wrong. */
+/** Parses TOML, and adds hints for common mistakes to the error messages. */
 import { parse, TomlError } from "smol-toml"
 
-/** By the line with the error. */
+/** Each pattern is tested against the line with the error, and the first match gives the hint. */
 const hints: ReadonlyArray<readonly [line: RegExp, hint: string]> = [
   [/[“”„‘’]/, 'write plain quotes (")'],
   [/[\p{Cf}\u00a0\u2000-\u200a\u202f]/u, "the line has an invisible character, such as a no-break space"],
@@ -12,7 +12,7 @@ const hints: ReadonlyArray<readonly [line: RegExp, hint: string]> = [
   [/=\s*(?![\d_.+-]*\s*(#|$))[^\s"'[{]/, 'write text, sizes and durations in quotes: "96MiB"']
 ]
 
-/** Integers beyond 2^53 are bigint. Throws an Error that names the file and the place. */
+/** Parses a file. Integers beyond 2^53 become bigints. Throws an Error with the path, line and column. */
 export const parseTomlFile = ({
   path,
   text

@@ -1,9 +1,12 @@
-/** Values that are valid, but would not do what their author expects. */
+/** Finds configuration values that are valid but would not have the effect that the user expects. */
 
 export interface Written {
   readonly text: string
   readonly where: string
-  /** The example files write every default, so a file's default value says nothing. An empty flag is often an unset variable. */
+  /**
+   * True if the value comes from a file. A default value in a file gets no warning, because the example files list
+   * every default. An empty flag does get one, because it often comes from an unset shell variable.
+   */
   readonly isInFile?: true
 }
 
@@ -35,7 +38,8 @@ export const unusedValues = (
   for (const [name, { isInFile, text, where }] of written) {
     const [subject, needed] = [`${name} (${where})`, needs[name]]
     if (name === "backup.key-file" && textOf(name) === "" && textOf("backup.to") !== "" && !hasBackupKey) {
-      // A file can be a copy of the example, but also a template whose variable was not set.
+      // An empty value in a file is only a warning. The file may be a copy of the example, but it may also come from a
+      // template whose variable was unset.
       const list = isInFile && text === "" ? warnings : problems
       list.push(`${subject} is empty, so the archive would not be encrypted. Name a key file, or leave the setting out`)
       continue
