@@ -27,7 +27,11 @@ const folders = (name, parent, rows) =>
 
 const folderRules = [
   ...folders("database", "packages/database/src", [
-    ["common"],
+    ["errors"],
+    ["time", "events"],
+    ["calls"],
+    ["store"],
+    ["background"],
     ["schemas", "counters", "locks"],
     ["collections"],
     ["queues"],

@@ -5,7 +5,7 @@ import {
   kvErrorCodes,
   kvErrorReasons,
   type ReasonFacts
-} from "../../packages/database/src/common/errorReasons.ts"
+} from "../../packages/database/src/errors/errorReasons.ts"
 import { anchorOf, code, fenced, page, prose, table } from "./markdown.ts"
 import type { Metric } from "./metrics.ts"
 import type { CommandDoc, Parameter } from "./observe.ts"
@@ -34,7 +34,7 @@ const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
   )
 
 export const errorsPage = (): string =>
-  page("Errors", "packages/database/src/common/errorReasons.ts", [
+  page("Errors", "packages/database/src/errors/errorReasons.ts", [
     "Both classes of errors have a `reason` for programs and a `message` for people. An error that the function of a transaction throws is passed on unchanged, and nothing is written.",
     "## Calls that commit in parts",
     "Outside a transaction, these calls commit in several transactions: `update`, `patch` and `delete` of a list, `clear` of an unreferenced collection, `load`, `copyFrom`, a queue's `purge`, `purgeGroup`, `resendAll` and `discardAll`, and `clear` of the adapters. If such a call fails after a commit, the error's `rowsChanged` is the number of rows or messages that it has committed, whatever the reason is. These changes stay, so repeating an `update` applies it to those rows again. If the call has committed no row, `rowsChanged` is undefined.",

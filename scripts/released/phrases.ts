@@ -81,7 +81,11 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   [/"this (Array|Map|Object) has no order/g, '"a value of type $1 cannot be sorted'],
   ['"includes restoreIfEmpty"', '"restoreIfEmpty cannot be false"'],
   [/(?<=["/]|backup to \S+ )stands still/g, "is stalled"],
-  [/\b(ada|backoff|check|onClockWarning|onEvent|onProgress) has thrown/g, "$1 threw"]
+  [/\b(ada|backoff|check|onClockWarning|onEvent|onProgress) has thrown/g, "$1 threw"],
+
+  // Paths of source files, from which pairs/thresholds.ts reads constants.
+  [/database\/common\/(?=read\.|PageSize\.)/g, "database/store/"],
+  ["database/common/TimeSlices.", "database/time/TimeSlices."]
 ]
 
 /** Returns the source of a test with the current wording. Its lines keep their numbers. */

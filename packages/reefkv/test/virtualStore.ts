@@ -5,8 +5,8 @@
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
-import { makeClock } from "../../database/src/common/Clock.ts"
 import { type DatabaseOptions, makeDatabase } from "../../database/src/database/Database.ts"
+import { makeClock } from "../../database/src/time/Clock.ts"
 import { isOnTikv, resolveEveryMs } from "./tikv/target.ts"
 
 export const startMs = Date.UTC(2027, 0, 1)

@@ -2,10 +2,10 @@
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
-import { type Duration, millisOf } from "../common/duration.ts"
-import { CollectionError, tooLong } from "../common/errors.ts"
-import type { ReadSource } from "../common/ReadSource.ts"
-import { partsOf, storedKey } from "../common/storedKey.ts"
+import { CollectionError, tooLong } from "../errors/errors.ts"
+import type { ReadSource } from "../store/ReadSource.ts"
+import { partsOf, storedKey } from "../store/storedKey.ts"
+import { type Duration, millisOf } from "../time/duration.ts"
 import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart

@@ -21,10 +21,10 @@ import {
   unpackKey
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
-import { deleteDue, type ExpiryList } from "../common/deleteDue.ts"
-import { type ExpiryReader, onAlive, onOwnExpiry } from "../common/expiries.ts"
-import type { ReadSource } from "../common/ReadSource.ts"
-import { tryRead } from "../common/read.ts"
+import { deleteDue, type ExpiryList } from "../background/deleteDue.ts"
+import { type ExpiryReader, onAlive, onOwnExpiry } from "../store/expiries.ts"
+import type { ReadSource } from "../store/ReadSource.ts"
+import { tryRead } from "../store/read.ts"
 
 /** The mark is the CBOR tag 55799, which does not change the meaning of the value (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)

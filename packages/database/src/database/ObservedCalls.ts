@@ -3,11 +3,11 @@
  * and reports slow calls.
  */
 import { shown } from "@reefkv/format"
-import { CallMeter, startWith } from "../common/CallMeter.ts"
-import type { Clock } from "../common/Clock.ts"
-import { withCaller } from "../common/callerStack.ts"
-import { errorIn } from "../common/errors.ts"
-import type { OnEvent } from "../common/events.ts"
+import { CallMeter, startWith } from "../calls/CallMeter.ts"
+import { withCaller } from "../calls/callerStack.ts"
+import { errorIn } from "../errors/errors.ts"
+import type { OnEvent } from "../events/events.ts"
+import type { Clock } from "../time/Clock.ts"
 
 type Method = (...args: ReadonlyArray<unknown>) => unknown
 

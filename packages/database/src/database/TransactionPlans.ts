@@ -3,7 +3,7 @@ import { KvError } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
 import { conflictingRead } from "@reefkv/client/internal"
 import { terminalLine } from "@reefkv/wire"
-import { PlanRotation, transactionPolicies } from "../common/PlanRotation.ts"
+import { PlanRotation, transactionPolicies } from "../calls/PlanRotation.ts"
 
 export class TransactionPlans extends PlanRotation {
   /**

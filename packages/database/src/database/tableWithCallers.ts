@@ -3,9 +3,10 @@
  * The methods are listed in an object literal, because each transaction creates its own tables, and V8 builds a literal
  * much faster than it replaces methods one by one.
  */
+
+import { withCaller } from "../calls/callerStack.ts"
 import type { Table } from "../collections/contract/Table.ts"
 import { copySource } from "../collections/rows/ReadAccess.ts"
-import { withCaller } from "../common/callerStack.ts"
 import { withCallers } from "./ObservedCalls.ts"
 
 type Listing = "list" | "find" | "by" | "byAny" | "listBy"

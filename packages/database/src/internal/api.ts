@@ -54,6 +54,7 @@ export type { IndexableField, IndexName, IndexOn, ValueAt } from "../collections
 export type { Orphan, ReferenceReport } from "../collections/references/findOrphans.ts"
 export type { DowngradeOptions } from "../collections/schemaChanges/changeVersion.ts"
 export { migration, type StoredValue } from "../collections/schemaChanges/migration.ts"
+export type { AddOptions } from "../counters/counters.ts"
 export type {
   ArchiveAccess,
   BackupProgress,
@@ -63,19 +64,17 @@ export type {
   Restored,
   RestoreOptions,
   S3Credentials
-} from "../common/BackupCalls.ts"
-export type { BackupStatus } from "../common/BackupStatus.ts"
-export type { Duration } from "../common/duration.ts"
+} from "../database/BackupCalls.ts"
+export type { Database, DatabaseTransaction } from "../database/Database.ts"
 export {
   CollectionError,
   type CollectionErrorReason,
   KvError,
   type KvErrorCode,
   type KvErrorReason
-} from "../common/errors.ts"
-export type { DatabaseEvent, OnEvent } from "../common/events.ts"
-export type { AddOptions } from "../counters/counters.ts"
-export type { Database, DatabaseTransaction } from "../database/Database.ts"
+} from "../errors/errors.ts"
+export type { BackupStatus } from "../events/BackupStatus.ts"
+export type { DatabaseEvent, OnEvent } from "../events/events.ts"
 export type { DatabaseSnapshot } from "../live/DatabaseSnapshot.ts"
 export type { LiveOptions } from "../live/LiveOptions.ts"
 export type { Lease, LockOptions } from "../locks/lock.ts"
@@ -91,3 +90,4 @@ export type { RepeatingJob, RepeatOptions } from "../queues/schedules.ts"
 export type { QueueSender, QueueWriter, SendOptions } from "../queues/send.ts"
 export { UnrecoverableError } from "../queues/UnrecoverableError.ts"
 export type { Migration, ReversibleMigration } from "../schemas/upgraded.ts"
+export type { Duration } from "../time/duration.ts"

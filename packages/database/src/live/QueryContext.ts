@@ -4,7 +4,7 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { isInsideTransaction } from "@reefkv/client/internal"
-import { errorIn } from "../common/errors.ts"
+import { errorIn } from "../errors/errors.ts"
 
 export class QueryContext {
   private storage: AsyncLocalStorage<object> | undefined

@@ -1,9 +1,9 @@
 /** Runs the functions of live queries, each on a new snapshot, and only a bounded number at a time. */
 import type { ByteStore } from "@reefkv/client/facade"
+import type { PlanRotation } from "../calls/PlanRotation.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
-import type { Clock } from "../common/Clock.ts"
-import { errorIn } from "../common/errors.ts"
-import type { PlanRotation } from "../common/PlanRotation.ts"
+import { errorIn } from "../errors/errors.ts"
+import type { Clock } from "../time/Clock.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 import type { Dependencies } from "./Dependencies.ts"
 import { Feeds } from "./Feeds.ts"

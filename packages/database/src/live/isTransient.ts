@@ -1,5 +1,5 @@
 /** The errors after which a live query runs again instead of failing. */
-import { KvError } from "../common/errors.ts"
+import { KvError } from "../errors/errors.ts"
 
 /** The pause before a query is retried after a transient error. */
 export const retryMs = 500

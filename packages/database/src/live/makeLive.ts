@@ -7,7 +7,7 @@
  */
 import { checkSignal, endedBy } from "@reefkv/client"
 import { checkOptions } from "@reefkv/client/internal"
-import { errorIn } from "../common/errors.ts"
+import { errorIn } from "../errors/errors.ts"
 import type { LiveOptions } from "./LiveOptions.ts"
 import { LiveQuery, type QueryHost } from "./LiveQuery.ts"
 import { type Query, type RunHost, Runs } from "./Runs.ts"

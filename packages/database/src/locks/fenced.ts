@@ -5,7 +5,7 @@
  */
 import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { later } from "@reefkv/format"
-import { errorIn } from "../common/errors.ts"
+import { errorIn } from "../errors/errors.ts"
 import { recordOf } from "./lock.ts"
 
 /** Returns a store whose transactions commit only while no other process has taken the lock. `name` is for errors. */

@@ -23,8 +23,8 @@ import {
   serialOf,
   unpackKey
 } from "@reefkv/format/internal"
-import type { PageSize } from "../common/PageSize.ts"
-import { entryPages, read } from "../common/read.ts"
+import type { PageSize } from "../store/PageSize.ts"
+import { entryPages, read } from "../store/read.ts"
 import { longestLeaseMs } from "./counts.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { Stored } from "./QueueRows.ts"

@@ -6,7 +6,7 @@
  * two more writes per job. Instead, a consumer that has a backlog scans the keys of the due messages once.
  */
 import { encodeValue, hasLane, lanesEnd, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
-import { PageSize, pageBytesMax } from "../common/PageSize.ts"
+import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { Holder } from "./JobLease.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
 import { QueueRows, type Stored } from "./QueueRows.ts"

@@ -20,7 +20,7 @@
  * The look-back decides only how soon a message is found. The order within a group is ensured by `GroupRows`.
  */
 import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
-import { PageSize } from "../common/PageSize.ts"
+import { PageSize } from "../store/PageSize.ts"
 import type { DueRows } from "./DueRows.ts"
 import { isBefore, keyAt } from "./keyOrder.ts"
 

@@ -20,11 +20,11 @@ import {
   type Slot,
   serialOf
 } from "@reefkv/format/internal"
-import type { Clock } from "../common/Clock.ts"
-import { clockOffsetOf } from "../common/clockOffsetOf.ts"
-import { errorIn, type KvError } from "../common/errors.ts"
-import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
-import { makeSequence } from "../common/sequence.ts"
+import { hasTimeLeft, Renewals } from "../background/Renewals.ts"
+import { makeSequence } from "../background/sequence.ts"
+import { errorIn, type KvError } from "../errors/errors.ts"
+import type { Clock } from "../time/Clock.ts"
+import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { holderOf, QueueRows, type Stored, slotOf, without } from "./QueueRows.ts"
 import { callsOf, type Messages, type QueueTransaction, type Transact } from "./queue.ts"

@@ -3,8 +3,8 @@
  * writer of a readers-writer lock, so that a crash can be attributed to it. While a suspect is waiting, the queue's
  * consumers take no new messages, so the running jobs drain.
  */
-import type { Clock } from "../common/Clock.ts"
-import { msMax } from "../common/duration.ts"
+import type { Clock } from "../time/Clock.ts"
+import { msMax } from "../time/duration.ts"
 
 /**
  * A message becomes a suspect after this many lost leases. A single lost lease proves nothing, because processes are

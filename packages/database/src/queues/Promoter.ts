@@ -12,8 +12,8 @@
  *    lane after the move:   sent at 100, due at 200, sent at 300
  */
 import { queueMsOf } from "@reefkv/format/internal"
-import { deferredMs } from "../common/Background.ts"
-import { KvError } from "../common/errors.ts"
+import { deferredMs } from "../background/Background.ts"
+import { KvError } from "../errors/errors.ts"
 import type { Heads } from "./Heads.ts"
 import type { Holder } from "./JobLease.ts"
 import { PromotionScanner } from "./PromotionScanner.ts"

@@ -5,7 +5,7 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
-import { PageSize, pageBytesMax } from "../common/PageSize.ts"
+import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import { DueRows, type Found, promotionAt } from "./DueRows.ts"
 import { keyAfter } from "./keyOrder.ts"
 import { joinsGroup } from "./QueueRows.ts"

@@ -4,7 +4,7 @@
  * write no tail row and so cannot be blocked by senders. Messages that join the end of a group are left to `Promoter`.
  */
 import { generatedId, hasLane, laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
-import { PageSize, pageBytesMax } from "../common/PageSize.ts"
+import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import { type DueRows, promotionAt } from "./DueRows.ts"
 import type { Heads } from "./Heads.ts"
 import { keyAfter, momentMs } from "./keyOrder.ts"

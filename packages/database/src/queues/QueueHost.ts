@@ -2,11 +2,11 @@
 
 import type { ByteStore } from "@reefkv/client/facade"
 import type { QueueKey } from "@reefkv/format/internal"
+import type { Background } from "../background/Background.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
-import type { Background } from "../common/Background.ts"
-import type { OnEvent } from "../common/events.ts"
+import type { OnEvent } from "../events/events.ts"
 import type { Transact } from "./queue.ts"
 import type { RestoreGate } from "./RestoreGate.ts"
 

@@ -30,8 +30,8 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import type { Table } from "../collections/contract/Table.ts"
-import { rememberGroup } from "../common/groupNames.ts"
 import { GroupRows, type KeyLists } from "./GroupRows.ts"
+import { rememberGroup } from "./groupNames.ts"
 import type { Messages, QueueTransaction } from "./queue.ts"
 
 export type Stored = readonly [key: QueueKey, message: Message]

@@ -19,9 +19,9 @@ import {
   rowsOf,
   unpackKey
 } from "@reefkv/format/internal"
-import { Alarm } from "../common/Alarm.ts"
-import type { Clock } from "../common/Clock.ts"
-import { lookAgainMs, type Notice, watch } from "../common/changes.ts"
+import { lookAgainMs, type Notice, watch } from "../background/changes.ts"
+import { Alarm } from "../time/Alarm.ts"
+import type { Clock } from "../time/Clock.ts"
 import type { Heads } from "./Heads.ts"
 import { isBefore, keyAfter } from "./keyOrder.ts"
 import type { Batch } from "./Taker.ts"

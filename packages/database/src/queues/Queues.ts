@@ -3,9 +3,9 @@
  * the database closes.
  */
 import type { WriteQueue } from "@reefkv/client/internal"
+import { makeSequence, type Sequence } from "../background/sequence.ts"
 import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
-import { Alarm } from "../common/Alarm.ts"
-import { makeSequence, type Sequence } from "../common/sequence.ts"
+import { Alarm } from "../time/Alarm.ts"
 import { windDownMs } from "./Attempt.ts"
 import { makeBacklog } from "./backlog.ts"
 import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"

@@ -4,8 +4,8 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { shapeKey } from "@reefkv/format"
-import type { OnEvent } from "../common/events.ts"
-import { isRestoring } from "../common/isRestoring.ts"
+import { isRestoring } from "../background/isRestoring.ts"
+import type { OnEvent } from "../events/events.ts"
 
 export class RestoreGate {
   private readonly store: ByteStore

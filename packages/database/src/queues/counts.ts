@@ -19,7 +19,7 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import type { TableReader } from "../collections/contract/Table.ts"
-import { PageSize } from "../common/PageSize.ts"
+import { PageSize } from "../store/PageSize.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"

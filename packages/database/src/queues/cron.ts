@@ -1,6 +1,6 @@
 /** The times of a cron expression in a time zone. The library that computes them is loaded on first use. */
 import { type Schedule, shown } from "@reefkv/format/internal"
-import { errorIn } from "../common/errors.ts"
+import { errorIn } from "../errors/errors.ts"
 
 /** Returns the first occurrence after a time. */
 export type NextAfter = (ms: number) => number

@@ -9,9 +9,9 @@ import {
   type Serial,
   serialOf
 } from "@reefkv/format/internal"
+import { afterPart } from "../calls/rowsChanged.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
-import { PageSize, pageBytesMax } from "../common/PageSize.ts"
-import { afterPart } from "../common/rowsChanged.ts"
+import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored, serialIn, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue } from "./queue.ts"

@@ -16,7 +16,7 @@ import {
   queueKeys,
   serialOf
 } from "@reefkv/format/internal"
-import { type PageSize, pageBytesMax } from "../common/PageSize.ts"
+import { type PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { DueRows, Found, Page } from "./DueRows.ts"
 import { type Heads, plainLane, recentMs } from "./Heads.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"

@@ -7,7 +7,7 @@
 
 import { type GivenDate, isTaken, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
-import { clockOffsetOf } from "../common/clockOffsetOf.ts"
+import { clockOffsetOf } from "./clockOffsetOf.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"

@@ -1,6 +1,6 @@
 /** The options of `send` and `repeat` that decide when a due message is delivered. */
 import { type Message, priorityMax, shown } from "@reefkv/format/internal"
-import { errorIn, tooLong } from "../common/errors.ts"
+import { errorIn, tooLong } from "../errors/errors.ts"
 import { checkName } from "./queue.ts"
 
 export interface LaneOptions {

@@ -13,7 +13,7 @@ import {
 } from "@reefkv/format/internal"
 import { findFailures } from "@reefkv/format/internal/browse"
 import type { Table, TableReader } from "../collections/contract/Table.ts"
-import { clockOffsetOf } from "../common/clockOffsetOf.ts"
+import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"

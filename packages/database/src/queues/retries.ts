@@ -1,7 +1,7 @@
 /** How long a message waits after a failed attempt. */
 import { shown } from "@reefkv/format/internal"
-import { type Duration, millisOf } from "../common/duration.ts"
-import { errorIn } from "../common/errors.ts"
+import { errorIn } from "../errors/errors.ts"
+import { type Duration, millisOf } from "../time/duration.ts"
 import { errorText } from "./failureDetails.ts"
 
 export interface RetryOptions {

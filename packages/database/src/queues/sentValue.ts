@@ -3,7 +3,7 @@
  * stored, as in the update of a row.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import type { CollectionErrorDetails } from "../common/errors.ts"
+import type { CollectionErrorDetails } from "../errors/errors.ts"
 import { carriesBases } from "../schemas/bases.ts"
 import { type DroppedField, droppedFields } from "../schemas/droppedFields.ts"
 import type { Schema } from "../schemas/parts.ts"

@@ -4,10 +4,10 @@
  */
 
 import { msOf, type QueueKey } from "@reefkv/format/internal"
+import { deferredMs } from "../background/Background.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
-import type { Alarm } from "../common/Alarm.ts"
-import { deferredMs } from "../common/Background.ts"
-import { clockOffsetOf } from "../common/clockOffsetOf.ts"
+import type { Alarm } from "../time/Alarm.ts"
+import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { followDates } from "./givenDates.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"

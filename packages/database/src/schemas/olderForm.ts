@@ -1,7 +1,7 @@
 /** Converts a value to the form that programs with fewer migrations read, and checks that nothing is lost. */
 
 import { copyOf, shownPath } from "@reefkv/format"
-import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
 import { isEqual } from "./compare.ts"
 import { byContent, byId, byLeaves, haveOtherIds, matchElements } from "./matchElements.ts"
 import { migrated, olderNameOf, upgraded, type Versioned } from "./upgraded.ts"

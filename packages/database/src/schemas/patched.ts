@@ -3,7 +3,7 @@
  * has returned. The other fields of the row are kept, as in an `update`.
  */
 import { shown } from "@reefkv/format/internal"
-import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails, errorIn } from "../errors/errors.ts"
 import { carriesBases, type Source, takenCopyOf } from "./bases.ts"
 import { isEqual } from "./compare.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"

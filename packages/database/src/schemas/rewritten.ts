@@ -10,7 +10,7 @@
  */
 
 import { expandsBeyond, shown } from "@reefkv/format/internal"
-import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { type CollectionErrorDetails, errorIn } from "../errors/errors.ts"
 import { baseOf, copyWithBases, type Source, takenCopyOf } from "./bases.ts"
 import { isEqual, orElse } from "./compare.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"

@@ -3,7 +3,7 @@
  * of thrown.
  */
 
-import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
 import { copyWithBases } from "./bases.ts"
 import { isEqual } from "./compare.ts"
 import { outputFor } from "./Part.ts"

@@ -4,7 +4,7 @@
  * them back into the output. An unknown value is replaced by a valid sample while the schema runs.
  */
 
-import type { CollectionErrorDetails } from "../common/errors.ts"
+import type { CollectionErrorDetails } from "../errors/errors.ts"
 import { isEqual } from "./compare.ts"
 import { type Container, childrenOf, isContainer, partAt, partsOf, printOf, withElements } from "./leaves.ts"
 import { matchOutputs } from "./matchElements.ts"

@@ -3,7 +3,7 @@
  */
 
 import { textOf } from "@reefkv/format"
-import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
 import type { Schema } from "./parts.ts"
 import { type Added, isFields, withDefaults } from "./withDefaults.ts"
 

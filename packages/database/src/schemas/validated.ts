@@ -12,7 +12,7 @@ import {
   valueLimits
 } from "@reefkv/format/internal"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { CollectionError, type CollectionErrorDetails, tooLong } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails, tooLong } from "../errors/errors.ts"
 import { isUnchecked } from "./parts.ts"
 import { declaredNamesOf } from "./surplus.ts"
 

@@ -7,7 +7,7 @@ import { Encoder } from "cbor-x/encode"
 import fc from "fast-check"
 import { z } from "zod"
 import { collection, open, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { warn } from "../../src/common/events.ts"
+import { warn } from "../../src/events/events.ts"
 
 const db = await open()
 afterAll(() => db.close())

@@ -5,9 +5,9 @@ import { openWritesMax, WriteQueue } from "../../../client/src/facade/WriteQueue
 import { KvError } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { storedKey } from "../../src/common/storedKey.ts"
 import { Adder } from "../../src/counters/Adder.ts"
 import { makeDatabase } from "../../src/database/Database.ts"
+import { storedKey } from "../../src/store/storedKey.ts"
 
 test("several processes that count at once, also in transactions, lose no addition", async () => {
   await using world = await virtualStore()

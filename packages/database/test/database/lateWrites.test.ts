@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, spyOn, test } from "
 import { callingTransaction } from "@reefkv/client/internal"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { makeWarn } from "../../src/common/events.ts"
+import { makeWarn } from "../../src/events/events.ts"
 
 const options = { key: [Number], keyFields: ["id"], generate: "serial", value: unchecked() }
 const [items, others] = [collection("items", options), collection("others", options)]

@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
-import { makeWarn } from "../../src/common/events.ts"
+import { makeWarn } from "../../src/events/events.ts"
 import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, failures, pause, rows, start, world } = jobWorld()

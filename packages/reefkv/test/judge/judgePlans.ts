@@ -4,7 +4,7 @@
  */
 import { Database } from "bun:sqlite"
 import { Rng } from "@reefkv/sim-world/internal"
-import { CallMeter, startWith } from "../../../database/src/common/CallMeter.ts"
+import { CallMeter, startWith } from "../../../database/src/calls/CallMeter.ts"
 import { collection, unchecked } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { differenceOf } from "./judge.ts"

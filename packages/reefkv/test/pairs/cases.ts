@@ -1,6 +1,6 @@
 /**
  * The cases and their names. `guest:backup+lists+jobs` runs these features at the same time, with small data.
- * `guest:lists+load:above:database/common/read.pageEntriesMax` gives the first feature a size beside a threshold.
+ * `guest:lists+load:above:database/store/read.pageEntriesMax` gives the first feature a size beside a threshold.
  * A name says all about its case, so any features can be named, for example two of those that have failed together.
  */
 import { features } from "./features/all.ts"

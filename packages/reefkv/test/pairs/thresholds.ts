@@ -13,12 +13,12 @@ export const isOfBytes = (unit: Unit): boolean => unit === "value" || unit === "
 
 /** A name is `PACKAGE/FILE.CONSTANT`, without `src` and `.ts`. The features are those that reach the constant. */
 export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Array<string>]>> = {
-  "database/common/read.smallReadMax": ["items", "batches", "references"],
-  "database/common/read.pageEntriesMax": ["items", "lists", "sql"],
-  "database/common/read.pageBytesMax": ["total", "lists", "reports", "sql"],
-  "database/common/PageSize.firstRows": ["items", "searches"],
-  "database/common/PageSize.pageBytesMax": ["total", "searches"],
-  "database/common/TimeSlices.rowsPerYield": ["items", "load"],
+  "database/store/read.smallReadMax": ["items", "batches", "references"],
+  "database/store/read.pageEntriesMax": ["items", "lists", "sql"],
+  "database/store/read.pageBytesMax": ["total", "lists", "reports", "sql"],
+  "database/store/PageSize.firstRows": ["items", "searches"],
+  "database/store/PageSize.pageBytesMax": ["total", "searches"],
+  "database/time/TimeSlices.rowsPerYield": ["items", "load"],
   "database/collections/rows/writeMany.pageRowsMax": ["items", "batches"],
   "database/collections/rows/PackedRows.blockBytesMax": ["total", "batches"],
   "database/collections/bulk/LoadBatch.batchInputBytesMax": ["total", "load"],
@@ -99,7 +99,7 @@ export const thresholdOf = (name: string): number => {
   return value
 }
 
-export const firstPageRows = (): number => thresholdOf("database/common/PageSize.firstRows")
+export const firstPageRows = (): number => thresholdOf("database/store/PageSize.firstRows")
 
 /** Whether the constant limits a `PageSize`, whose pages start small and grow. */
 export const limitsGrowingPages = (name: string): boolean => {
@@ -122,7 +122,7 @@ const earlierRowsOf = (name: string, limit: number): number => {
   if (name === "storage/mvcc/PagedReader.pageRowsMax")
     return rowsBelow(limit, thresholdOf("storage/mvcc/PagedReader.pageRowsMin"), 2)
   if (!limitsGrowingPages(name)) return 0
-  return rowsBelow(limit, firstPageRows(), thresholdOf("database/common/PageSize.growth"))
+  return rowsBelow(limit, firstPageRows(), thresholdOf("database/store/PageSize.growth"))
 }
 
 /** How often `raw-transactions` writes a key. With one version, the keys of a request cannot fill a page of versions. */
@@ -147,7 +147,7 @@ export const usualSize: Size = { count: 3, bytes: 20 }
 const overheadBytes = 160
 /** The number of values that make up a total, if not 16. These pages start with few rows, which must reach the limit. */
 const fewerValues: Readonly<Record<string, number>> = {
-  "database/common/PageSize.pageBytesMax": 4,
+  "database/store/PageSize.pageBytesMax": 4,
   "storage/backup/LongValues.bytesMax": 2
 }
 /** More than a partner with the usual size ever has. */

@@ -1,4 +1,4 @@
-// `packages/database/src/common/errorReasons.ts` explains each reason.
+// `packages/database/src/errors/errorReasons.ts` explains each reason.
 
 /**
  * Why a call failed. A failed write may have been applied only if the reason is `undetermined`. The exceptions are the

@@ -2,7 +2,7 @@
  * Iterates over the input rows of a `load`. Unlike `for await`, it creates no promise for a row that is available
  * synchronously, and an abort signal interrupts the wait for a row.
  */
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 
 type Next = IteratorResult<unknown>
 

@@ -13,7 +13,7 @@ import {
   Unindexable
 } from "@reefkv/format/internal"
 import { compareBytes } from "@reefkv/wire"
-import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
 
 export { fieldsOfIndex as fieldsOf, type Index, type IndexFields, indexNameOf as nameOf } from "@reefkv/format/internal"
 

@@ -10,7 +10,7 @@ import {
   shown,
   stepsOf
 } from "@reefkv/format/internal"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { partOf } from "../../schemas/libraries.ts"
 import { outputOfField, outputPartOf, type Schema } from "../../schemas/parts.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"

@@ -4,7 +4,7 @@
  * where a walk has stopped, and vice versa.
  */
 import { join, type Range, tuplesWith } from "@reefkv/format/internal"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import { rangeAfter, within } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { type Selection, selectRows, unlimited } from "../lists/selectRows.ts"

@@ -4,8 +4,8 @@
  * it. A total is an aggregate over all matching rows, such as a count or a sum.
  */
 import { mapKey } from "@reefkv/wire"
-import { KvError } from "../../common/errors.ts"
-import { keyReadsOf } from "../../common/read.ts"
+import { KvError } from "../../errors/errors.ts"
+import { keyReadsOf } from "../../store/read.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
 import type { Position } from "../reports/FirstRows.ts"

@@ -2,7 +2,7 @@
  * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
  * uses size estimates and the `PlanPolicy` of the current run.
  */
-import type { PlanChoice, PlanPolicy, PlanRotation } from "../../common/PlanRotation.ts"
+import type { PlanChoice, PlanPolicy, PlanRotation } from "../../calls/PlanRotation.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"

@@ -3,11 +3,11 @@
  * row, so a total that exceeds the sort limits can continue unsorted.
  */
 import type { Row } from "@reefkv/format"
-import { CollectionError } from "../../common/errors.ts"
-import { pageBytesMax } from "../../common/PageSize.ts"
-import { read, smallReadMax } from "../../common/read.ts"
-import { rowIn } from "../../common/storedRows.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { CollectionError } from "../../errors/errors.ts"
+import { pageBytesMax } from "../../store/PageSize.ts"
+import { read, smallReadMax } from "../../store/read.ts"
+import { rowIn } from "../../store/storedRows.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
 import { bytesOf, comparePositions, type Position } from "../reports/FirstRows.ts"

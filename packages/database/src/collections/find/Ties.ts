@@ -2,7 +2,7 @@
  * Buffers consecutive rows of a walk that are equal in the source's order, until they can be sorted by the remaining
  * sort terms.
  */
-import { pageBytesMax } from "../../common/PageSize.ts"
+import { pageBytesMax } from "../../store/PageSize.ts"
 import type { Listed } from "../queries/Query.ts"
 
 /** The most tied rows that a walk sorts in memory. A larger group of ties is read by a separate search. */

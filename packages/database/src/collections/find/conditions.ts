@@ -1,6 +1,6 @@
 /** Checks the conditions of a `find`, and tests rows against them. */
 import { kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

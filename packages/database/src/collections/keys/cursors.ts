@@ -7,7 +7,7 @@
  * skips and which need no escaping in a URL. Release 0.4 can therefore read the current cursors too.
  */
 import { keyBytesMax, type Range, restOf } from "@reefkv/format"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 
 export interface Scope {
   readonly kind: "keys" | "index" | "any" | "sorted"

@@ -12,8 +12,8 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format"
-import { CollectionError, errorIn, tooLong } from "../../common/errors.ts"
-import { partsOf } from "../../common/storedKey.ts"
+import { CollectionError, errorIn, tooLong } from "../../errors/errors.ts"
+import { partsOf } from "../../store/storedKey.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import { within } from "./cursors.ts"
 import { isIn } from "./LowestSortKeys.ts"

@@ -10,7 +10,7 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 
 /**
  * Locks and returns the highest stored id. Other transactions that create rows wait until this transaction ends.

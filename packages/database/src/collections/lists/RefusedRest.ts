@@ -2,7 +2,7 @@
  * Collects the remaining keys of a list's `delete` after one page has violated a reference from the collection to
  * itself. These keys, starting with that page, are then deleted in a single transaction.
  */
-import type { CollectionError } from "../../common/errors.ts"
+import type { CollectionError } from "../../errors/errors.ts"
 import type { Listed } from "../queries/Query.ts"
 import { restTooLarge } from "../references/selfRefusals.ts"
 import { manyRowsMax } from "../rows/writeMany.ts"

@@ -5,7 +5,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { decodeValue, entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
-import { CollectionError, errorIn } from "../../common/errors.ts"
+import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"
 import { checkInPrefix } from "../keys/rowKeys.ts"

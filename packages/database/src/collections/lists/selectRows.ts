@@ -1,7 +1,7 @@
 /** Applies `where`, `offset` and `limit` to the rows of a query. */
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
-import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { CollectionError, errorIn, messageOfThrown } from "../../errors/errors.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"

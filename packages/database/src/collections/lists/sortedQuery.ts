@@ -4,10 +4,10 @@
  * therefore depends on the whole range.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { errorIn } from "../../common/errors.ts"
-import { pageBytesMax } from "../../common/PageSize.ts"
-import { read, smallReadMax } from "../../common/read.ts"
-import { rowIn } from "../../common/storedRows.ts"
+import { errorIn } from "../../errors/errors.ts"
+import { pageBytesMax } from "../../store/PageSize.ts"
+import { read, smallReadMax } from "../../store/read.ts"
+import { rowIn } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { type Scope, sortKeyOfCursor } from "../keys/cursors.ts"

@@ -3,7 +3,7 @@
  * value.
  */
 import { equalBytes } from "@reefkv/wire"
-import { smallReadMax } from "../../common/read.ts"
+import { smallReadMax } from "../../store/read.ts"
 
 /** The most requests that are open at the same time. */
 export const requestsMax = 64

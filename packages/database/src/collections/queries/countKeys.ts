@@ -23,10 +23,10 @@ import {
   unpackKey
 } from "@reefkv/format/internal"
 import { EMPTY, equalBytes, mapKey } from "@reefkv/wire"
-import { isOutsideRights } from "../../common/errors.ts"
-import { PageSize } from "../../common/PageSize.ts"
-import { type KeyReads, keyReadsOf, type Reader, read, smallReadMax, storable, timestampOf } from "../../common/read.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { isOutsideRights } from "../../errors/errors.ts"
+import { PageSize } from "../../store/PageSize.ts"
+import { type KeyReads, keyReadsOf, type Reader, read, smallReadMax, storable, timestampOf } from "../../store/read.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import type { ShapeReader } from "../shapes/shapes.ts"
 

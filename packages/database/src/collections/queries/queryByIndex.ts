@@ -2,7 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, type Range, rowsOf, sortKeysOf, tupleLength, tuplesWith } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
-import { read } from "../../common/read.ts"
+import { read } from "../../store/read.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
 import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"

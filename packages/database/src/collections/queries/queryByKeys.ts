@@ -1,7 +1,7 @@
 /** The query of `list`. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { join, type KeyPart, type Range, rowsOf } from "@reefkv/format"
-import { scanRows } from "../../common/storedRows.ts"
+import { scanRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"

@@ -4,7 +4,7 @@
  */
 import { fieldsOfIndex, plainNameOf, stepsOf } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
-import type { OnEvent } from "../../common/events.ts"
+import type { OnEvent } from "../../events/events.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import type { BasicType } from "../../schemas/Output.ts"
 import { memoized, type Schema } from "../../schemas/Part.ts"

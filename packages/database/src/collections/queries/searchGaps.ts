@@ -15,9 +15,9 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
-import { PageSize } from "../../common/PageSize.ts"
-import { rowIn } from "../../common/storedRows.ts"
 import { orElse } from "../../schemas/compare.ts"
+import { PageSize } from "../../store/PageSize.ts"
+import { rowIn } from "../../store/storedRows.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueToStore } from "../rows/readValue.ts"

@@ -9,7 +9,7 @@ import {
   shown,
   tuplesWith
 } from "@reefkv/format/internal"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "../definitions/indexEntries.ts"

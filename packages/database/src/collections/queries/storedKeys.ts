@@ -2,7 +2,7 @@
 import type { Entry } from "@reefkv/client/facade"
 import type { Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { entryPages, storable } from "../../common/read.ts"
+import { entryPages, storable } from "../../store/read.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { type CountReader, directFor, expiredKeys, type KeysToCount } from "./countKeys.ts"
 import type { Pages } from "./Query.ts"

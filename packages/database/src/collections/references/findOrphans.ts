@@ -1,8 +1,8 @@
 /** Lists the rows whose parent is missing. This needs only the collection's stored shape, and not its definition. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { type KeyPart, rowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
-import { read, smallReadMax } from "../../common/read.ts"
-import { held, scanRows } from "../../common/storedRows.ts"
+import { read, smallReadMax } from "../../store/read.ts"
+import { held, scanRows } from "../../store/storedRows.ts"
 import { readShape } from "../shapes/storedShape.ts"
 import { canBeParent, parentLinksOf } from "./parentLinks.ts"
 

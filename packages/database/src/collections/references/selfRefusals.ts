@@ -3,8 +3,8 @@
  * reference although the whole call is valid, because the children or parents are in a later page. A list's `delete`
  * and `copyFrom` then write that page and all remaining rows in one transaction.
  */
-import { copyOfError } from "../../common/callerStack.ts"
-import { type CollectionError, KvError } from "../../common/errors.ts"
+import { copyOfError } from "../../calls/callerStack.ts"
+import { type CollectionError, KvError } from "../../errors/errors.ts"
 
 const refusals = new WeakSet<object>()
 

@@ -1,5 +1,5 @@
 /** A binary heap with the greatest item on top. Unlike `Array.sort`, it can let the event loop run while it sorts. */
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 
 /** The cost of a `pop` in a time slice: popping from a large heap takes as long as processing this many rows. */
 const rowsPerPop = 4

@@ -1,6 +1,6 @@
 /** Reads the values that a sort, a sum or a grouping needs from each row. */
 import { type FieldPicker, fieldOf, fieldPickerOf, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
-import { CollectionError, errorIn, messageOfThrown } from "../../common/errors.ts"
+import { CollectionError, errorIn, messageOfThrown } from "../../errors/errors.ts"
 import { partOf as schemaPartOf } from "../../schemas/libraries.ts"
 import { isUnchecked, mayHaveDefaults, type Schema } from "../../schemas/parts.ts"
 import { requiredFieldsOf } from "../../schemas/requiredFields.ts"

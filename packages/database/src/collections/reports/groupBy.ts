@@ -1,9 +1,9 @@
 /** Implements `groupBy` of a list. It keeps only the fields and the running aggregates of each group, and no rows. */
 import { checkOptions } from "@reefkv/client/internal"
 import { kindOf, shown } from "@reefkv/format"
-import { CollectionError, errorIn } from "../../common/errors.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { type Column, ColumnReader, columnOf, valueIn } from "./columns.ts"

@@ -1,9 +1,9 @@
 /** Implements `join` of a table. */
 import { checkOptions } from "@reefkv/client/internal"
 import { fieldOf, type KeyPart, problemOf, shown } from "@reefkv/format/internal"
-import { CollectionError, errorIn } from "../../common/errors.ts"
-import { TimeSlices } from "../../common/TimeSlices.ts"
+import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
+import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { idOf, typeNameOf } from "./order.ts"
 

@@ -1,7 +1,7 @@
 /** The option `sort` of a list or of a grouping. */
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import type { Schema } from "../../schemas/Part.ts"
 import { type Column, columnOf } from "./columns.ts"
 import { compareParts, type Part } from "./order.ts"

@@ -3,10 +3,10 @@
  * view.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { attachMeter, type CallMeter, startingMeter } from "../../common/CallMeter.ts"
-import type { CallOrder } from "../../common/CallOrder.ts"
-import type { PlanRotation } from "../../common/PlanRotation.ts"
-import type { ReadSource } from "../../common/ReadSource.ts"
+import { attachMeter, type CallMeter, startingMeter } from "../../calls/CallMeter.ts"
+import type { CallOrder } from "../../calls/CallOrder.ts"
+import type { PlanRotation } from "../../calls/PlanRotation.ts"
+import type { ReadSource } from "../../store/ReadSource.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
 type View = KvSnapshot & { release?(): void }

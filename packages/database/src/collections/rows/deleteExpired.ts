@@ -1,11 +1,11 @@
 /** Deletes rows and counters that have expired. Reads no longer return them, but they still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
-import type { Background } from "../../common/Background.ts"
-import type { PeekTime } from "../../common/Clock.ts"
-import { deleteDue, type ExpiryList } from "../../common/deleteDue.ts"
-import type { OnEvent } from "../../common/events.ts"
+import type { Background } from "../../background/Background.ts"
+import { deleteDue, type ExpiryList } from "../../background/deleteDue.ts"
 import { deleteExpiredCounters, dueCounters } from "../../counters/storedCounter.ts"
+import type { OnEvent } from "../../events/events.ts"
+import type { PeekTime } from "../../time/Clock.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 

@@ -19,9 +19,9 @@ import {
   uniqueCheckKey
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
-import { scanRows } from "../../common/storedRows.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
+import { scanRows } from "../../store/storedRows.ts"
 import { areSameEntries, entriesOf, fieldsOf } from "../definitions/indexEntries.ts"
 import { type AnyCollection, needsOf } from "../shapes/fitShape.ts"
 import type { Shape } from "../shapes/shapes.ts"

@@ -13,7 +13,7 @@ import {
   rowsOf,
   unpackKey
 } from "@reefkv/format/internal"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { encoded } from "../../schemas/validated.ts"
 import { declaredFieldsOf, fieldsOf } from "../definitions/indexEntries.ts"

@@ -4,16 +4,16 @@
  */
 
 import { type FieldNames, fillerKey, plainNameOf, shown } from "@reefkv/format/internal"
-import { type Background, deferredMs } from "../../common/Background.ts"
-import { CollectionError, errorIn, isOutsideRights } from "../../common/errors.ts"
-import type { OnEvent } from "../../common/events.ts"
-import { refuseWhileRestoring } from "../../common/isRestoring.ts"
-import { shared } from "../../common/shared.ts"
+import { type Background, deferredMs } from "../../background/Background.ts"
+import { refuseWhileRestoring } from "../../background/isRestoring.ts"
+import { CollectionError, errorIn, isOutsideRights } from "../../errors/errors.ts"
+import type { OnEvent } from "../../events/events.ts"
 import { fenced } from "../../locks/fenced.ts"
 import { withLock } from "../../locks/lock.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
 import { serves, shownReference } from "../definitions/references.ts"
 import { type AnyCollection, demandsOf, isComplete, needsOf } from "../shapes/fitShape.ts"
+import { shared } from "../shapes/shared.ts"
 import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
   type IndexKind,

@@ -4,7 +4,7 @@
  * at most twice as long as its step, so the work cannot starve. Pauses affect only speed, and never results.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { programCalls } from "../../common/programCalls.ts"
+import { programCalls } from "../../calls/programCalls.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 
 const pausePerStep = 2

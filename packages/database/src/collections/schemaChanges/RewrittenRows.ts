@@ -1,6 +1,6 @@
 /** Counts the rows that the schema changes of one database have rewritten, for `rowsChanged` of their errors. */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
-import { afterRewrites } from "../../common/rowsChanged.ts"
+import { afterRewrites } from "../../calls/rowsChanged.ts"
 
 /**
  * The number of rows that each open transaction has rewritten. One count suffices, because a transaction of a schema

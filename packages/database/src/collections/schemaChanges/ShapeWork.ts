@@ -4,7 +4,7 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { later, msOf } from "@reefkv/format"
-import type { Lifetime } from "../../common/Background.ts"
+import type { Lifetime } from "../../background/Background.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export interface ShapeWork extends Lifetime {

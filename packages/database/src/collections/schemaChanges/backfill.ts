@@ -9,7 +9,7 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import { decodeValue, isLiteralInShape, lacksField, unpackKey } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 import { entriesOf, fieldsOf } from "../definitions/indexEntries.ts"
 import { claimEntries, writeRow } from "../rows/writeRow.ts"
 import {

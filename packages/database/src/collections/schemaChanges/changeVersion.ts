@@ -15,7 +15,7 @@ import {
   shown,
   unpackKey
 } from "@reefkv/format/internal"
-import { CollectionError, errorIn } from "../../common/errors.ts"
+import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { encoded } from "../../schemas/validated.ts"

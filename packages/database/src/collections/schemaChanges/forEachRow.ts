@@ -5,9 +5,9 @@
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format"
 import { partOfBytes } from "@reefkv/wire"
-import { KvError } from "../../common/errors.ts"
-import { PageSize } from "../../common/PageSize.ts"
-import { hasExpired, viewPage } from "../../common/storedRows.ts"
+import { KvError } from "../../errors/errors.ts"
+import { PageSize } from "../../store/PageSize.ts"
+import { hasExpired, viewPage } from "../../store/storedRows.ts"
 
 /** The most rows in one transaction, if each visit may wait for a request. */
 const pageRowsMax = 128

@@ -12,7 +12,7 @@ import {
   stepsOf,
   unpackKey
 } from "@reefkv/format/internal"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 import { differenceOf } from "../../schemas/olderForm.ts"
 import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
 import { migrated } from "../../schemas/upgraded.ts"

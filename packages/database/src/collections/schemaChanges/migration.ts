@@ -2,7 +2,7 @@
 import { checkSurplus } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import type { Given } from "../contract/arguments.ts"
 
 type NameIn<Value> = Value extends unknown ? keyof Value : never

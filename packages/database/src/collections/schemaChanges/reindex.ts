@@ -4,8 +4,8 @@
  * values that only a read supplies. Until such rows are rewritten, searches scan all rows.
  */
 import { gapsOf, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
-import { refuseWhileRestoring } from "../../common/isRestoring.ts"
-import { pageBytesMax } from "../../common/PageSize.ts"
+import { refuseWhileRestoring } from "../../background/isRestoring.ts"
+import { pageBytesMax } from "../../store/PageSize.ts"
 import { findRow } from "../rows/writeRow.ts"
 import { type AnyCollection, defaultsAt, demandsOf, dueIn, isFreshIn, type Need } from "../shapes/fitShape.ts"
 import { defaultedIn, mayHaveUnlisted, needsSchema } from "../shapes/indexDefaults.ts"

@@ -1,7 +1,7 @@
 /** Sends the event `field-missing` when a read finds a row without a required field. */
 import { outsideTransaction } from "@reefkv/client/internal"
 import { describeKey, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
-import type { OnEvent } from "../../common/events.ts"
+import type { OnEvent } from "../../events/events.ts"
 import { lacksAnyOf, requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 

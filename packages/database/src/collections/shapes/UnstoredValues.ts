@@ -3,7 +3,7 @@
  * are not stored.
  */
 import { copyOf, eachElement, pathOf, stepsOf } from "@reefkv/format/internal"
-import type { OnEvent } from "../../common/events.ts"
+import type { OnEvent } from "../../events/events.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { hasNearTime } from "../../schemas/generated.ts"
 import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"

@@ -5,7 +5,7 @@
 
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
 import { indexNameWith, isLiteralInShape, optionsOfIndex, stepsOf } from "@reefkv/format/internal"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 import { type Migrations, newerVersion, olderNameOf, oldestVersionOf } from "../../schemas/upgraded.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"

@@ -3,7 +3,7 @@
  * the names of its child collections.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { errorIn } from "../../common/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import {
   isSameReference,
   type Reference,

@@ -13,7 +13,7 @@ import {
   type WriteQueue
 } from "@reefkv/client/internal"
 import { mapKey } from "@reefkv/wire"
-import { KvError } from "../../common/errors.ts"
+import { KvError } from "../../errors/errors.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import type { Body } from "../writes/RowWriter.ts"

@@ -1,7 +1,7 @@
 /** The helper functions that all writing methods of a table share. makeTable.ts creates them. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
-import type { CollectionErrorDetails } from "../../common/errors.ts"
+import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import type { PackedRow } from "../rows/PackedRows.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
 import type { RowStore } from "../rows/writeRow.ts"

@@ -3,7 +3,7 @@
  * replaced row. It causes no additional reads.
  */
 import { decodeValue, type Row } from "@reefkv/format"
-import { CollectionError } from "../../common/errors.ts"
+import { CollectionError } from "../../errors/errors.ts"
 import { droppedFields } from "../../schemas/droppedFields.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { mayHaveUnknowns } from "../../schemas/quickChecks.ts"

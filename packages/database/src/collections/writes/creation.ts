@@ -1,6 +1,6 @@
 /** The rules that `create` and `createMany` share. */
 import { packKey, type Range, shown, tuplesWith } from "@reefkv/format"
-import { CollectionError, errorIn } from "../../common/errors.ts"
+import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { hasTransforms } from "../../schemas/quickChecks.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
 import { type Fields, isFields } from "../../schemas/withDefaults.ts"

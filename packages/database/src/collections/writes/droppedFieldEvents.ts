@@ -4,8 +4,8 @@
  * neither does a call that fails.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
-import { KvError } from "../../common/errors.ts"
-import type { DatabaseEvent, OnEvent } from "../../common/events.ts"
+import { KvError } from "../../errors/errors.ts"
+import type { DatabaseEvent, OnEvent } from "../../events/events.ts"
 import type { DroppedField } from "../../schemas/droppedFields.ts"
 
 /** The most paths that one transaction reports. The names of unknown fields can be data, such as the keys of a newer record. */

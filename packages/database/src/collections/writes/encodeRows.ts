@@ -4,9 +4,9 @@
  * so it avoids the cost of a promise per row.
  */
 
-import { errorIn } from "../../common/errors.ts"
-import { partsOf } from "../../common/storedKey.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { andThen } from "../../schemas/Part.ts"
+import { partsOf } from "../../store/storedKey.ts"
 import { inputAt, packedKeyAt } from "../keys/badInput.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
 import { type Putting, type PutValue, putValue } from "./putValue.ts"

@@ -3,7 +3,7 @@
  * changes, refuses or does not know a part of the value. Only in that case does the write read the stored row, inside
  * its transaction; see finalRows.ts.
  */
-import type { CollectionErrorDetails } from "../../common/errors.ts"
+import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import { baseOf, carriesBases, copyWithBases, takenCopyOf } from "../../schemas/bases.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { hasTransforms, hasUnknowns, mayHaveUnknowns } from "../../schemas/quickChecks.ts"

@@ -1,7 +1,7 @@
 /** Writes the new value of one row that was found in the transaction, for `update`, `patch` and `upsert`. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { join, type Row, unpackKey } from "@reefkv/format"
-import { type CollectionErrorDetails, errorIn } from "../../common/errors.ts"
+import { type CollectionErrorDetails, errorIn } from "../../errors/errors.ts"
 import { attachBases } from "../../schemas/bases.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { checkedPatch, patched } from "../../schemas/patched.ts"

@@ -1,9 +1,9 @@
 /** Sets and changes the expiry time of a row. */
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeValue, join, type KeyPart, msOf } from "@reefkv/format"
-import { type Duration, millisOf } from "../../common/duration.ts"
-import { onOwnExpiry } from "../../common/expiries.ts"
 import { migrated } from "../../schemas/upgraded.ts"
+import { onOwnExpiry } from "../../store/expiries.ts"
+import { type Duration, millisOf } from "../../time/duration.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
 import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"

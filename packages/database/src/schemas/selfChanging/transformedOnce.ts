@@ -6,7 +6,7 @@
  */
 
 import { shownPath } from "@reefkv/format"
-import { CollectionError, type CollectionErrorDetails } from "../../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
 import { type Base, copyWithBases } from "../bases.ts"
 import { isEqual } from "../compare.ts"
 import { hasParts, leavesNotIn, leavesOf, nameOfLeaf, partAt } from "../leaves.ts"

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, mock, spyOn, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { livePolicies, PlanRotation } from "../../../src/calls/PlanRotation.ts"
 import { Replanner } from "../../../src/collections/find/Replanner.ts"
-import { livePolicies, PlanRotation } from "../../../src/common/PlanRotation.ts"
 
 const key = { key: [String, Number], keyFields: ["tenant", "id"] }
 const tickets = collection("tickets", { ...key, value: unchecked(), index: ["due"] })

@@ -7,7 +7,7 @@ import { z } from "zod"
 import { z as z3 } from "zod/v3"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { makeWarn, mismatchWarningsMax } from "../../../src/common/events.ts"
+import { makeWarn, mismatchWarningsMax } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { UnstoredReferences } from "../../../src/collections/shapes/UnstoredReferences.ts"
-import { KvError } from "../../../src/common/errors.ts"
+import { KvError } from "../../../src/errors/errors.ts"
 import { define, plainUsers, users, usersWith } from "./teams.ts"
 
 let world: Awaited<ReturnType<typeof virtualStore>>

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { scaled } from "../../../../process/src/testing/deadlines.ts"
 import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { RefusedRest } from "../../../src/collections/lists/RefusedRest.ts"
-import { CollectionError } from "../../../src/common/errors.ts"
+import { CollectionError } from "../../../src/errors/errors.ts"
 import { define, errorOf, nodes, outcome } from "./teams.ts"
 
 test(

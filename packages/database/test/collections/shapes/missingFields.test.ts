@@ -9,7 +9,7 @@ import { z as z3 } from "zod/v3"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { IncompleteRows } from "../../../src/collections/schemaChanges/IncompleteRows.ts"
-import { makeWarn } from "../../../src/common/events.ts"
+import { makeWarn } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database

@@ -4,7 +4,7 @@ import { indexOf, join, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/f
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { changeShape, readShape } from "../../../src/collections/shapes/storedShape.ts"
-import { makeClock } from "../../../src/common/Clock.ts"
+import { makeClock } from "../../../src/time/Clock.ts"
 
 const leaseMs = 100
 let world: VirtualStore

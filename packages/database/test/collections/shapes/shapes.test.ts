@@ -3,8 +3,8 @@ import { open as openStore } from "@reefkv/client"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
-import { realClock } from "../../../src/common/Clock.ts"
 import { makeDatabase } from "../../../src/database/Database.ts"
+import { realClock } from "../../../src/time/Clock.ts"
 
 test("the first writes of a collection, many at once in two processes, store its shape once", async () => {
   const store = await openStore()

@@ -8,7 +8,7 @@ import { z as z3 } from "zod/v3"
 import { collection, type Database, KvError, queue, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { droppedPathsMax } from "../../../src/collections/writes/droppedFieldEvents.ts"
-import { droppedWarningsMax, makeWarn } from "../../../src/common/events.ts"
+import { droppedWarningsMax, makeWarn } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database

@@ -4,7 +4,7 @@
  * successful call does not need to capture a stack.
  */
 import { localProcess } from "@reefkv/client/internal"
-import { CollectionError, KvError } from "./errors.ts"
+import { CollectionError, KvError } from "../errors/errors.ts"
 import { onProgramCall } from "./programCalls.ts"
 
 /**

@@ -14,9 +14,9 @@
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { fillerKey } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
-import { Background } from "./Background.ts"
-import type { Clock } from "./Clock.ts"
-import { CollectionError, KvError } from "./errors.ts"
+import { Background } from "../background/Background.ts"
+import { CollectionError, KvError } from "../errors/errors.ts"
+import type { Clock } from "../time/Clock.ts"
 
 export interface StandbyOptions {
   /**

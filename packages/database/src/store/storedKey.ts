@@ -4,7 +4,7 @@
  */
 
 import { counterKey, type KeyPart, keyBytesMax, lockKey, problemOf } from "@reefkv/format"
-import { CollectionError, tooLong } from "./errors.ts"
+import { CollectionError, tooLong } from "../errors/errors.ts"
 
 /** Returns the parts of a key. A key with a single part may be given without an array. */
 export const partsOf = (key: ReadonlyArray<KeyPart> | KeyPart): ReadonlyArray<KeyPart> =>

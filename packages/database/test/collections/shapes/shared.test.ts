@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
-import { makeClock } from "../../src/common/Clock.ts"
-import { KvError } from "../../src/common/errors.ts"
-import { sharedInTime } from "../../src/common/shared.ts"
+import { sharedInTime } from "../../../src/collections/shapes/shared.ts"
+import { KvError } from "../../../src/errors/errors.ts"
+import { makeClock } from "../../../src/time/Clock.ts"
 
 const kvError = (reason) => new KvError({ reason, message: reason })
 

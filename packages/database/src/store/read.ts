@@ -12,7 +12,7 @@ import { directReadsOf, type KvDirectReads, viewNow } from "@reefkv/client/inter
 import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { isBytes } from "@reefkv/wire"
 import { PairPage } from "@reefkv/wire/internal"
-import { KvError } from "./errors.ts"
+import { KvError } from "../errors/errors.ts"
 import type { ReadSource } from "./ReadSource.ts"
 
 /** A transaction or a snapshot. */

@@ -3,7 +3,7 @@
 import { shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import { parseDuration, unitMs } from "@reefkv/wire/internal"
-import { KvError } from "./errors.ts"
+import { KvError } from "../errors/errors.ts"
 
 /** A number and its unit: milliseconds, seconds, minutes, hours or days. */
 export type Duration = `${number}${"ms" | "s" | "m" | "h" | "d"}`

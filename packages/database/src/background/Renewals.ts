@@ -5,7 +5,7 @@
  * may have taken the lock or message meanwhile. So the renewal is still attempted, and the lease counts as lost only if
  * the store has failed to answer while this process was not blocked.
  */
-import { type Clock, timerMsMax } from "./Clock.ts"
+import { type Clock, timerMsMax } from "../time/Clock.ts"
 
 /** How many times a lease is renewed within its duration. */
 const renewals = 3

@@ -8,7 +8,7 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import { callingTransaction, contextSlowsPromises, localProcess, yieldToEventLoop } from "@reefkv/client/internal"
-import type { OnLateWrite } from "./lateWrites.ts"
+import type { OnLateWrite } from "../events/lateWrites.ts"
 
 interface Part {
   /**

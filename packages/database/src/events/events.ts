@@ -3,8 +3,8 @@
 import { warnOfListener, warnOfRejection } from "@reefkv/client/internal"
 import { type KeyPart, shown, textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
+import type { CollectionError, KvError } from "../errors/errors.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
-import type { CollectionError, KvError } from "./errors.ts"
 
 interface JobFailure {
   readonly queue: string

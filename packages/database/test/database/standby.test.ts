@@ -4,8 +4,8 @@ import { fillerKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { catchingUp } from "../../src/common/standby.ts"
 import { compoundWriteOf } from "../../src/database/compoundWrite.ts"
+import { catchingUp } from "../../src/database/standby.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<string>() })
 const copies = collection("copies", { key: [Number], value: unchecked<string>() })

@@ -3,8 +3,8 @@
  * waits for this work, and the work does not keep the process alive.
  */
 import { outsideTransaction } from "@reefkv/client/internal"
-import type { Clock } from "./Clock.ts"
-import { KvError } from "./errors.ts"
+import { KvError } from "../errors/errors.ts"
+import type { Clock } from "../time/Clock.ts"
 
 /** How long `close` waits for the background tasks that are still running. */
 const closeMsMax = 1_000

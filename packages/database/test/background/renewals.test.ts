@@ -1,6 +1,6 @@
 /** When the lease of a lock or a message is renewed. */
 import { expect, test } from "bun:test"
-import { Renewals } from "../../src/common/Renewals.ts"
+import { Renewals } from "../../src/background/Renewals.ts"
 
 /** A lease of three seconds that began at 0, and a clock that jumps to the end of each pause. */
 const leaseAt = (nowMs: number) => {

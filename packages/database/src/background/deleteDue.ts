@@ -9,9 +9,9 @@
 
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { msOf, type Range, restOf } from "@reefkv/format"
-import { isOutsideRights, KvError } from "./errors.ts"
+import { isOutsideRights, KvError } from "../errors/errors.ts"
+import { pageBytesMax } from "../store/PageSize.ts"
 import { isRestoring } from "./isRestoring.ts"
-import { pageBytesMax } from "./PageSize.ts"
 
 /** The most entries in one transaction. */
 const pageEntries = 64

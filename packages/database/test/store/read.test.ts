@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { clientsOfPart, formOf } from "../../../embedded/src/inProcess/StorePart.ts"
 import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { entryPages, read } from "../../src/common/read.ts"
+import { entryPages, read } from "../../src/store/read.ts"
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 const text = (value: Uint8Array | undefined) => value && new TextDecoder().decode(value)

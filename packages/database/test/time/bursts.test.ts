@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { WriteBuffer } from "../../../network-client/src/txn/WriteBuffer.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { rowsPerYield } from "../../src/common/TimeSlices.ts"
+import { rowsPerYield } from "../../src/time/TimeSlices.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<{ n: number }>() })
 const count = 2 * rowsPerYield + 500

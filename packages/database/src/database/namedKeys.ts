@@ -7,7 +7,7 @@ import type { ByteStore } from "@reefkv/client/facade"
 import { ownTransaction } from "@reefkv/client/internal"
 import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
-import { describeGroupRow } from "./groupNames.ts"
+import { describeGroupRow } from "../queues/groupNames.ts"
 
 /**
  * Wraps a store so that the errors of its transactions have readable key names. A transaction without options is an

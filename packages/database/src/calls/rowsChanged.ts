@@ -4,8 +4,8 @@
  */
 import { KvError } from "@reefkv/client"
 import { partlyWritten } from "@reefkv/client/internal"
+import { CollectionError } from "../errors/errors.ts"
 import { copyOfError } from "./callerStack.ts"
-import { CollectionError } from "./errors.ts"
 
 /**
  * The errors on which this module has set `rowsChanged`. On any other thrown object, a property of that name belongs to

@@ -5,9 +5,9 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import { onUnordered } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
-import { Alarm } from "./Alarm.ts"
+import { KvError } from "../errors/errors.ts"
+import { Alarm } from "../time/Alarm.ts"
 import type { Lifetime } from "./Background.ts"
-import { KvError } from "./errors.ts"
 
 export const lookAgainMs = 5_000
 /**

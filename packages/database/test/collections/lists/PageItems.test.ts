@@ -1,6 +1,6 @@
 /** The iterator of lists behaves like an async generator. */
 import { expect, test } from "bun:test"
-import { PageItems } from "../../src/common/PageItems.ts"
+import { PageItems } from "../../../src/collections/lists/PageItems.ts"
 
 const itemsOf = (make: (item: number) => unknown) => {
   const state = { isClosed: false }

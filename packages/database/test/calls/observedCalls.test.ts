@@ -11,8 +11,8 @@ import {
   unchecked
 } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { withCaller } from "../../src/common/callerStack.ts"
-import { makeWarn } from "../../src/common/events.ts"
+import { withCaller } from "../../src/calls/callerStack.ts"
+import { makeWarn } from "../../src/events/events.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["team"] })
 const notes = collection("notes", { key: [Number], value: unchecked() })

@@ -1,6 +1,7 @@
 /** Lets concurrent calls share one run of the same work (single flight). */
-import type { Clock } from "./Clock.ts"
-import { KvError } from "./errors.ts"
+
+import { KvError } from "../../errors/errors.ts"
+import type { Clock } from "../../time/Clock.ts"
 
 /** Returns the promise of the work that is already running for this key, or else starts `work`. */
 export const shared = <K, A>(running: Map<K, Promise<A>>, key: K, work: () => Promise<A>): Promise<A> => {

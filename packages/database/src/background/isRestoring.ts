@@ -13,7 +13,7 @@
 import type { Kv } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { restoreChecks } from "@reefkv/client/internal"
-import { errorIn } from "./errors.ts"
+import { errorIn } from "../errors/errors.ts"
 
 /**
  * Returns whether a restore is unfinished. The result false stays valid only if the caller has seen a key of the
