@@ -1,28 +1,35 @@
 /**
- * Keeps file descriptors free for files. Connections and files share one limit of the process, and a store that cannot open its next file
- * must stop. So a server closes a new connection when few descriptors are left.
+ * Keeps file descriptors available for files. Connections and files share the process's descriptor limit, and a store
+ * that cannot open its next file must stop. A server therefore closes new connections when few descriptors are left.
  *
- * The system gives each new descriptor the lowest free number. If servers keep only connections with low numbers, the high numbers stay
- * free. That needs no count, so it also holds for the other ports and threads of the process, and for an application around a node.
+ * The operating system gives each new descriptor the lowest free number. If servers accept connections only while that
+ * number is low, the high numbers stay free. This method does not count descriptors, so it also takes into account the
+ * other ports and threads of the process, and an application that embeds a node.
  */
 import { closeSync, openSync, readFileSync } from "node:fs"
 import { codeOf } from "./codeOf.ts"
 
 /** A quarter of the limit, up to this many descriptors, is kept for files and for outgoing connections. */
 const reservedMax = 8_192
-/** A sixteenth more, up to this many, is kept for machines with few connections: the other nodes, and an operator. */
+/**
+ * A further sixteenth of the limit, up to this many descriptors, is kept for remote machines that have few connections,
+ * such as the other nodes or an operator's machine.
+ */
 const spareMax = 1_024
 /** A machine may use the spare descriptors while it has fewer connections than this. */
 const fewConnections = 16
 
-/** The soft limit of open files. Only Linux tells it without a native call; Windows has no such limit. */
+/**
+ * Returns the soft limit on open files, or infinity if it is unknown. Only Linux exposes the limit without a native
+ * call, and Windows has no such limit.
+ */
 export const descriptorLimit = (): number => {
   if (process.platform !== "linux") return Number.POSITIVE_INFINITY
   try {
     const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1")) ?? []
     return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft)
   } catch {
-    // A sandbox can hide /proc. Then only the servers' own limits of connections hold.
+    // A sandbox can hide /proc. In that case only the servers' own connection limits apply.
     return Number.POSITIVE_INFINITY
   }
 }
@@ -44,7 +51,7 @@ export interface Accepted {
   once(event: "close", listener: () => void): unknown
 }
 
-/** One for each server. */
+/** Decides whether a server may accept another connection. Each server has its own instance. */
 export class DescriptorRoom {
   readonly limit: number
   private readonly lowestFree: () => number

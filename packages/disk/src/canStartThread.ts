@@ -1,15 +1,16 @@
 import { closeSync, openSync } from "node:fs"
 import { isShortage } from "./shortage.ts"
 
-/** For the thread's event loop, its modules and its connection. */
+/** The number of file descriptors to allow for a new thread's event loop, modules and connection. */
 const threadDescriptors = 8
 
 /**
- * Bun ends the whole process if a new thread gets no file descriptor, and Node loses the thread. The descriptors
- * cannot be reserved, so this misses a shortage that begins during the thread's start.
+ * Checks that enough file descriptors are free to start a worker thread. If a new thread cannot get a descriptor, Bun
+ * terminates the whole process and Node loses the thread. The descriptors cannot be reserved, so the check misses a
+ * shortage that begins while the thread is starting.
  */
 export const canStartThread = (): boolean => {
-  // Deno could prompt for the permission to read its executable.
+  // The check is skipped on Deno, which could prompt for permission to read its own executable.
   if (process.versions["deno"] !== undefined) return true
   const opened: Array<number> = []
   try {

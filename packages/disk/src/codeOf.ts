@@ -1,4 +1,4 @@
-/** The code of an error of the file system or of a library; empty without one. */
+/** Returns the `code` of a file system or library error, or an empty string if it has no code. */
 export const codeOf = (cause: unknown): string =>
   typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""
 

@@ -1,11 +1,12 @@
 /**
- * Locks that belong to one descriptor. A POSIX lock belongs to the process, which loses it when it closes any descriptor of the
- * file, for example after a copy. These locks stay, conflict with POSIX locks and with each other (also within a process, and
- * between containers), and end with the process.
+ * File locks that belong to a single descriptor. An ordinary POSIX lock belongs to the process, and is lost when the
+ * process closes any descriptor of the file, for example after copying the file. The locks in this module survive that.
+ * They conflict with POSIX locks and with each other, even within one process or across containers, and they are
+ * released when the process ends.
  *
  * - Linux: open file description locks, `F_OFD_SETLK`.
- * - macOS: `O_EXLOCK` and `O_SHLOCK` of `open`, always on the whole file.
- * - Windows needs none: its locks belong to a handle anyway.
+ * - macOS: the `O_EXLOCK` and `O_SHLOCK` flags of `open`, which always lock the whole file.
+ * - Windows does not need this module, because its locks already belong to a handle.
  */
 import { closeSync, constants, openSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -18,7 +19,7 @@ export interface DescriptorLock {
   readonly release: () => void
 }
 
-/** A length of 0 is everything from `start` on. */
+/** A range of bytes in a file. A length of 0 extends the range to the end of the file. */
 export interface ByteRange {
   readonly start: number
   readonly length: number
@@ -30,7 +31,10 @@ type Refusal = "held" | "unavailable"
 
 const wholeFile: ByteRange = { start: 0, length: 0 }
 
-/** Does not wait. An exclusive lock creates the file if it is absent. Throws if the file cannot be opened. */
+/**
+ * Tries to lock a file without waiting. An exclusive lock creates the file if it is absent. Throws if the file cannot
+ * be opened.
+ */
 export const lockDescriptor = (path: string, mode: Mode, range = wholeFile): DescriptorLock | Refusal => {
   const flags = mode === "shared" ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
   if (process.platform === "darwin") return lockOnMac(path, flags, mode)
@@ -43,14 +47,15 @@ export const lockDescriptor = (path: string, mode: Mode, range = wholeFile): Des
     return refusal
   }
   const release = () => {
-    // A child process that is being started shares the descriptor for a moment, and would keep the lock.
+    // Unlock explicitly before closing. A child process that is being spawned briefly shares the descriptor, and would
+    // keep the lock alive.
     locks.unlock(fd)
     closeSync(fd)
   }
   return { fd, release }
 }
 
-/** As SQLite creates its files. */
+/** The mode with which SQLite creates its files. */
 const fileMode = 0o644
 const mac = { O_SHLOCK: 0x10, O_EXLOCK: 0x20, O_CLOEXEC: 0x100_0000 }
 const linux = { O_CLOEXEC: 0o200_0000, F_OFD_GETLK: 36, F_OFD_SETLK: 37, shared: 0, exclusive: 1, unlocked: 2 }
@@ -83,14 +88,15 @@ const linuxLocks = (): LinuxLocks | undefined => {
   return loaded.locks
 }
 
-/** `struct flock` of x64 and arm64, the machines that Bun and Deno run on. */
+/** Builds a `struct flock` in the layout of x64 and arm64, which are the architectures that Bun and Deno support. */
 const flockOf = (type: number, { length, start }: ByteRange): Uint8Array =>
   new Uint8Array(BigInt64Array.of(BigInt(type), BigInt(start), BigInt(length), 0n).buffer)
 
 const locksOfFcntl = (fcntl: Fcntl): LinuxLocks => ({
   lock: (fd, mode, range) => {
     if (fcntl(fd, linux.F_OFD_SETLK, flockOf(linux[mode], range)) === 0) return undefined
-    // The runtime may have changed `errno` by now. If the file system answers a query, it has these locks.
+    // The cause cannot be read from `errno`, which the runtime may have overwritten. If a lock query succeeds, the file
+    // system supports these locks, so the failure means that the lock is held.
     return fcntl(fd, linux.F_OFD_GETLK, flockOf(linux[mode], range)) === 0 ? "held" : "unavailable"
   },
   unlock: (fd) => void fcntl(fd, linux.F_OFD_SETLK, flockOf(linux.unlocked, wholeFile))
@@ -101,12 +107,16 @@ interface Addon {
   readonly unlock: (fd: number, start: number, length: number) => void
 }
 
-/** Fails at once for a missing symbol, as on musl. Otherwise the process would end at the first call. */
+/**
+ * This flag makes `dlopen` fail immediately if a symbol is missing, as happens on musl. With lazy binding, the process
+ * would crash at the first call.
+ */
 const RTLD_NOW = 2
 
 /**
- * Node's locks come from fs-native-extensions, which calls functions of libuv that Bun and Deno do not have. Its binary is loaded
- * directly: the package's own loader takes ten times as long.
+ * Loads the lock functions for Node from the fs-native-extensions addon. Bun and Deno cannot use the addon, because it
+ * calls libuv functions that they lack. The binary is loaded directly, because the package's own loader takes ten times
+ * as long.
  */
 const locksOfAddon = (): LinuxLocks | undefined => {
   const addon = { exports: {} as Addon }

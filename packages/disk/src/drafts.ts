@@ -1,21 +1,31 @@
-/** A file is written as a hidden draft beside its place, and gets its name when it is complete and on the disk. */
+/**
+ * Creates files atomically. A file is first written as a hidden temporary file (a draft) in its destination folder, and
+ * gets its final name once it is complete and synced.
+ */
 import { randomBytes } from "node:crypto"
 import { linkSync, lstatSync, mkdirSync, renameSync, rmdirSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { codeOf } from "./codeOf.ts"
 
-/** The lock of `renameUnlessTaken` is held for two system calls. One of this age is that of a killed process. */
+/**
+ * A lock of `renameUnlessTaken` that is older than this was left by a killed process, because the lock is normally held
+ * for only two system calls.
+ */
 const lockMsMax = 60_000
 
 export const draftIn = (folder: string): string => join(folder, `.${randomBytes(12).toString("hex")}.part`)
 
 export const isDraft = (fileName: string): boolean => /^\.[0-9a-f]{24}\.part$/.test(fileName)
 
-/** A rename overwrites, so a folder serves as a lock on the name. */
+/**
+ * Renames the draft unless `path` exists. A rename would overwrite an existing file, so the check and the rename run
+ * under a lock, which is a folder.
+ */
 const renameUnlessTaken = (draft: string, path: string): boolean => {
   const lock = join(dirname(path), `.${basename(path)}.lock`)
   const held = lstatSync(lock, { throwIfNoEntry: false })
-  // Both times are the file system's, whose clock can differ from this machine's.
+  // Remove a stale lock. Its age is measured against the draft's timestamp, because the file system's clock can differ
+  // from this machine's clock.
   if (held !== undefined && lstatSync(draft).mtimeMs - held.mtimeMs > lockMsMax) rmdirSync(lock)
   mkdirSync(lock)
   try {

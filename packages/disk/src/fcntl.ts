@@ -1,13 +1,16 @@
 /** `fcntl` of the C library, through the foreign function interface of Bun or Deno. Node has none. */
 
-/** Returns -1 after a failure. The function is variadic, so on macOS, which passes such arguments differently, only with null. */
+/**
+ * Calls `fcntl`, and returns -1 on failure. On macOS, `argument` must be null, because the C function is variadic and
+ * macOS passes variadic arguments differently.
+ */
 export type Fcntl = (fd: number, command: number, argument: Uint8Array | null) => number
 
 interface DenoRuntime {
   readonly dlopen: (name: string, symbols: object) => { readonly symbols: { readonly fcntl: Fcntl } }
 }
 
-/** musl's loader answers to the name of glibc too. */
+/** Returns the name of the C library. glibc's name also works on musl, whose loader accepts it. */
 const libraryName = (): string => (process.platform === "darwin" ? "/usr/lib/libSystem.B.dylib" : "libc.so.6")
 
 const load = (): Fcntl | undefined => {
@@ -15,7 +18,8 @@ const load = (): Fcntl | undefined => {
     const { dlopen } = process.getBuiltinModule("bun:ffi") as typeof import("bun:ffi")
     return dlopen(libraryName(), { fcntl: { args: ["i32", "i32", "ptr"], returns: "i32" } }).symbols.fcntl
   }
-  // In some earlier versions the numbers of `node:fs` are not descriptors of the system.
+  // Deno must be 2.9 or later. In some earlier versions, the descriptors of `node:fs` are not operating system
+  // descriptors.
   const [major = 0, minor = 0] = (process.versions["deno"] ?? "").split(".").map(Number)
   if (major < 2 || (major === 2 && minor < 9)) return undefined
   const { Deno } = globalThis as typeof globalThis & { readonly Deno: DenoRuntime }
@@ -24,7 +28,7 @@ const load = (): Fcntl | undefined => {
 
 const loaded = new Map<string, Fcntl | undefined>()
 
-/** Undefined on Node, and if the runtime does not allow the call. */
+/** Returns `fcntl`, or undefined on Node or if the runtime does not allow native calls. */
 export const loadFcntl = (): Fcntl | undefined => {
   const name = libraryName()
   if (loaded.has(name)) return loaded.get(name)

@@ -3,7 +3,10 @@ import { codeOf, isDenied } from "./codeOf.ts"
 
 const codesOfNoFile = ["ENOENT", "ENOTDIR", "ELOOP", "ENAMETOOLONG"]
 
-/** Like `existsSync`, but throws if the disk fails. A caller that took such a file for absent could replace or delete it. */
+/**
+ * Like `existsSync`, but throws on a disk error instead of returning false. A caller that mistook the file for absent
+ * could overwrite or delete it.
+ */
 export const isPresent = (path: string): boolean => {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined

@@ -1,4 +1,7 @@
-/** New directories and files whose names survive a power loss. A name is durable when the directory that has it is synced. */
+/**
+ * Creates and renames directories and files so that their names survive a power loss. A name is durable once its parent
+ * directory has been synced.
+ */
 import {
   closeSync,
   existsSync,
@@ -19,9 +22,10 @@ import { inheritRights } from "./ownership.ts"
 import { syncData, syncDirectory, syncFile } from "./sync.ts"
 
 /**
- * Creates a directory and its missing parents, and syncs the parent of each. An empty directory counts as new: a script may have
- * made it a moment ago. If a sync fails, the new directories are removed, so that the next attempt writes their names again.
- * By default a new directory is for its user alone. One that exists keeps its mode.
+ * Creates a directory and its missing parents, and syncs the parent of each new directory. An existing empty directory
+ * is treated as new, because a script may have just created it. If a sync fails, the new directories are removed, so
+ * that the next attempt creates them again. By default, only the owner can access a new directory. An existing
+ * directory keeps its mode.
  */
 export const makeDirectory = (path: string, mode = 0o700): void => {
   const missing: Array<string> = []
@@ -36,7 +40,10 @@ export const makeDirectory = (path: string, mode = 0o700): void => {
   }
 }
 
-/** A parent that the system or the runtime's permissions do not let this process read cannot be synced. */
+/**
+ * Syncs the parent directory of `path`. The sync is skipped if the operating system or the runtime's permissions do not
+ * let this process read the parent.
+ */
 const syncParent = (path: string): void => {
   try {
     syncDirectory(dirname(path))
@@ -46,8 +53,9 @@ const syncParent = (path: string): void => {
 }
 
 /**
- * Gives synced files of one directory their names, with one sync. A power loss before the return can leave any of the new names. If
- * they cannot be made durable, the files get their old names back: a later start would take their presence as proof.
+ * Renames already synced files within one directory, and then syncs the directory once. After a power loss during the
+ * call, any subset of the renames may have taken effect. If a rename or the sync fails, the files get their old names
+ * back, because a later start would otherwise assume that the new names are durable.
  */
 export const renameFiles = (renames: ReadonlyArray<readonly [from: string, to: string]>): void => {
   const [first] = renames
@@ -69,8 +77,8 @@ export const renameFiles = (renames: ReadonlyArray<readonly [from: string, to: s
 export const renameFile = (from: string, to: string): void => renameFiles([[from, to]])
 
 /**
- * Writes small files of one directory. After a power loss each is whole or absent, and after the return all are there. Without a `mode`
- * they take the rights of their directory.
+ * Writes small files in one directory. After a power loss each file is either complete or absent, and all files are
+ * durable once the call returns. Without a `mode`, they inherit the access rights of the directory.
  */
 export const writeWholeFiles = (
   files: ReadonlyArray<readonly [path: string, content: string]>,
@@ -86,14 +94,14 @@ export const writeWholeFiles = (
 }
 
 /**
- * Writes a small file. After a power loss it is whole or absent, and after the return it is there.
- * Without a `mode` it takes the rights of its directory.
+ * Writes a small file. After a power loss the file is either complete or absent, and it is durable once the call
+ * returns. Without a `mode`, it inherits the access rights of its directory.
  */
 export const writeWholeFile = (path: string, content: string, mode?: number): void =>
   writeWholeFiles([[path, content]], mode)
 
 const writeSynced = (path: string, content: string, mode: number | undefined): void => {
-  // One that a crash has left may have another mode.
+  // Remove any temporary file that a crash has left, because it may have a different mode.
   rmSync(path, { force: true })
   const fd = openSync(path, "wx", mode ?? 0o600)
   try {
@@ -105,7 +113,7 @@ const writeSynced = (path: string, content: string, mode: number | undefined): v
   }
 }
 
-/** Makes what a command has written to a path durable. The path may be a pipe or a device, which keeps nothing. */
+/** Makes a command's output file durable. Does nothing if the path is a pipe or a device. */
 export const syncOutput = (path: string): void => {
   if (!statSync(path).isFile()) return
   const file = realpathSync(path)
@@ -113,7 +121,10 @@ export const syncOutput = (path: string): void => {
   syncParent(file)
 }
 
-/** The same if standard output is a file. Its name is not known here. */
+/**
+ * Syncs standard output if it is redirected to a file. The parent directory is not synced, because the file's path is
+ * unknown.
+ */
 export const syncStandardOutput = (): void => {
   if (fstatSync(1).isFile()) syncData(1)
 }

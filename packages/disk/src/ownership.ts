@@ -1,8 +1,10 @@
 /**
- * Files and folders take the owner, the group and the mode of their directory, whatever the user and the umask of the process are.
- * So root or a member of the directory's group can work in it, and leaves nothing that the directory's owner cannot use.
+ * New files and folders inherit the owner, group and mode of their directory, regardless of the process's user and
+ * umask. So root or a member of the directory's group can work in the directory without leaving files that its owner
+ * cannot use.
  *
- * Rights are changed only through a descriptor, because another user of the directory could put a link in the place of a name.
+ * Access rights are changed only through a descriptor and never by path, because another user of the directory could
+ * replace the path with a link.
  */
 import {
   closeSync,
@@ -33,7 +35,10 @@ const stickyBit = 0o1000
 /** Windows has neither of the two flags. */
 const { O_DIRECTORY = 0, O_NOFOLLOW = 0 } = constants
 
-/** The process may not do it, or the file system or the runtime has no owners, modes or hard links. */
+/**
+ * True if the error means that the process lacks permission, or that the file system or the runtime does not support
+ * owners, modes or hard links.
+ */
 const isImpossible = (cause: unknown): boolean =>
   isDenied(cause) || ["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "ERR_NOT_IMPLEMENTED"].includes(codeOf(cause))
 
@@ -47,15 +52,19 @@ const ifPossible = (change: () => void): boolean => {
   }
 }
 
-/** In a directory with the sticky bit, like /tmp, each user's files are private. */
+/**
+ * Returns the access rights that a new entry of `directory` should get. In a directory with the sticky bit, such as
+ * /tmp, the entry stays private to its creator.
+ */
 const rightsIn = (directory: string, own: Stats): Rights => {
   const { gid, mode, uid } = statSync(directory)
   return (mode & stickyBit) === 0 ? { uid, gid, mode } : { uid: own.uid, gid: own.gid, mode: 0o700 }
 }
 
 /**
- * Gives `own` the owner and the group of `directory` with `chown`, as far as this process may. Returns the mode of the directory,
- * in which a group that could not be changed has only the rights of all other users.
+ * Uses `chown` to give the entry `own` the owner and group of `directory`, as far as this process is permitted to.
+ * Returns the mode to inherit from the directory. If the group could not be changed, the group bits of that mode are
+ * replaced with the bits for other users.
  */
 export const inheritOwner = (directory: string, own: Stats, chown: (uid: number, gid: number) => void): number => {
   const { gid, mode, uid } = rightsIn(directory, own)
@@ -64,7 +73,10 @@ export const inheritOwner = (directory: string, own: Stats, chown: (uid: number,
   return hasGroup ? mode : (mode & 0o707) | ((mode & 0o007) << 3)
 }
 
-/** For a file or a folder that this process has just created in `directory`. On Windows the system does this. */
+/**
+ * Gives a file or folder that this process has just created the owner, group and mode of `directory`. Does nothing on
+ * Windows, where the system handles inheritance.
+ */
 export const inheritRights = (fd: number, directory: string): void => {
   if (process.platform === "win32") return
   const own = fstatSync(fd)
@@ -81,7 +93,10 @@ const closing = (fd: number, use: (fd: number) => void): void => {
   }
 }
 
-/** Creates an empty file, and fails with EEXIST if the name is taken, also by a link. For drafts, which the next process removes. */
+/**
+ * Creates an empty file, and fails with EEXIST if the name exists, even as a link. It is meant for temporary files,
+ * which the next process removes after a crash.
+ */
 export const createEmptyFile = (path: string): void =>
   closing(openSync(path, "wx", 0o600), (fd) => inheritRights(fd, dirname(path)))
 
@@ -96,8 +111,8 @@ const unlessTaken = (create: () => void): void => {
 let drafts = 0
 
 /**
- * Creates an empty file unless the name is taken. The file gets its name after its rights, so a process that is killed leaves no
- * file that keeps another user out.
+ * Creates an empty file unless the name exists. The access rights are set on a temporary file, which is then linked to
+ * `path`. So a process that is killed midway never leaves a file at `path` that other users cannot open.
  */
 export const ensureFile = (path: string): void => {
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) return
@@ -127,29 +142,34 @@ export const ensureFolder = (path: string): void =>
     closing(openNoFollow(path, constants.O_RDONLY | O_DIRECTORY), (fd) => inheritRights(fd, dirname(path)))
   })
 
-/** For the files that a library has created in `directory`. Closing their descriptors releases this process's POSIX locks on them. */
+/**
+ * Applies `inheritRights` to the files that a library has created in `directory`. This opens and closes each file,
+ * which releases this process's POSIX locks on it.
+ */
 export const adoptFiles = (directory: string, isWanted: (name: string) => boolean): void => {
   if (process.platform === "win32") return
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     if (!entry.isFile() || !isWanted(entry.name)) continue
     try {
       closing(openNoFollow(join(directory, entry.name), constants.O_RDONLY | constants.O_NONBLOCK), (fd) => {
-        // A file with a second name can be anywhere else too.
+        // Skip a file with several hard links, because it may also belong to another directory.
         if (fstatSync(fd).nlink === 1) inheritRights(fd, directory)
       })
     } catch (cause) {
-      // The library has deleted the file, or it is one of another user.
+      // Ignore a file that the library has deleted in the meantime, or that belongs to another user.
       if (codeOf(cause) !== "ENOENT" && !isDenied(cause)) throw cause
     }
   }
 }
 
 /**
- * Throws if this process is root, and one of the wanted names in `directory` is a link by which another user could make root write
- * to a file that is not that user's. A link to the user's own file or folder, as on another disk, is followed.
+ * Protects root against link attacks. Throws if this process runs as root and a wanted name in `directory` is a link
+ * through which another user could make root write to a file that this user does not own. A link to the user's own file
+ * or folder, for example on another disk, is allowed.
  */
 export const refuseForeignLinks = (directory: string, isWanted: (name: string) => boolean): void => {
-  // A path that leads through a file makes `statSync` throw. The caller reports that when it creates the directory.
+  // `existsSync` comes first, because `statSync` throws if a parent in the path is a file. The caller reports that
+  // error when it creates the directory.
   const parent = existsSync(directory) ? statSync(directory) : undefined
   if (parent === undefined || !parent.isDirectory() || (parent.uid === 0 && (parent.mode & 0o022) === 0)) return
   for (const path of readdirSync(directory).flatMap((name) => (isWanted(name) ? [join(directory, name)] : []))) {
@@ -157,7 +177,8 @@ export const refuseForeignLinks = (directory: string, isWanted: (name: string) =
     if (link === undefined || !(link.isSymbolicLink() || (link.isFile() && link.nlink > 1))) continue
     const user = parent.uid === 0 ? link.uid : parent.uid
     const target = statSync(path, { throwIfNoEntry: false })
-    // A member of the group may have created the file, and only root's files are beyond the reach of all other users.
+    // A hard link is suspicious only if root owns the file. A file of any other user may have been legitimately created
+    // by a member of the directory's group.
     const isSafe = link.isSymbolicLink() ? user === 0 || target?.uid === user : user === 0 || link.uid !== 0
     if (isSafe || process.geteuid?.() !== 0) continue
     const message = `${path} is a link to something that does not belong to user ${user}, so root does not follow it. Remove the link, or run as that user`

@@ -1,13 +1,17 @@
 import { codeOf } from "./codeOf.ts"
 
 const codes = /^(EMFILE|ENFILE|ENOMEM|SQLITE_(CANTOPEN|NOMEM|IOERR_NOMEM))$/
-/** RocksDB's errors have no code, and some errors of a worker thread keep only their message. */
+/**
+ * Messages are matched as well as codes, because RocksDB's errors have no code, and some errors from a worker thread
+ * keep only their message.
+ */
 const texts = /too many open files|no file descriptors available|cannot allocate memory|unable to open database file/i
 const causesMax = 8
 
 /**
- * True if the error, its message or one of its causes says that the process lacks file descriptors or memory. That says
- * nothing about the file's content. SQLite does not report why it cannot open a file, so each such failure counts.
+ * True if the error or one of its causes shows that the process has run out of file descriptors or memory. Such an
+ * error does not mean that the file is damaged. SQLite does not report why it cannot open a file, so every SQLite open
+ * failure counts as a shortage.
  */
 export const isShortage = (error: unknown): boolean => {
   let cause = error

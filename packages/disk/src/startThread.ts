@@ -7,14 +7,17 @@ import type { Worker, WorkerOptions } from "node:worker_threads"
 
 const preloadFlag = /^(-r|--require|--import)(=|$)/
 const loaderFlag = /^--(experimental[-_])?loader(=|$)/
-/** The files that Yarn and pnpm write. */
+/** Matches the Plug'n'Play files that Yarn and pnpm write. */
 const plugAndPlayFile = /[=/\\]\.pnp\.(c?js|loader\.mjs)$/
 
 /** Node splits NODE_OPTIONS at spaces outside double quotes. Source: `ParseNodeOptionsEnvVar` in node_options.cc. */
 const argumentPattern = /(?:"(?:\\.|[^"\\])*"|[^ ])+/gs
 const unquoted = (argument: string): string => argument.replaceAll('"', "")
 
-/** Puts the flag of each preload or loader together with its module, if that is the next argument. */
+/**
+ * Groups the arguments into options. A preload or loader flag is grouped with the next argument if that argument names
+ * its module.
+ */
 const optionsOf = (args: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> => {
   const options: Array<ReadonlyArray<string>> = []
   for (let at = 0; at < args.length; ) {
@@ -29,7 +32,10 @@ const optionsOf = (args: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<str
 const isPreload = ([flag = ""]: ReadonlyArray<string>): boolean => preloadFlag.test(unquoted(flag))
 const isPlugAndPlay = (option: ReadonlyArray<string>): boolean => plugAndPlayFile.test(unquoted(option.join("=")))
 
-/** The other flags of the command line, such as `--input-type`, are not meant for a thread either. */
+/**
+ * Returns the command-line flags for a thread, which are only the Plug'n'Play options. Other flags, such as
+ * `--input-type`, are not meant for a thread.
+ */
 export const threadArguments = (execArgv: ReadonlyArray<string>): Array<string> =>
   optionsOf(execArgv).filter(isPlugAndPlay).flat()
 
@@ -40,7 +46,10 @@ export const withoutPreloads = (nodeOptions: string): string =>
     .join(" ")
 
 interface ThreadOptions extends Pick<WorkerOptions, "resourceLimits" | "workerData"> {
-  /** The thread imports a module of the application, which may need a preload of NODE_OPTIONS, such as tsx. */
+  /**
+   * Set it if the thread imports an application module. The preloads in NODE_OPTIONS, such as tsx, are then kept,
+   * because the module may need them.
+   */
   readonly runsApplicationCode?: boolean
 }
 
@@ -48,11 +57,11 @@ export const startThread = (program: URL | string, { runsApplicationCode, ...opt
   // Loaded lazily, because Node takes 5 ms to load this module, and a small store never starts a thread.
   const threads = process.getBuiltinModule("node:worker_threads")
   const start = () => new threads.Worker(program, { ...options, execArgv: threadArguments(process.execArgv) })
-  // Deno could prompt for the permission to read the variable.
+  // NODE_OPTIONS is not read on Deno, which could prompt for permission.
   const nodeOptions = process.versions["deno"] === undefined ? process.env["NODE_OPTIONS"] : undefined
   if (nodeOptions === undefined || runsApplicationCode) return start()
-  // The constructor copies the environment. With the option `env` instead, Node would refuse the flags that apply to
-  // the whole process, such as --use-openssl-ca.
+  // Change the variable temporarily, because the `Worker` constructor copies the environment. If the `env` option were
+  // used instead, Node would refuse process-wide flags such as --use-openssl-ca.
   process.env["NODE_OPTIONS"] = withoutPreloads(nodeOptions)
   try {
     return start()

@@ -15,14 +15,20 @@ import { loadFcntl } from "./fcntl.ts"
 const syncErrorCode = "ESYNC"
 const F_FULLFSYNC = 51
 
-/** The code of the system is only in the message: after ENOSPC from a sync, freeing space does not bring the data back. */
+/**
+ * Wraps a failed sync in an error with the code ESYNC. The system's own code appears only in the message, so that
+ * callers do not treat it as recoverable: after a sync fails with ENOSPC, freeing space does not bring the data back.
+ */
 const syncError = (cause: unknown): Error =>
   Object.assign(new Error(cause instanceof Error ? cause.message : String(cause), { cause }), { code: syncErrorCode })
 
 /** True if the disk may have lost data that was written before. */
 export const isSyncError = (cause: unknown): boolean => codeOf(cause) === syncErrorCode
 
-/** Some file systems do not have the call, network shares for example. As for libuv and SQLite, the plain sync counts there. */
+/**
+ * Flushes the drive's cache on macOS under Bun. A failure is ignored, because some file systems, such as network
+ * shares, do not support `F_FULLFSYNC`. The plain sync has to suffice there, as it does in libuv and SQLite.
+ */
 const emptyDriveCache = (fd: number): void => {
   if (process.platform === "darwin" && process.versions["bun"] !== undefined) loadFcntl()?.(fd, F_FULLFSYNC, null)
 }
@@ -36,13 +42,16 @@ const syncWith = (call: (fd: number) => void, fd: number): void => {
   emptyDriveCache(fd)
 }
 
-/** A descriptor of an existing file that every system can sync. */
+/** Opens an existing file for reading and writing, so that the descriptor can be synced on every operating system. */
 export const openForSync = (path: string): number => openSync(path, "r+")
 
 /** Makes the content and the length of a file durable, but not its name. `fd` must be open for writing. */
 export const syncData = (fd: number): void => syncWith(fdatasyncSync, fd)
 
-/** The same on a thread of the runtime's pool. Two syncs must not run on one descriptor at once: only one would get the error. */
+/**
+ * Like `syncData`, but runs on the runtime's thread pool. Do not run two syncs on one descriptor at the same time,
+ * because only one of them would receive an error.
+ */
 export const syncDataLater = (fd: number, done: (error: Error | undefined) => void): void => {
   fdatasync(fd, (cause) => {
     if (cause) return done(syncError(cause))
@@ -51,7 +60,7 @@ export const syncDataLater = (fd: number, done: (error: Error | undefined) => vo
   })
 }
 
-/** Closing the descriptor releases the POSIX locks of this process on the file. */
+/** Opens, syncs and closes a file. Closing the descriptor releases this process's POSIX locks on the file. */
 export const syncFile = (path: string): void => {
   const fd = openForSync(path)
   try {
@@ -61,10 +70,13 @@ export const syncFile = (path: string): void => {
   }
 }
 
-/** The file system cannot sync a directory, like the shared folders of some virtual machines. No write has failed. */
+/**
+ * True if the error only means that the file system cannot sync directories, as with the shared folders of some virtual
+ * machines. No write has failed in that case.
+ */
 const cannotSyncDirectories = (cause: unknown): boolean => ["EINVAL", "ENOTSUP"].includes(codeOf(cause))
 
-/** Makes the names in a directory durable: those that were created, renamed or removed. */
+/** Syncs a directory, which makes the creation, renaming and removal of its entries durable. */
 export const syncDirectory = (path: string): void => {
   if (process.platform === "win32") return
   const fd = openSync(path, "r")
@@ -77,7 +89,7 @@ export const syncDirectory = (path: string): void => {
   }
 }
 
-/** The same on a thread of the runtime's pool. */
+/** Like `syncDirectory`, but runs on the runtime's thread pool. */
 export const syncDirectoryLater = async (path: string): Promise<void> => {
   if (process.platform === "win32") return
   const fd = openSync(path, "r")

@@ -1,10 +1,10 @@
-/** The approximate sizes of a store's replies and their parts, without encoding them. */
+/** Estimates the sizes of a store's replies and their parts without encoding them. */
 import { encodedListOf } from "./codec/EncodedList.ts"
 import type { KeyError, KvPair, LockInfo } from "./generated/kvrpcpb.ts"
 
-/** Field numbers, lengths and timestamps of a reply, or of one element of it. */
+/** The allowance for the field numbers, lengths and timestamps of a reply, or of one element in a reply. */
 const smallBytes = 16
-/** What `pairBytes` counts besides the key, the value and the error. */
+/** The fixed overhead that `pairBytes` adds to the sizes of the key, the value and the error. */
 export const PAIR_BYTES = smallBytes
 
 export const lockBytes = ({ key, primaryLock, secondaries }: LockInfo): number =>
@@ -12,7 +12,7 @@ export const lockBytes = ({ key, primaryLock, secondaries }: LockInfo): number =
 
 const errorBytes = (error: KeyError | undefined): number => (error?.locked === undefined ? 0 : lockBytes(error.locked))
 
-/** The pair of a locked key has the lock in its error. */
+/** Estimates the size of a pair. The error is included because, for a locked key, it contains the lock. */
 export const pairBytes = ({ error, key, value }: KvPair): number =>
   smallBytes + key.length + value.length + errorBytes(error)
 

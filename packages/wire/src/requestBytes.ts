@@ -1,6 +1,9 @@
 import type { Context, KeyRange, KvPair, Mutation } from "./generated/kvrpcpb.ts"
 
-/** The fields of requests that can be large. The others are here because every request must have one of these fields. */
+/**
+ * The request fields that can be large. `context` and `testId` are listed only because TypeScript requires every
+ * request type to share at least one field with this interface.
+ */
 interface AnyRequest {
   readonly key?: Uint8Array
   readonly value?: Uint8Array
@@ -18,9 +21,9 @@ interface AnyRequest {
   readonly testId?: number
 }
 
-/** The context and the field numbers of a request. */
+/** The allowance for the context and the field numbers of a request. */
 const smallBytes = 64
-/** Field numbers and lengths of one element of a list. */
+/** The allowance for the field numbers and lengths of one list element. */
 const elementBytes = 8
 
 /** The approximate size of a request of BatchCommands, without encoding it. */

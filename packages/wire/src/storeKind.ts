@@ -6,13 +6,17 @@ import * as metapb from "./generated/metapb.ts"
 
 type StoreKind = "ReefKV" | "TiKV" | "TiFlash"
 
-/** Source: pd `pkg/core/store.go`, `EngineKey`. A compute node has the value `tiflash_compute`. */
+/**
+ * True if the labels identify a TiFlash store. A TiFlash compute node has the value `tiflash_compute`. Source: pd
+ * `pkg/core/store.go`, `EngineKey`.
+ */
 export const hasTiflashLabel = (labels: ReadonlyArray<metapb.StoreLabel>): boolean =>
   labels.some(({ key, value }) => key === "engine" && value.startsWith("tiflash"))
 
 /**
- * TiKV registers with the folder of its program (tikv `init_store`), and no release of ReefKV does. ReefKV's own fields
- * are not enough to tell them apart, because early releases have none.
+ * Determines which software a store runs. A store that has ReefKV's own `apiVersion` field is ReefKV, but early
+ * releases do not send that field. They are told apart from TiKV by `deployPath`: TiKV registers the directory of its
+ * executable there (tikv `init_store`), and no ReefKV release does.
  */
 export const storeKindOf = ({ apiVersion, deployPath, labels }: metapb.Store): StoreKind => {
   if (apiVersion !== "") return "ReefKV"
@@ -20,10 +24,14 @@ export const storeKindOf = ({ apiVersion, deployPath, labels }: metapb.Store): S
   return deployPath === "" ? "ReefKV" : "TiKV"
 }
 
-/** Why `store` must not join `members`. A member is never refused, because its regions may need it. */
+/**
+ * Returns the reason why `store` must not join the cluster of `members`, or undefined if it may. An existing member is
+ * never refused, because its regions may need it.
+ */
 export const whyOtherKind = (members: ReadonlyArray<metapb.Store>, store: metapb.Store): string | undefined => {
   const kind = storeKindOf(store)
-  // A scheduler that has lost its data does not list a member, but the member has counted its starts.
+  // A scheduler that has lost its data no longer lists its members. A member is then recognised by its start counter,
+  // which is above 0.
   const isMember = (store.run?.starts ?? 0) > 0 || members.some(({ id }) => id === store.id)
   if (isMember || kind === "TiFlash") return undefined
   const otherKind = kind === "TiKV" ? "ReefKV" : "TiKV"

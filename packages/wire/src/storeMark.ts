@@ -1,4 +1,7 @@
-/** The mark of a store's data directory rises while the store runs, so a lower one belongs to an older copy. */
+/**
+ * A pair of counters in a store's data directory that increase as the store runs. A directory with a lower mark is
+ * therefore an older copy.
+ */
 import type * as metapb from "./generated/metapb.ts"
 
 export type StoreMark = Pick<metapb.StoreRun, "starts" | "steps">

@@ -1,4 +1,6 @@
-/** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
+/**
+ * Exports for ReefKV's own packages only. The public exports are re-exported too, so that a file needs only one import.
+ */
 
 export { canStartThread } from "../canStartThread.ts"
 export { isDenied } from "../codeOf.ts"

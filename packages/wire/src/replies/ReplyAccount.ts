@@ -1,4 +1,7 @@
-/** What a server holds of the memory for replies: a client for each connection, and an account for each call. */
+/**
+ * The objects through which a server uses the reply memory: a `ReplyClient` for each connection, and a `ReplyAccount`
+ * for each call.
+ */
 import type { Budget } from "./Budget.ts"
 import type { Account, Client, ReplyReader } from "./contract.ts"
 import { neverLate, type ReplyLimit, Reservation } from "./Reservation.ts"
@@ -12,7 +15,10 @@ export interface MemoryParts {
   readonly stalls: StallDetector
 }
 
-/** One connection. Waiting is fair between clients, and each has a share of the budget. */
+/**
+ * Represents one connection. Waiting requests are served fairly across clients, and each client has a share of the
+ * budget.
+ */
 export class ReplyClient implements Client {
   readonly name: string
   readonly onCutOff: (line: string) => void
@@ -28,7 +34,7 @@ export class ReplyClient implements Client {
   }
 
   account(reader: ReplyReader): ReplyAccount {
-    // A client that begins a call is not frozen.
+    // A client that starts a new call is not frozen, so its earlier cut-offs no longer count against it.
     this.lastCutOff = 0
     return new ReplyAccount(this.parts, this, reader)
   }
@@ -38,7 +44,10 @@ export class ReplyClient implements Client {
   }
 }
 
-/** The replies of one call or stream. After `close` it counts nothing, so a late release cannot release bytes twice. */
+/**
+ * Counts the reply bytes of one call or stream. After `close` it ignores all changes, so a late release cannot free the
+ * same bytes twice.
+ */
 export class ReplyAccount implements Account {
   readonly client: Client
   readonly reader: ReplyReader
@@ -53,17 +62,23 @@ export class ReplyAccount implements Account {
     this.tally = new Tally(client.tally)
   }
 
-  /** While this is true, the server should start no further request of the client. */
+  /**
+   * True if the client holds more than its share of the budget. The server should then start no further requests of
+   * this client.
+   */
   get isOverShare(): boolean {
     return this.parts.queue.isOverShare(this.client)
   }
 
-  /** Calls `resume` once: with `ready` when `isOverShare` is false. */
+  /**
+   * Waits until `isOverShare` is false, and then calls `resume` with `ready`. If the wait ends in another way, `resume`
+   * gets the reason instead.
+   */
   awaitShare(resume: (end: WaitEnd) => void, isLate = neverLate): void {
     this.parts.queue.enqueue({ account: this, claim: undefined, isLate, resume })
   }
 
-  /** Counts bytes that exist and wait for the client. A negative number releases them. */
+  /** Counts the bytes of a finished reply that the client has not read yet. A negative number releases bytes. */
   hold(bytes: number): void {
     if (bytes !== 0 && !this.isClosed) this.parts.budget.hold(this, bytes)
   }
@@ -73,8 +88,9 @@ export class ReplyAccount implements Account {
   }
 
   /**
-   * For a reply that another server builds. It never gets the overflow, and counts at most as the largest reply in the
-   * budget. Otherwise two servers that forward to each other could each hold the overflow that the other one needs.
+   * Creates a reservation for a reply that another server builds. Such a reservation may never use the overflow (the
+   * allowance beyond the budget), and it counts as no more than the largest reply that fits in the budget. Without this
+   * rule, two servers that forward to each other could deadlock, each holding the overflow that the other server needs.
    */
   reserveForwarded(): Reservation {
     return new Reservation(this, "forwarded", this.parts.budget, this.parts.queue)

@@ -22,15 +22,16 @@ export interface ReplyMemoryStats {
   readonly usedBytes: number
   readonly overflowBytes: number
   readonly waiting: number
-  /** The calls that were cut off since the start. */
+  /** The number of calls that have been cut off since the process started. */
   readonly cutOff: number
 }
 
 export class ReplyMemory {
   limitBytes: number
   /**
-   * Called before a reply is built, whenever large replies have gone through half of the budget. Their memory is only
-   * free after a garbage collection, which a runtime may put off until the heap has doubled.
+   * Lets the owner request a garbage collection. It is called before a reply is built, each time that large replies
+   * have added up to half of the budget. The memory of those replies is free only after a collection, and a runtime may
+   * postpone the collection until the heap has doubled.
    */
   onGarbage: (() => void) | undefined
   private readonly later: Later
@@ -63,7 +64,10 @@ export class ReplyMemory {
     }
   }
 
-  /** `onCutOff` gets a line for the log. */
+  /**
+   * Creates the client object for one connection. `onCutOff` receives a log message when calls of this client are cut
+   * off.
+   */
   client(name: string, onCutOff: (line: string) => void): ReplyClient {
     return new ReplyClient(this.parts, name, onCutOff)
   }

@@ -13,11 +13,14 @@ export const neverLate = (): boolean => false
 /** Replaces the store's usual limit for the size of one reply. */
 export interface ReplyLimit {
   readonly bytes: number
-  /** The end of the refusal's text. */
+  /** The text that is appended to the error message when a reply exceeds the limit. */
   readonly advice: string
 }
 
-/** Its owner calls `release`, and in the same event-loop tick `hold` for the bytes that it has to keep. */
+/**
+ * When the reply is complete, the owner calls `release`. In the same event-loop tick it must call the account's `hold`
+ * for the bytes that remain in memory.
+ */
 export class Reservation implements Claim {
   readonly account: Account
   readonly isForwarded: boolean
@@ -25,7 +28,7 @@ export class Reservation implements Claim {
   /** The bytes that the budget counts. */
   readonly tally: Tally
   wantedBytes = 0
-  /** `take` has failed. The builder must discard the reply and call `wait`. */
+  /** True after `take` has failed. The builder must then discard the reply and call `wait`. */
   isShort = false
   isSuspect = false
   private readonly budget: Budget
@@ -42,13 +45,16 @@ export class Reservation implements Claim {
     this.queue = queue
   }
 
-  /** Call it before adding `bytes` to the reply. Returns false if there is no memory for them. */
+  /** Reserves `bytes` more. Call it before adding them to the reply. Returns false if there is no memory for them. */
   take(bytes: number): boolean {
     this.takenBytes += bytes
     return this.takenBytes <= this.allowedBytes || this.grow()
   }
 
-  /** Releases the memory, and calls `resume` once: with `ready` when the reply can be built again. */
+  /**
+   * Releases the reserved memory and queues the request. `resume` is called once, with `ready` if the reply can now be
+   * built again.
+   */
   wait(resume: (end: WaitEnd) => void, isLate = neverLate): void {
     // Doubling bounds the number of attempts for a reply whose size is still unknown.
     this.wantedBytes = this.counted(Math.max(this.takenBytes, 2 * this.wantedBytes))
@@ -65,7 +71,7 @@ export class Reservation implements Claim {
     })
   }
 
-  /** May be called more than once. The reservation is empty afterwards. */
+  /** Returns all reserved bytes to the budget. It is safe to call more than once. */
   release(): void {
     this.takenBytes = 0
     this.allowedBytes = 0

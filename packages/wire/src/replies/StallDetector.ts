@@ -6,12 +6,15 @@ import type { WaitQueue } from "./WaitQueue.ts"
 export const STALLED_MS = 3_000
 /** Stalls are counted in checks and not by a clock, so a pause of this process does not count against its clients. */
 export const CHECK_MS = 250
-/** After this many checks without progress the kernel's queue is read, to compare it before the account is cut off. */
+/**
+ * After this many checks without progress, the length of the kernel's send queue is recorded. It is read again just
+ * before a cut-off, and a change counts as progress.
+ */
 const KERNEL_CHECK = 2
 
 export const stalledText = `the client has read nothing for ${STALLED_MS / 1_000} s while the server's memory for replies was exhausted`
 
-/** The progress of one account's client. */
+/** Tracks whether the client of one account is still reading. */
 class Watch {
   readonly account: Account
   private lastProgress: number | undefined
@@ -96,7 +99,7 @@ export class StallDetector {
     }
   }
 
-  /** The stalled accounts whose memory another call needs. */
+  /** Returns the stalled accounts that hold memory which another call needs. */
   private inTheWay(stalled: ReadonlyArray<Watch>): ReadonlyArray<Watch> {
     const { budget } = this
     if (budget.freeBytes < 0) return stalled
@@ -112,7 +115,7 @@ export class StallDetector {
       if (claim === undefined || !budget.mayOverflow(claim)) overShare.add(client)
       else if (claim.wantedBytes > budget.largestBytes || isOverflowStalled) isOverflowWanted = true
       else return stalled
-      // A client that reads must not be held to a small share by others that do not.
+      // This client is still reading, but stalled clients keep its share small. So all stalled accounts are cut off.
       if (overShare.has(client) && !stalledClients.has(client)) return stalled
     }
     return stalled.filter(

@@ -1,11 +1,12 @@
 /**
- * Queueing: which request gets memory next. Clients are served in round-robin order. They also get the overflow in
- * that order, so smaller replies that pass a waiting one cannot starve it.
+ * Decides which waiting request gets memory next. Clients are served in round-robin order. The overflow (the allowance
+ * beyond the budget) is granted in the same order, so a large reply cannot be starved by smaller replies that overtake
+ * it.
  */
 import { type Budget, SMALL_REPLY_BYTES } from "./Budget.ts"
 import type { Account, Claim, Client, Later } from "./contract.ts"
 
-/** The maximum number of waiting requests, of one client and of all clients. Further ones are refused. */
+/** The maximum numbers of waiting requests, per client and in total. Further requests are refused. */
 export const CLIENT_WAITERS_MAX = 4_096
 const WAITERS_MAX = 65_536
 const REST_MS = 1
@@ -30,7 +31,7 @@ interface Line {
   readonly waiters: Set<Waiter>
   /** The number of waiters that have a reservation. */
   reserving: number
-  /** The sequence number of its newest waiter, among those of all clients. */
+  /** The arrival number of this client's newest waiter. Arrivals are numbered across all clients. */
   lastArrival: number
 }
 
@@ -47,8 +48,8 @@ export class WaitQueue {
   private arrivals = 0
   private isServeDue = false
   /**
-   * A large attempt was discarded in this event-loop tick. The next one waits for another tick, so that the store runs
-   * and the garbage is freed.
+   * True for a short time after a large, partly built reply has been discarded. The next attempt waits for a later
+   * event-loop tick, so that the store can do other work and the garbage can be collected.
    */
   private isResting = false
 
@@ -74,21 +75,24 @@ export class WaitQueue {
     return bytes > SMALL_REPLY_BYTES && ((this.lines.get(client)?.reserving ?? 0) > 0 || bytes > this.budget.freeBytes)
   }
 
-  /** Raises a reservation to `bytes`, if it need not wait for them. */
+  /** Grows a reservation to `bytes`. Returns false if the request would have to wait for the memory. */
   grow(claim: Claim, bytes: number): boolean {
     const { budget } = this
     if (bytes <= claim.tally.bytes) return true
     if (this.isResting && !budget.hasOverflow(claim)) return false
     budget.endOverflow()
     if (!budget.hasOverflow(claim) && !budget.fits(claim, bytes)) {
-      // While `serve` is due, the overflow is kept for the waiters.
+      // While a run of `serve` is scheduled, the overflow is kept for the requests that are already waiting.
       if (bytes <= budget.largestBytes || this.isServeDue || !budget.beginOverflow(claim)) return false
     }
     budget.resize(claim, bytes)
     return true
   }
 
-  /** Call it before the release, if the reply is going to be built again. */
+  /**
+   * Pauses the queue briefly if the discarded reply was large. Call it before releasing a reservation whose reply will
+   * be built again.
+   */
   onDiscard(claim: Claim): void {
     if (this.isResting || !this.budget.isCostlyToDiscard(claim)) return
     this.isResting = true
@@ -116,7 +120,10 @@ export class WaitQueue {
     }
   }
 
-  /** Bytes are released inside callbacks of sockets and of the store, where no other request may start. */
+  /**
+   * Schedules `serve` for a later event-loop tick. Bytes are released inside socket and store callbacks, and no other
+   * request may start inside such a callback.
+   */
   serveSoon(): void {
     if (this.waiting === 0 || this.isServeDue) return
     this.isServeDue = true
@@ -136,13 +143,17 @@ export class WaitQueue {
   }
 
   /**
-   * Call it when a call has been cut off. The waiters may come from the same frozen program, and each of its
-   * connections that gets memory holds it for `STALLED_MS`. So the waiters must leave twice as much free, and the
-   * newest goes first, because a frozen program sends no new requests. Clients that have been cut off go last, so each
-   * of them delays another client only once.
+   * Marks all waiting requests as suspect and reorders their clients. Call it after a call has been cut off.
+   *
+   * The waiting requests may come from the same frozen program, and each of its connections that gets memory would hold
+   * it for `STALLED_MS`. Three rules limit that delay:
+   * - A suspect request must leave twice as much memory free.
+   * - The client with the newest request is served first, because a frozen program sends no new requests.
+   * - Clients that have been cut off are served last, so each of them delays other clients only once.
    */
   suspectWaiters(): void {
-    // A request that waits again also counts as an arrival, so a frozen client can have the newest one.
+    // The sort looks at cut-offs first. A request that waits a second time counts as a new arrival, so a frozen client
+    // can have the newest arrival.
     const ordered = [...this.roundRobin].sort(
       (a, b) => a.client.lastCutOff - b.client.lastCutOff || b.lastArrival - a.lastArrival
     )
@@ -170,7 +181,10 @@ export class WaitQueue {
   private admitOne({ client, waiters }: Line): Waiter | undefined {
     const { budget } = this
     const isOverShare = this.isOverShare(client)
-    /** An earlier reply waits for this client's share. Later ones must not pass it. */
+    /**
+     * True if an earlier reply of this client is waiting for room in the client's share. Later replies must not
+     * overtake it.
+     */
     let isBehind = false
     for (const waiter of waiters) {
       const { claim } = waiter

@@ -1,14 +1,23 @@
-/** What the budget, the queue and the stall detector know of clients, accounts and reservations. */
+/**
+ * The interfaces through which the budget, the wait queue and the stall detector see clients, accounts and
+ * reservations.
+ */
 import type { Tally } from "./Tally.ts"
 
 /** Runs a task in a later event-loop tick. */
 export type Later = (ms: number, task: () => void) => void
 
-/** The transport behind an account. */
+/** The transport that delivers an account's replies to the client. */
 export interface ReplyReader {
-  /** A number that changes whenever the client takes bytes. Undefined while nothing waits for the client. */
+  /**
+   * Returns a number that changes whenever the client reads bytes, or undefined while there is nothing for the client
+   * to read.
+   */
   progress(): number | undefined
-  /** Shows progress that is too slow for `progress`, but is expensive to read. */
+  /**
+   * Returns the length of the kernel's send queue. It reveals reading that is too slow for `progress` to show, but the
+   * call is expensive.
+   */
   kernelQueue?(): number | undefined
   /** Discards the unsent replies, and ends the call with `stalledText`. The account is already closed. */
   cutOff(): void
@@ -18,10 +27,13 @@ export interface ReplyReader {
 export interface Client {
   readonly name: string
   readonly tally: Tally
-  /** The sequence number of its last call that was cut off. 0 if none was cut off since it last began a call. */
+  /**
+   * The sequence number of this client's most recent cut-off. It is 0 if there has been no cut-off since the client
+   * last started a call.
+   */
   readonly lastCutOff: number
   recordCutOff(sequence: number): void
-  /** Gets a line for the log. */
+  /** Receives a log message when calls of this client are cut off. */
   readonly onCutOff: (line: string) => void
 }
 
@@ -39,9 +51,9 @@ export interface Claim {
   readonly account: Account
   readonly tally: Tally
   readonly isForwarded: boolean
-  /** The size that it waits for. 0 if it has never waited. */
+  /** The number of bytes that the reservation is waiting for, or 0 if it has never waited. */
   readonly wantedBytes: number
-  /** It was waiting when another call was cut off. */
+  /** True if the reservation was waiting when another call was cut off, so it may belong to the same frozen program. */
   readonly isSuspect: boolean
   markSuspect(): void
 }

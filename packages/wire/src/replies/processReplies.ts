@@ -1,4 +1,7 @@
-/** The one ReplyMemory of this process, which all its ports and the guests of its directories share. */
+/**
+ * The single `ReplyMemory` of this process. It is shared by all listening ports, and by the guests (other processes)
+ * that use this process's data directories.
+ */
 import { type MemoryPlan, replyBytesOf, usualPlan } from "../internal/memory.ts"
 import { ReplyMemory } from "./ReplyMemory.ts"
 
@@ -9,7 +12,10 @@ interface Timers {
 
 let memory: ReplyMemory | undefined
 
-/** A plan that comes from a setting or from a container's limit sizes the budget. The first caller's timers are used. */
+/**
+ * Returns the process's `ReplyMemory`, and creates it on the first call with that caller's timers. A `plan` other than
+ * the default, which comes from a setting or a container's memory limit, resizes the budget.
+ */
 export const processReplies = (plan: MemoryPlan = usualPlan, timers: Timers = globalThis): ReplyMemory => {
   memory ??= new ReplyMemory(replyBytesOf(plan), (ms, task) => {
     if (ms === 0) timers.setImmediate(task)

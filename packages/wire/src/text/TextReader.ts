@@ -1,7 +1,7 @@
 /**
- * Reads the text files that users give us, as editors, shells and spreadsheets save them: UTF-8, or UTF-16 with a byte order
- * mark, and lines that end with LF, CRLF or CR. Everything else is refused with line and cause, because a guessed encoding would
- * turn different keys into one.
+ * Reads users' text files in the forms that editors, shells and spreadsheets save: UTF-8, or UTF-16 with a byte order
+ * mark, with lines that end in LF, CRLF or CR. Any other input is refused with the line number and the cause, because a
+ * wrongly guessed encoding could decode different keys to the same text.
  */
 import { concatBytes, startsWith } from "../keys/bytes.ts"
 import { textOf } from "../keys/keyText.ts"
@@ -12,18 +12,21 @@ export class TextError extends Error {
 }
 
 export interface TextOptions {
-  /** For formats with comments: true if the line, from 1, may have bytes that are not UTF-8. They are read as U+FFFD. */
+  /**
+   * Returns true if the given line (counted from 1) may contain invalid UTF-8, which is then read as U+FFFD. It is
+   * meant for the comment lines of a format.
+   */
   readonly mayBeInvalid?: (line: number) => boolean
 }
 
-/** Holds the largest request of 64 MiB in hex. */
+/** The maximum length of a line. It is enough for the largest request, 64 MiB, written in hex. */
 const LINE_BYTES_MAX = 160 * 1024 * 1024
 
 type Encoding = "utf-8" | "utf-16le" | "utf-16be"
 
 const lf = 0x0a
 const cr = 0x0d
-/** Enough to recognise an encoding. */
+/** The number of bytes at the start of a file that are needed to recognise its encoding. */
 const headBytes = 4
 const lenient = new TextDecoder("utf-8", { ignoreBOM: true })
 
@@ -48,7 +51,10 @@ const encodingOf = (head: Uint8Array): Encoding => {
   return "utf-8"
 }
 
-/** Undefined for half a code unit, or half a surrogate pair. Not every runtime has a decoder for both byte orders. */
+/**
+ * Decodes UTF-16. Returns undefined if a code unit or a surrogate pair is incomplete. Big-endian input is byte-swapped
+ * first, because not every runtime has a decoder for it.
+ */
 const utf16Of = (bytes: Uint8Array, encoding: Encoding): string | undefined => {
   if (bytes.length % 2 !== 0) return undefined
   const little = encoding === "utf-16le" ? bytes : bytes.map((_, at) => bytes[at ^ 1]!)
@@ -59,13 +65,16 @@ const utf16Of = (bytes: Uint8Array, encoding: Encoding): string | undefined => {
   }
 }
 
-/** Turns the chunks of one file into lines without their ends. Its methods throw TextError after the last good line. */
+/**
+ * Splits the chunks of one file into lines, without their line breaks. On invalid input, its methods yield all earlier
+ * lines and then throw `TextError`.
+ */
 export class TextReader {
   /** The number of the line that was returned last. */
   line = 0
   private readonly options: TextOptions
   private encoding: Encoding | undefined
-  /** Too few bytes to know the encoding, or half a code unit. */
+  /** Bytes that cannot be processed yet: either too few to recognise the encoding, or half of a code unit. */
   private unread: Uint8Array = new Uint8Array()
   /** The parts of a line whose end has not been read. */
   private parts: Array<Uint8Array> = []
@@ -76,20 +85,21 @@ export class TextReader {
     this.options = options
   }
 
-  /** The chunk must not be changed afterwards. */
+  /** Adds a chunk, and yields the lines that it completes. The caller must not modify the chunk afterwards. */
   *push(chunk: Uint8Array): Generator<string> {
     this.unread = this.unread.length === 0 ? chunk : concatBytes(this.unread, chunk)
-    // The writer of a pipe may wait for the answer to a short first line.
+    // A complete first line is processed even if it is shorter than `headBytes`, because the writer of a pipe may be
+    // waiting for the response to it.
     if (this.encoding !== undefined || this.unread.length >= headBytes || this.unread.includes(lf)) yield* this.split()
   }
 
-  /** The last line, if the file does not end with a line break. */
+  /** Ends the input. Yields the last line if the file does not end with a line break. */
   *end(): Generator<string> {
     yield* this.split()
     this.keep(this.unread)
     if (this.partBytes === 0) return
     const last = this.takeLine()
-    // Ctrl-Z, which `copy a+b` of Windows appends.
+    // Ignore a final Ctrl-Z, which the Windows command `copy a+b` appends.
     if (last !== "\x1a") yield last
   }
 

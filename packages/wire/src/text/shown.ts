@@ -1,10 +1,10 @@
-/** Users' values in messages. No function here throws, whatever it gets. */
+/** Formats users' values for error messages. These functions never throw, whatever the value is. */
 import { isBytes } from "../keys/bytes.ts"
 
-/** Longer values are cut: a message must not take megabytes. */
+/** Longer values are truncated to this many characters, so that a message cannot grow to megabytes. */
 export const shownLengthMax = 200
 
-/** As a program would write the value: `"EUR"`, `5n`. */
+/** Formats a value as it would appear in source code, such as `"EUR"` or `5n`. */
 export const shown = (value: unknown): string => {
   const text = written(value)
   return text.length > shownLengthMax ? `${text.slice(0, shownLengthMax).toWellFormed()}…` : text
@@ -14,11 +14,14 @@ const written = (value: unknown): string => {
   if (typeof value === "string") return JSON.stringify(value.slice(0, shownLengthMax))
   if (typeof value === "bigint") return `${value}n`
   if (isBytes(value)) return `0x${Buffer.from(value.subarray(0, shownLengthMax)).toString("hex")}`
-  // `String` would descend into all arrays in it.
+  // An array is not passed to `String`, which would recurse into all nested arrays.
   return Array.isArray(value) ? "an array" : textOf(value)
 }
 
-/** The type alone, for a value that may be secret, or whose text would look right, as that of a URL does. */
+/**
+ * Describes only the type of a value. Use it if the value may be secret, or if its text would look valid, as the text
+ * of a `URL` object does where a string is expected.
+ */
 export const shownType = (value: unknown): string => {
   const tag = tagOf(value).slice("[object ".length, -1)
   if (tag === "Uint8Array") return "bytes"
@@ -29,7 +32,7 @@ export const shownType = (value: unknown): string => {
       : typeof value
 }
 
-/** `String`, which throws for an object without a prototype. */
+/** Converts a value like `String`, but does not throw for an object without a prototype. */
 export const textOf = (value: unknown): string => {
   try {
     return String(value)
@@ -38,7 +41,10 @@ export const textOf = (value: unknown): string => {
   }
 }
 
-/** Even this throws for a revoked proxy. */
+/**
+ * Returns the `[object …]` tag of a value. The `catch` is for a revoked proxy, for which even
+ * `Object.prototype.toString` throws.
+ */
 const tagOf = (value: unknown): string => {
   try {
     return Object.prototype.toString.call(value)

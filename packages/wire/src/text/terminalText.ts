@@ -1,7 +1,8 @@
 /**
- * Text of users and of other servers, made safe for a terminal or a log. Control characters could move the cursor, clear the
- * screen or set the clipboard, and those for the direction of writing could reorder a line. They are written as `\xHH` for each
- * byte, which `parseKeyText` reads. Applying a function twice changes nothing more.
+ * Escapes text from users and other servers so that it is safe to print to a terminal or a log. Control characters
+ * could move the cursor, clear the screen or set the clipboard, and bidirectional control characters could reorder a
+ * line. Each byte of such a character is written as `\xHH`, which `parseKeyText` can read back. All functions here are
+ * idempotent.
  */
 
 const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
@@ -11,15 +12,18 @@ const named: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t"
 const escaped = (letter: string): string =>
   named[letter] ?? Array.from(encoder.encode(letter), (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("")
 
-/** For a part of one line, such as a cell of a table: line breaks and tabs are escaped too. */
+/** Escapes text that must stay on one line, such as a table cell. Line breaks and tabs are escaped too. */
 export const terminalLine = (text: string): string => text.replace(unsafe, escaped)
 
-/** Keeps tabs, LF and CRLF. */
+/** Escapes text that may have several lines. Tabs, LF and CRLF are kept. */
 export const terminalText = (text: string): string =>
   text.replace(unsafe, (letter, at: number) =>
     letter === "\n" || letter === "\t" || (letter === "\r" && text[at + 1] === "\n") ? letter : escaped(letter)
   )
 
-/** The same JSON value. `JSON.stringify` escapes only the control characters below the space. */
+/**
+ * Escapes the unsafe characters in JSON text without changing its value. This is needed because `JSON.stringify`
+ * escapes only the control characters below U+0020.
+ */
 export const terminalJson = (json: string): string =>
   json.replace(unsafe, (letter) => (letter < " " ? letter : `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`))

@@ -1,6 +1,9 @@
-/** Text for people. */
+/** Helpers that format text for human readers. */
 
-/** `1 region`, `2 regions`. The number has no separators, so that a script can read it. */
+/**
+ * Formats a count with its noun, as in `1 region` or `2 regions`. The number has no thousands separators, so that a
+ * script can parse it.
+ */
 export const counted = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`
 
 /** Breaks a text at spaces into lines of at most `width` characters. A longer word gets a line of its own. */
