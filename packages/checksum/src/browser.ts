@@ -1,6 +1,12 @@
-/** The same sum for browsers, which have no CRC-32. The package's `browser` export leads here. */
+/**
+ * A JavaScript implementation of CRC-32 for browsers, which have none built in. The package's `browser` export points
+ * to this file.
+ */
 
-/** The sum of each single byte, and in seven further parts that of the byte followed by one to seven zeros ("slicing by 8"). */
+/**
+ * The eight lookup tables of the "slicing by 8" algorithm. The first table holds the checksum of each byte value. The
+ * other seven hold the checksum of that byte followed by one to seven zero bytes.
+ */
 const table = new Int32Array(8 * 256)
 for (let byte = 0; byte < 256; byte++) {
   let sum = byte
@@ -29,7 +35,11 @@ export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   return ~sum >>> 0
 }
 
-/** Bundlers turn the constants of a module into variables. A parameter stays constant, so V8 checks no index of the table. */
+/**
+ * Builds the checksum function with the lookup table as a closure parameter. V8 treats the parameter as a constant, and
+ * omits the bounds checks on the table. A module-level `const` would not work, because bundlers turn it into a
+ * variable.
+ */
 const summingBy =
   (sums: Int32Array) =>
   (view: DataView, start: number, end: number, previous: number): number => {
@@ -62,9 +72,12 @@ const summingBy =
     return ~sum
   }
 
-/** `crc32In` as a signed number, which a call returns without allocating. */
+/** Like `crc32In`, but returns a signed 32-bit integer, which can be returned without a heap allocation. */
 const signedCrc32In = summingBy(table)
 
-/** `crc32` of the bytes from `start` up to `end`. It reads four at a time, which pays off if many calls share the view. */
+/**
+ * Returns the `crc32` of the bytes from `start` up to `end`. It reads four bytes at a time, which is faster if many
+ * calls share one view.
+ */
 export const crc32In = (view: DataView, start: number, end: number, previous: number): number =>
   signedCrc32In(view, start, end, previous | 0) >>> 0

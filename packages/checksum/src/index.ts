@@ -2,19 +2,26 @@ import { crc32 as crc32ByTable, crc32In as crc32InByTable } from "./browser.ts"
 
 type Crc32 = typeof import("node:zlib").crc32
 
-/** With zlib the runtime loads its streams, which takes up to 9 ms. So the first bytes of a process are summed without it. */
+/**
+ * The number of bytes that may still be checksummed in JavaScript before `node:zlib` is loaded. Loading is postponed
+ * because it also loads the runtime's stream modules, which takes up to 9 ms.
+ */
 let bytesUntilZlib = 16 * 1024
 let runtimeCrc32: Crc32 | undefined
-/** Up to this length the table is faster than a call of the runtime. */
+/** Up to this length, the JavaScript implementation is faster than a call to the runtime's zlib. */
 const shortBytesMax = 96
-/** The same for a part of a DataView, for which the runtime would first need an array. */
+/**
+ * The equivalent of `shortBytesMax` for a range of a DataView. It is higher, because calling zlib first requires
+ * creating a `Uint8Array`.
+ */
 const shortViewBytesMax = 400
 
 /**
- * CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. No bytes leave `previous` as it is.
+ * Returns the CRC-32 (as in zlib) of `bytes`. For data that comes in pieces, pass the checksum so far as `previous`.
+ * Empty input returns `previous` unchanged.
  *
- * Node 22 answers 0 instead for an empty view of an empty ArrayBuffer, which is what SQLite's empty blobs are: the buffer
- * has no memory, and zlib takes a null pointer for the request to begin anew.
+ * Empty input must not reach zlib. On Node 22, zlib returns 0 for an empty view of an empty ArrayBuffer, such as an
+ * empty SQLite blob. That buffer has a null pointer, which zlib treats as a request for the initial value.
  */
 export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   if (bytes.length <= shortBytesMax) return crc32ByTable(bytes, previous)

@@ -1,4 +1,6 @@
-/** What servers and embedded databases say about a data directory that was deleted, moved or unmounted. */
+/**
+ * The error text that servers and embedded databases report for a data directory that was deleted, moved or unmounted.
+ */
 import { existsSync, lstatSync } from "node:fs"
 import { dirname } from "node:path"
 
@@ -8,7 +10,10 @@ export const vanishedAdvice =
 export const vanishedText = (directory: string): string =>
   `the data directory ${directory} has vanished: it was deleted or moved, or its disk is not mounted. ${vanishedAdvice}`
 
-/** True if the path leads through a symbolic link whose target is missing. Other missing directories are simply new. */
+/**
+ * True if the path leads through a symbolic link whose target is missing. A directory that is missing for any other
+ * reason is treated as not yet created.
+ */
 export const isBehindBrokenLink = (path: string): boolean => {
   if (existsSync(path) || dirname(path) === path) return false
   if (!existsSync(dirname(path))) return isBehindBrokenLink(dirname(path))

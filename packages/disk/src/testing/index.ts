@@ -9,17 +9,17 @@ export interface Sync {
 }
 
 export interface WatchedSyncs extends Disposable {
-  /** All syncs so far, also those that failed. */
+  /** All syncs so far, including the failed syncs. */
   readonly all: ReadonlyArray<Sync>
   readonly failed: ReadonlyArray<Sync>
-  /** The next sync that matches fails, and the ones after it succeed, as on Linux. */
+  /** Makes the next matching sync fail. Later syncs succeed again, as they do on Linux. */
   readonly failOnce: (matches: (sync: Sync) => boolean, code?: string) => void
 }
 
 const isWritable = (flags: fs.OpenMode = "r"): boolean =>
   typeof flags === "number" ? (flags & (fs.constants.O_WRONLY | fs.constants.O_RDWR)) !== 0 : flags !== "r"
 
-/** Only for files that are opened after this call. */
+/** Starts recording syncs. Paths are known only for files that are opened after this call. */
 export const watchSyncs = (): WatchedSyncs => {
   const { fdatasync, fdatasyncSync, fsyncSync, openSync } = fs
   const opened = new Map<number, Sync>()
