@@ -31,6 +31,7 @@ import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 
 type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
 
@@ -219,6 +220,8 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   if (other !== undefined) return refused(`the store has a replica of region ${other.id} with some of its keys`)
   const garbage = store.garbage.refusal(region)
   if (garbage !== undefined) return later(garbage)
+  const reserved = refuseOverlap(region, [], store.incoming.reservations())
+  if (reserved !== undefined) return later(reserved)
   const batch = new WriteBatch()
   const range = ownedRange(region)
   if (range !== undefined) deleteOwnedData(store.engine, batch, range)

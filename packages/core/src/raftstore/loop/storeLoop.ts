@@ -55,6 +55,7 @@ import { sendAll } from "../peer/send.ts"
 import {
   beginSnapshotApply,
   finishSnapshot,
+  onSnapshotClosed,
   onSnapshotOpened,
   onSnapshotStaged,
   refuseSnapshot,
@@ -265,7 +266,7 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
       onSnapshotStaged(store, message)
       break
     case "snapshotClosed":
-      store.incoming.close(message.regionId)
+      onSnapshotClosed(store, message.regionId)
       break
     case "prepareStop":
       startStop(store, message.onReady)

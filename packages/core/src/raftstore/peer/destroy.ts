@@ -28,6 +28,7 @@ import type { ApplyPass } from "../state/ApplyPass.ts"
 import type { DestroyCause, DestroyOrder, Peer } from "../state/Peer.ts"
 import { undetermined } from "../state/proposals.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { rangeOf } from "./directSnapshot.ts"
 import { regionNotFound } from "./requestChecks.ts"
 
 /**
@@ -103,6 +104,9 @@ export const startClearing = (store: StoreState, range: KeyRange): void => {
 export const publishDestroyed = (store: StoreState, peer: Peer, cause: DestroyCause): void => {
   if (peer.destroyed) return
   store.regions.remove(peer, cause)
+  // In earlier states the stream's end clears the range of a direct snapshot, and in later ones `writeTombstone` does.
+  const snapshot = store.incoming.get(peer.regionId)
+  if (snapshot?.isDirect && snapshot.progress.state === "staged") startClearing(store, rangeOf(snapshot.region))
   store.incoming.onDestroyed(peer.regionId)
   store.logDestroys.push(peer.regionId)
   store.damagedRegionIds.delete(peer.regionId)

@@ -11,12 +11,14 @@
  *                                                     Raft's Ready has the snapshot ─▶ worker replaces the data, synced
  *                                                     ─▶ log reset, region published, snapshot acknowledged
  *
+ * A direct snapshot takes the same steps, but its rows are written in place instead of staged (directSnapshot.ts).
+ *
  * While a worker replaces the data, the peer's Ready is outstanding: Raft returns no further Ready, and no entry is applied. If
  * the peer must be destroyed, that waits until the worker has finished.
  */
 import { type EngineError, WriteBatch } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"
-import { epochOf, formatPeer, type metapb, type raft_serverpb } from "@reefkv/wire"
+import { epochOf, formatPeer, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Stream } from "effect"
 import type { Message, Ready, Snapshot } from "../../raft/index.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
@@ -26,6 +28,7 @@ import type { IncomingProgress, IncomingSnapshot } from "../state/IncomingSnapsh
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { type StoreMessage, weightOf } from "../state/storeMessage.ts"
+import { clearRange } from "../workers/snapshot/applySnapshot.ts"
 import { decodeManifest, encodeManifest } from "../workers/snapshot/format.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 import { StallTimer } from "../workers/snapshot/StallTimer.ts"
@@ -33,6 +36,8 @@ import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../w
 import { Transfer } from "../workers/snapshot/Transfer.ts"
 import type { WorkerAnswer } from "../workers/Worker.ts"
 import { containReadDamage, markDamaged } from "./damage.ts"
+import { startClearing } from "./destroy.ts"
+import { mayBeDirect, rangeOf } from "./directSnapshot.ts"
 import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
 import { containMismatches } from "./mismatch.ts"
 
@@ -164,6 +169,7 @@ const stage = (
   })
   return keepSafePoints(store, head).pipe(
     Effect.andThen(keepDeletedRange(store, snapshot)),
+    Effect.andThen(snapshot.isDirect ? clearRange(store.engine, rangeOf(snapshot.region)) : Effect.void),
     Effect.andThen(receiveSnapshot(store.engine, head, snapshot, wanted)),
     Effect.raceFirst(Effect.flatMap(timer.expired, (reason) => Effect.fail(refused(reason)))),
     Effect.mapError((error: EngineError | SnapshotRefused) =>
@@ -231,7 +237,7 @@ export const onSnapshotOpened = (
       ? known.reason
       : (refuseReceiver(store, head, known.snapshot.metadata.index) ??
         refuseRange(store, known) ??
-        store.incoming.open(known, head.fromPeer?.storeId))
+        store.incoming.open({ ...known, isDirect: mayBeDirect(store, known) }, head.fromPeer?.storeId))
   if (typeof opened === "string") refuse(store, head, opened, answer)
   else store.answers.call(() => answer(opened))
 }
@@ -258,6 +264,13 @@ export const onSnapshotStaged = (
   }
   if (incoming.stateOf(regionId) === "receiving") incoming.move(regionId, { state: "dropped" })
   refuse(store, head, refusal, answer)
+}
+
+/** Removes the record of a stream that has ended without an accepted snapshot. Called in the loop. */
+export const onSnapshotClosed = (store: StoreState, regionId: RegionId): void => {
+  const snapshot = store.incoming.get(regionId)
+  if (snapshot?.isDirect) startClearing(store, rangeOf(snapshot.region))
+  store.incoming.close(regionId)
 }
 
 /** Steps the snapshot into Raft. Returns a reason if Raft has not accepted it. */

@@ -17,6 +17,9 @@
  *
  * While a region has a record, a second snapshot of it is rejected, because the chunks of both would mix. In every state but
  * `dropped` the range is reserved: a snapshot of another region that overlaps it is rejected.
+ *
+ * The stream of a direct snapshot writes to the range itself (peer/directSnapshot.ts), so that range is reserved in
+ * every state.
  */
 import type { KeyRange } from "@reefkv/engine"
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
@@ -52,6 +55,7 @@ export interface IncomingSnapshot extends MergeRecords {
   /** The snapshot as the Raft message carries it: metadata and manifest, without the data. */
   readonly snapshot: Snapshot
   readonly lineage: Lineage | undefined
+  readonly isDirect: boolean
   readonly progress: IncomingProgress
 }
 
@@ -71,10 +75,15 @@ class Incoming implements IncomingSnapshot {
   readonly freeze: Freeze | undefined
   readonly lastSourceId: RegionId | undefined
   readonly lineage: Lineage | undefined
+  readonly isDirect: boolean
   readonly fromStoreId: StoreId | undefined
   progress: IncomingProgress = { state: "receiving" }
 
-  constructor({ freeze, lastSourceId, lineage, region, snapshot }: SnapshotHead, fromStoreId: StoreId | undefined) {
+  constructor(
+    { freeze, isDirect, lastSourceId, lineage, region, snapshot }: SnapshotHead,
+    fromStoreId: StoreId | undefined
+  ) {
+    this.isDirect = isDirect === true
     this.fromStoreId = fromStoreId
     this.freeze = freeze
     this.lastSourceId = lastSourceId
@@ -165,9 +174,9 @@ export class IncomingSnapshots {
   /** Ranges in which no other region's data may be written. */
   reservations(): ReadonlyArray<ReservedRange> {
     const reserved: Array<ReservedRange> = []
-    for (const { regionId, region, progress } of this.byRegion.values()) {
+    for (const { isDirect, regionId, region, progress } of this.byRegion.values()) {
       const range: KeyRange = { start: region.startKey, end: region.endKey }
-      if (progress.state !== "dropped") reserved.push({ regionId, range })
+      if (isDirect || progress.state !== "dropped") reserved.push({ regionId, range })
     }
     return reserved
   }

@@ -46,6 +46,7 @@ import { severalLeaders } from "./serving/severalLeaders.ts"
 import { stalledReaders } from "./serving/stalledReaders.ts"
 import { storage } from "./serving/storage.ts"
 import { serving } from "./serving/underLoad.ts"
+import { direct } from "./snapshots/direct.ts"
 import { snapshotLogs } from "./snapshots/logs.ts"
 import { slowLinks } from "./snapshots/slowLinks.ts"
 import { staging } from "./snapshots/staging.ts"
@@ -90,6 +91,7 @@ const files = [
   scaleIn,
   operators,
   staging,
+  direct,
   snapshotLogs,
   slowLinks,
   tombstones,

@@ -9,6 +9,8 @@
  *    exist.
  * 4. In one synced batch: region state `Normal`, apply state at the snapshot's index, deletion of the staged chunks.
  *
+ * The rows of a direct snapshot are in place already (peer/directSnapshot.ts), so it needs only step 4.
+ *
  * The loop then resets the region's log, and only after that acknowledges the snapshot.
  *
  * - After a crash before step 4, the store finds `Applying` and repeats all steps from the staged chunks. The old range
@@ -63,7 +65,15 @@ export const applySnapshot = Effect.fnUntraced(function* (
   staged: StagedSnapshot,
   options: ApplySnapshotOptions
 ): Effect.fn.Return<ApplyState, EngineError | SnapshotFormatError> {
-  const { region, regionId, snapshot } = staged
+  const { region, regionId } = staged
+  if (staged.isDirect) {
+    // State `Applying` must never be written here. After a crash, the store would look for staged chunks.
+    const done = new WriteBatch()
+    if (options.source !== undefined) putTombstone(done, options.source)
+    const applyState = yield* finish(engine, staged, done)
+    for (const range of options.alsoClear) yield* clearRange(engine, range)
+    return applyState
+  }
   const applying = new WriteBatch()
   putRegionState(applying, { kind: "Applying", region, removedPeerId: 0 })
   if (options.source !== undefined) putTombstone(applying, options.source)
@@ -80,17 +90,20 @@ export const applySnapshot = Effect.fnUntraced(function* (
   const chunks = stagedRange(regionId)
   const mismatch = engine.digests && (yield* retryUnreadable(findMismatch(engine, ["raft"], chunks)))
   if (mismatch !== undefined) return yield* new SnapshotFormatError({ message: mismatch.message })
+  return yield* finish(engine, staged, new WriteBatch().deleteRange("raft", chunks.start, chunks.end))
+})
 
+/** Adds the region's new records to `done`, and writes it with a sync. */
+const finish = Effect.fnUntraced(function* (engine: EngineService, staged: StagedSnapshot, done: WriteBatch) {
+  const { region, regionId, snapshot } = staged
   const { index, term } = snapshot.metadata
   const applyState: ApplyState = { appliedIndex: index, appliedTerm: term, truncatedIndex: index, truncatedTerm: term }
-  const done = new WriteBatch()
   putRegionState(done, { kind: "Normal", region, removedPeerId: 0, freeze: staged.freeze })
   putLastSource(done, regionId, staged.lastSourceId)
   putLineage(done, regionId, staged.lineage)
   putApplyState(done, regionId, applyState)
   // The removal record belongs to the tombstone of an earlier peer, which this region state has replaced.
   deleteRemoval(done, regionId)
-  done.deleteRange("raft", chunks.start, chunks.end)
   yield* engine.write(done, { sync: true })
   return applyState
 })

@@ -7,6 +7,8 @@
  * the region is. There are no files to clean up. And a crash loses only the engine's latest writes: if region state `Applying`,
  * written after the chunks, is there after a crash, all chunks are there too, and the snapshot can be applied again. The cost
  * is that the data is written twice.
+ *
+ * A direct snapshot avoids that cost: its rows are written straight to the data families (peer/directSnapshot.ts).
  */
 
 import { type EngineError, type EngineService, type ReadView, WriteBatch } from "@reefkv/engine"
@@ -44,13 +46,14 @@ import {
   visitEntries
 } from "./format.ts"
 
-/** A complete, checked snapshot under the region's staging keys. */
+/** A complete, checked snapshot under the region's staging keys, or in the data families if it is direct. */
 export interface StagedSnapshot extends MergeRecords {
   readonly regionId: RegionId
   readonly region: metapb.Region
   /** The snapshot as the Raft message carries it: metadata and manifest, without the data. */
   readonly snapshot: Snapshot
   readonly lineage?: Lineage | undefined
+  readonly isDirect?: boolean | undefined
   readonly chunks: number
   /**
    * The total size of the keys and values. It is exact after the stream was received, and the sender's estimate after a
@@ -70,6 +73,8 @@ export interface SnapshotHead extends MergeRecords {
   readonly snapshot: Snapshot
   readonly lineage?: Lineage | undefined
   readonly estimatedBytes: number
+  /** Set by the receiver: the rows go straight to the data families, and nothing is written under staging keys. */
+  readonly isDirect?: boolean | undefined
 }
 
 /**
@@ -98,12 +103,13 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
 /**
  * Reads the stream to its end, and stages its chunks. Fails with SnapshotRefused if the stream is invalid. After a
  * failure or interruption the staged chunks are deleted. Any earlier staged snapshot of the region is deleted first, so
- * the caller must not receive two snapshots of one region at the same time.
+ * the caller must not receive two snapshots of one region at the same time. The caller must clear the range of a
+ * direct snapshot beforehand, and again after a failure.
  */
 export const receiveSnapshot = (
   engine: EngineService,
   head: raft_serverpb.RaftMessage,
-  { freeze, lastSourceId, lineage, region, snapshot }: Omit<SnapshotHead, "estimatedBytes">,
+  { freeze, isDirect, lastSourceId, lineage, region, snapshot }: Omit<SnapshotHead, "estimatedBytes">,
   chunks: Stream.Stream<Uint8Array, unknown>
 ): Effect.Effect<StagedSnapshot, EngineError | SnapshotRefused> =>
   Effect.gen(function* () {
@@ -113,18 +119,22 @@ export const receiveSnapshot = (
       Stream.mapError((cause) => refused(`the stream broke: ${String(cause)}`)),
       Stream.runForEach((bytes) =>
         Effect.gen(function* () {
-          const seq = checker.check(bytes)
+          const batch = new WriteBatch()
+          const seq = checker.check(bytes, isDirect ? batch : undefined)
           if (typeof seq !== "number") return yield* Effect.fail(seq)
           if (checker.ended) return
-          yield* engine.write(new WriteBatch().put("raft", stagedChunkKey(region.id, seq), bytes), bulkWrite)
+          if (!isDirect) batch.put("raft", stagedChunkKey(region.id, seq), bytes)
+          if (batch.length > 0) yield* engine.write(batch, bulkWrite)
         })
       )
     )
     if (!checker.ended) return yield* Effect.fail(refused("the stream ended before its end chunk"))
-    const manifest = encode(raft_serverpb.RaftMessage, head)
-    yield* engine.write(new WriteBatch().put("raft", stagedManifestKey(region.id), manifest), { sync: false })
+    if (!isDirect) {
+      const manifest = encode(raft_serverpb.RaftMessage, head)
+      yield* engine.write(new WriteBatch().put("raft", stagedManifestKey(region.id), manifest), { sync: false })
+    }
     const totals = { chunks: checker.chunks, bytes: checker.bytes }
-    return { regionId: region.id, region, snapshot, freeze, lastSourceId, lineage, ...totals }
+    return { regionId: region.id, region, snapshot, freeze, lastSourceId, lineage, isDirect, ...totals }
   }).pipe(
     Effect.onExit((exit) =>
       // Ignore a failed deletion, so that the original failure is reported. The next snapshot or the next start deletes
@@ -155,14 +165,17 @@ class ChunkChecker {
     return totalBytes(this.totals)
   }
 
-  /** The chunk's position, or the reason to reject the snapshot. */
-  check(bytes: Uint8Array): number | SnapshotRefused {
+  /** The chunk's position, or the reason to reject the snapshot. Adds the chunk's rows to `rows`. */
+  check(bytes: Uint8Array, rows: WriteBatch | undefined): number | SnapshotRefused {
     try {
       const chunk = decodeChunk(bytes)
       if (this.ended) return refused("a chunk after the end chunk")
       if (chunk.seq !== this.chunks) return refused(`received chunk ${chunk.seq} instead of chunk ${this.chunks}`)
       if (chunk.kind === "data") {
-        visitEntries(chunk.body, (family, key, value) => this.onEntry(family, key, value))
+        visitEntries(chunk.body, (family, key, value) => {
+          this.onEntry(family, key, value)
+          rows?.put(this.families[family]!, key, value)
+        })
         this.chunks += 1
         // Copy the key, because it is a view into this chunk, which would otherwise stay in memory.
         this.last &&= copyBytes(this.last)
