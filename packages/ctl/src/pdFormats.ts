@@ -132,6 +132,16 @@ export const ClusterHealth = Schema.Struct({
   ),
   /** Earlier releases have no such field. `parseBackupReport` reads its elements. */
   backups: Schema.optional(Schema.Array(Schema.Unknown)),
+  /** The sums over the stores that report their cleanup. Stores of earlier releases do not. */
+  cleanup: Schema.optional(
+    Schema.Struct({
+      gc_keys: Schema.Number,
+      gc_regions: Schema.Number,
+      raw_expiry_regions: Schema.Number,
+      reclaimable_bytes: Schema.Number,
+      file_bytes: Schema.Number
+    })
+  ),
   /** Absent if no balancer is paused, and in earlier releases. */
   paused_balancers: Schema.optional(Schema.Array(Schema.String)),
   stores: Schema.Struct({

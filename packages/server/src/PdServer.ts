@@ -16,6 +16,7 @@ import { isForeign, proxyAdvice } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
 import { backupRoutes, type FlushBackup, type LeaderBackup } from "./pd/http/backupRoutes.ts"
+import { makeExpiryMetrics } from "./pd/http/expiryMetrics.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
 import { makeQueueMetrics } from "./pd/http/queueMetrics.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
@@ -127,8 +128,9 @@ export const makePdHandlers = Effect.fnUntraced(function* (
     endpoint,
     dashboard: options.dashboard ?? {}
   })
-  const queueMetrics = yield* makeQueueMetrics(dashboard.queues)
-  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, queueMetrics })
+  const scrapes = [yield* makeQueueMetrics(dashboard.queues), yield* makeExpiryMetrics(dashboard.expired)]
+  const storedMetrics = Effect.map(Effect.all(scrapes, { concurrency: scrapes.length }), (all) => all.flat())
+  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, storedMetrics })
   const pd = routesHandler([...routes, ...backupRoutes(scheduler, backup), eventsRoute(events)])
   const http: HttpHandler = (request) => {
     if (isDashboardPath(request.path)) return dashboard.http(request)

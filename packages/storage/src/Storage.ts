@@ -7,6 +7,7 @@
  */
 
 import type { WriteTrace } from "@reefkv/core"
+import type { PendingCleanup } from "@reefkv/core/internal"
 import type { kvrpcpb } from "@reefkv/wire"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import { Cause, Effect, FiberSet, type Scope } from "effect"
@@ -80,6 +81,8 @@ export interface Storage {
   /** The number of expired raw values that this store has deleted as leader since its start. */
   readonly expiredKeysDeleted: () => number
   readonly cleaned: () => Cleaned
+  /** What GC and the expiry of raw keys still have to do in the regions that this store leads. */
+  readonly pendingCleanup: () => PendingCleanup
   /** Answers another store's CheckLeader request. See gc/checkLeader.ts. */
   readonly checkLeader: (request: kvrpcpb.CheckLeaderRequest) => kvrpcpb.CheckLeaderResponse
   /** The timestamp up to which stale reads need no leader. It is 0n if there have been no stale reads recently. */
@@ -106,7 +109,7 @@ export const makeStorage = Effect.fnUntraced(function* (
     forkLogged
   )
   const run = withinReplyMemory(withLocks, parts.clocks.monotonicMs)
-  const cleaned = yield* startCleaning(parts, runner, locks)
+  const { cleaned, pendingCleanup } = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {
     if (batch === undefined) return
@@ -131,6 +134,7 @@ export const makeStorage = Effect.fnUntraced(function* (
     waits: () => runner.waits(),
     expiredKeysDeleted: () => cleaned().expiredKeys,
     cleaned,
+    pendingCleanup,
     checkLeader: (request) => checkLeader(parts.router, request),
     safeTs: () => runner.safeTs
   }

@@ -19,6 +19,7 @@ import {
   Transport,
   type TransportService
 } from "@reefkv/core"
+import { CleanupMeter } from "@reefkv/core/internal"
 import { Engine, RaftLog } from "@reefkv/engine"
 import type { ApiVersion, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
@@ -87,9 +88,14 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
   const router = parts.wrapRouter?.(own, Context.get(plain, StoreHandle)) ?? own
   const routing = Context.add(plain, Router, router)
   const transport = yield* Effect.provideContext(parts.transport, routing)
+  // The store starts before the storage, so its first heartbeats report no cleanup.
+  let pendingCleanup: Storage["pendingCleanup"] | undefined
   const started = yield* Layer.build(
     layerStore({ store: parts.meta, apiVersion, aloneAfterMs: parts.aloneAfterMs })
-  ).pipe(Effect.provideContext(Context.add(routing, Transport, transport)))
+  ).pipe(
+    Effect.provideContext(Context.add(routing, Transport, transport)),
+    Effect.provideService(CleanupMeter, () => pendingCleanup?.())
+  )
   const clocks = parts.clocks ?? clocksOf(yield* Clock.Clock, parts.time && (yield* parts.time))
   const { keyMaxBytes, valueMaxBytes } = config
   const storage = yield* makeStorage({
@@ -105,6 +111,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
     ...(parts.others && { others: parts.others }),
     ...(parts.steps && { steps: parts.steps })
   })
+  pendingCleanup = storage.pendingCleanup
   return { router, transport, store: Context.get(started, Store), storage, clocks }
 })
 

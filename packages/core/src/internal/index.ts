@@ -1,3 +1,4 @@
+export { CleanupMeter, type PendingCleanup } from "../raftstore/contract/CleanupMeter.ts"
 export { CpuMeter, type ReadCpu } from "../raftstore/contract/CpuMeter.ts"
 export { readEngine } from "../raftstore/disk/readEngine.ts"
 export { readRegionState } from "../raftstore/disk/records.ts"

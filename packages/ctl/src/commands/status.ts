@@ -4,7 +4,8 @@
  */
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
-import { overviewOfQueues, type QueueOverview } from "@reefkv/format/internal/browse"
+import type { EmbeddedStore } from "@reefkv/client/embedded"
+import { countExpired, overviewOfQueues, type QueueOverview } from "@reefkv/format/internal/browse"
 import { terminalLine } from "@reefkv/wire"
 import { allowsRestart } from "@reefkv/wire/internal"
 import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
@@ -13,6 +14,7 @@ import { Command } from "effect/cli"
 import { findApiVersion } from "../apiVersion.ts"
 import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
+import { type Cleanup, cleanupLines, cleanupOfReports } from "../cleanup.ts"
 import { clientsOf } from "../client.ts"
 import { switchFlag } from "../flags.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
@@ -22,8 +24,8 @@ import { directoryHealth } from "./directoryStatus.ts"
 
 /** The most ids that one line lists; further ids are only counted. `--json` lists up to 100. */
 const idsMax = 10
-/** The timeout for reading the queues. It is short, so that unresponsive stores do not delay the rest of the status. */
-const queuesMsMax = 5_000
+/** The timeout for each read of stored data. It is short, so that unresponsive stores do not delay the status. */
+const readMsMax = 5_000
 
 const idsText = (ids: ReadonlyArray<number>): string => {
   const rest = ids.length - idsMax
@@ -54,11 +56,12 @@ type DirectoryHealth = Effect.Success<ReturnType<typeof directoryHealth>>
 const wellText = (what: "cluster" | "database", queues: ReadonlyArray<QueueOverview>): string =>
   queues.some(needsLook) ? `The ${what} works, but look at its queues.` : "All is well."
 
-const showDirectory = ({ backups, problems }: DirectoryHealth, queues: ReadonlyArray<QueueOverview>): string => {
+const showDirectory = ({ backups, problems }: DirectoryHealth, { cleanup, queues }: Stored): string => {
   const hasHeadline = problems.length === 0 && (backups.length > 0 || queues.some(needsLook))
   return [
     ...(hasHeadline ? [wellText("database", queues)] : problems.flatMap(problemLines)),
     ...(backups.length === 0 ? ["The directory has no continuous backup."] : ["", ...backupLines(backups)]),
+    ...cleanupLines(cleanup),
     ...queueLines(queues)
   ].join("\n")
 }
@@ -75,7 +78,7 @@ const headline = (
   ]
 }
 
-const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): string => {
+const show = (health: ClusterHealth, { cleanup, queues }: Stored): string => {
   const { is_on_one_machine, paused_balancers: paused = [], problems, regions, schedulers = [], stores } = health
   const silent = stores.count - stores.alive
   const storeParts = [
@@ -102,25 +105,53 @@ const show = (health: ClusterHealth, queues: ReadonlyArray<QueueOverview>): stri
     ...memberLines(schedulers),
     ...(paused.length === 0 ? [] : [`paused    ${terminalLine(paused.join(", "))}, until \`ctl resume NAME\``]),
     ...backupLines(health.backups ?? []),
+    ...cleanupLines(cleanup),
     ...queueLines(queues),
     ...(is_on_one_machine === true ? ["machines  1, so the cluster stops if that machine fails"] : [])
   ].join("\n")
 }
 
-const readQueues = Effect.gen(function* () {
-  const version = yield* findApiVersion
-  // A V1TTL cluster rejects transactions, so it has no queues.
-  return version === "V1TTL" ? [] : yield* overviewOfQueues((yield* clientsOf(version)).txn.snapshot())
-}).pipe(
-  Effect.scoped,
-  Effect.timeoutOrElse({
-    duration: queuesMsMax,
-    orElse: () => Effect.fail(new CtlError({ message: "timed out; try `reefkv ctl queues`" }))
-  }),
-  Effect.catch(({ message }) =>
-    Effect.as(Console.error(`note: the queues were not read: ${terminalLine(message)}`), [])
+/** Limits the time of a read. After a failure it prints a note, because the rest of the status is still of use. */
+const orNote = <A, E extends { readonly message: string }, R>(
+  read: Effect.Effect<A, E, R>,
+  note: string,
+  advice = ""
+) =>
+  read.pipe(
+    Effect.timeoutOrElse({
+      duration: readMsMax,
+      orElse: () => Effect.fail(new CtlError({ message: `timed out${advice}` }))
+    }),
+    Effect.catch(({ message }) => Effect.as(Console.error(`note: ${note}: ${terminalLine(message)}`), undefined))
   )
-)
+
+interface Stored {
+  readonly queues: ReadonlyArray<QueueOverview>
+  readonly cleanup: Cleanup
+}
+const nothingStored: Stored = { queues: [], cleanup: {} }
+
+const readStored = Effect.gen(function* () {
+  const withQueues = Effect.gen(function* () {
+    const version = yield* findApiVersion
+    // A V1TTL cluster rejects transactions, so it has no queues and no rows.
+    if (version === "V1TTL") return undefined
+    const clients = yield* clientsOf(version)
+    return { clients, queues: yield* overviewOfQueues(clients.txn.snapshot()) }
+  })
+  const found = yield* orNote(withQueues, "the queues were not read", "; try `reefkv ctl queues`")
+  if (found === undefined) return nothingStored
+  const { clients, queues } = found
+  const parts = "embedded" in clients ? (clients.embedded as EmbeddedStore).parts : []
+  const asked = Effect.forEach(parts, ({ pd }) => pd.pendingCleanup?.() ?? Effect.succeed([]))
+  const reports = (yield* orNote(asked, "the cleanup was not read"))?.flat() ?? []
+  const expired = yield* orNote(countExpired(clients.txn.snapshot()), "the expired rows were not counted")
+  const cleanup: Cleanup = {
+    ...(reports.length > 0 && cleanupOfReports(reports)),
+    ...(expired !== undefined && { expired_rows: expired })
+  }
+  return { queues, cleanup }
+}).pipe(Effect.scoped)
 
 /**
  * True if the database is healthy enough to read its queues. A damaged directory is not opened, so that it stays
@@ -142,9 +173,11 @@ export const status = Command.make(
   Effect.fnUntraced(function* ({ forRestart }) {
     const { data } = yield* root
     const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
-    const queues = serves(health) ? yield* readQueues : []
-    yield* print({ ...health, ...(queues.length > 0 && { queues }) }, () =>
-      "stores" in health ? show(health, queues) : showDirectory(health, queues)
+    const { cleanup: read, queues } = serves(health) ? yield* readStored : nothingStored
+    const cleanup: Cleanup = { ...("stores" in health && health.cleanup), ...read }
+    const hasCleanup = Object.keys(cleanup).length > 0
+    yield* print({ ...health, ...(hasCleanup && { cleanup }), ...(queues.length > 0 && { queues }) }, () =>
+      "stores" in health ? show(health, { cleanup, queues }) : showDirectory(health, { cleanup, queues })
     )
     const passes = health.is_well || (forRestart && health.problems.every(allowsRestart))
     if (!passes) return yield* new CtlError({ message: "" })

@@ -233,9 +233,21 @@ const start = Effect.fnUntraced(function* (
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
   const served = sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage
   const backupSlot: BackupSlot = { answer: undefined }
+  const pendingCleanup = () =>
+    Effect.try({
+      try: () => {
+        const { reclaimableBytes = 0, sizeBytes } = engine.stats()
+        return [{ ...storage.pendingCleanup(), reclaimableBytes, fileBytes: sizeBytes }]
+      },
+      catch: (cause) => new KvError({ reason: "unavailable", message: `the files cannot be measured: ${cause}`, cause })
+    })
   return {
     apiVersion,
-    pd: { ...pd, askBackupWriter: (request) => backupSlot.answer?.(request) ?? Effect.succeed("no-writer") },
+    pd: {
+      ...pd,
+      pendingCleanup,
+      askBackupWriter: (request) => backupSlot.answer?.(request) ?? Effect.succeed("no-writer")
+    },
     backupSlot,
     stores: makeInProcessStores(storeId, options.gate.wrap(served), damage),
     storage: options.gate.wrap(storage),

@@ -12,6 +12,7 @@ export {
   readsAtOnce
 } from "../browse/collections.ts"
 export type { Count } from "../browse/counts.ts"
+export { countExpired, expiredCountMax } from "../browse/expired.ts"
 export { timeText } from "../browse/forPeople.ts"
 export { GroupSearch } from "../browse/GroupSearch.ts"
 export * from "../browse/index.ts"

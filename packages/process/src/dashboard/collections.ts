@@ -5,6 +5,7 @@ import {
   backlogOf,
   backlogOfGroup,
   cellsOf,
+  countExpired,
   countMax,
   listCollections,
   messageAt,
@@ -171,6 +172,7 @@ export const collectionsOver = (
       found.map((one) => ({ ...one, hasMore: one.rows === countMax }))
     ),
     queues: read(overviewOfQueues),
+    expired: read(countExpired),
     backlog: (queue, state) => read((reads) => backlogOf(reads, queue, state)),
     groupBacklog: (queue, group) => read((reads) => backlogOfGroup(reads, queue, group)),
     rows: (request) => read((reads) => rowsPage(reads, request)),

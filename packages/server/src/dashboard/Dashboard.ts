@@ -62,6 +62,7 @@ interface Dashboard {
   readonly http: HttpHandler
   /** Lists the queues. Exposed so that the queue metrics can share the dashboard's cluster client. */
   readonly queues: NonNullable<Collections["queues"]>
+  readonly expired: NonNullable<Collections["expired"]>
 }
 
 export const isDashboardPath = (path: string): boolean => path === "/dashboard" || path.startsWith("/dashboard/")
@@ -154,5 +155,9 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
     if (foreign !== undefined) return Effect.succeed(refusal(foreign, 403))
     return request.path.startsWith("/dashboard/api") ? api(request) : files(request)
   }
-  return { http, queues: Effect.flatMap(collections, ({ queues }) => queues ?? Effect.succeed([])) }
+  return {
+    http,
+    queues: Effect.flatMap(collections, ({ queues }) => queues ?? Effect.succeed([])),
+    expired: Effect.flatMap(collections, ({ expired }) => expired ?? Effect.succeed(0))
+  }
 })

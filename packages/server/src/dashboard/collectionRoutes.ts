@@ -35,6 +35,8 @@ export interface Collections {
   readonly messages?: (request: MessagesRequest) => Effect.Effect<MessagesPage, BrowseFailure>
   readonly message?: (queue: string, id: string, position?: string) => Effect.Effect<MessageDetail, BrowseFailure>
   readonly queues?: Effect.Effect<ReadonlyArray<QueueRow>, BrowseFailure>
+  /** Counts the expired rows and counters that are not deleted yet. */
+  readonly expired?: Effect.Effect<number, BrowseFailure>
   readonly backlog?: (queue: string, state: Backlog["state"]) => Effect.Effect<Backlog, BrowseFailure>
   readonly groupBacklog?: (queue: string, group: string) => Effect.Effect<GroupBacklog, BrowseFailure>
   readonly changeQueue?: (change: QueueChange) => Effect.Effect<QueueChanged, BrowseFailure>

@@ -82,19 +82,20 @@ export class ExpiredKeys {
       yield* Effect.sleep(Math.min(waitMs, ttlCheckPollIntervalMs))
       // An embedded store skips the lap if nothing can have expired, because taking the lap's timestamp would write to
       // its disk.
-      if (cleanAtCloseMs === 0 || !this.isDone || this.mayHaveExpired()) yield* this.lap(timestamp)
+      if (cleanAtCloseMs === 0 || !this.isDone || this.dueRegions() > 0) yield* this.lap(timestamp)
     }
   })
 
-  private mayHaveExpired(): boolean {
+  /** Counts the led regions that may have expired values. */
+  dueRegions(): number {
     const nowSeconds = this.clocks.nowSeconds()
     return this.router
       .regions()
-      .some(
+      .filter(
         ({ region }) =>
           this.rawPartOf(region, EMPTY) !== undefined &&
           this.runner.expiries.due(region.id, Number.POSITIVE_INFINITY, nowSeconds) !== undefined
-      )
+      ).length
   }
 
   /** Continues the current lap without pauses until `endMs`. A closing store calls this after `run` has ended. */

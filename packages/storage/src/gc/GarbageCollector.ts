@@ -75,7 +75,7 @@ export class GarbageCollector {
   private readonly progress: Progress
   private readonly nowMs: () => number
   private readonly searched = new Map<RegionId, Searched>()
-  private readonly searching = new Set<RegionId>()
+  private readonly searching = new Map<RegionId, "keys" | "region">()
   private readonly wanted = { busy: Latch.makeUnsafe(), quiet: Latch.makeUnsafe() }
   private points: SafePoints
 
@@ -143,7 +143,7 @@ export class GarbageCollector {
       const search = status === undefined || this.searching.has(region.id) ? undefined : this.searchOf(status)
       if (status === undefined || search?.lane !== lane) continue
       const start = compareBytes(from, status.region.startKey) > 0 ? from : status.region.startKey
-      this.searching.add(region.id)
+      this.searching.set(region.id, search.list ? "keys" : "region")
       const before = this.points
       const { list } = search
       const work = list ? this.searchKeys(status.region, list) : this.searchRange(status, start, lane, endMs)
@@ -165,12 +165,31 @@ export class GarbageCollector {
     return isWhole
   })
 
+  /** Counts the listed keys and the whole regions that will be searched, now or when the safe point has advanced. */
+  pending(): { readonly gcKeys: number; readonly gcRegions: number } {
+    let [gcKeys, gcRegions] = [0, 0]
+    for (const status of this.router.regions()) {
+      if (status.role !== "leader") continue
+      const last = this.lastSearchOf(status)
+      const list = this.runner.dueKeys.of(status.region.id)
+      if (last === undefined || this.searching.get(status.region.id) === "region") gcRegions++
+      else if (list !== undefined) gcKeys += list.entries
+      else if (status.lastWriteIndex > last.appliedIndex || last.due.size > 0) gcRegions++
+    }
+    return { gcKeys, gcRegions }
+  }
+
+  private lastSearchOf({ peerId, region }: RegionStatus): Searched | undefined {
+    const last = this.searched.get(region.id)
+    return last?.peerId === peerId && last.version === epochOf(region).version ? last : undefined
+  }
+
   /** Returns the search that the region needs now, if any. */
   private searchOf(status: RegionStatus): Search | undefined {
-    const { peerId, region, role } = status
+    const { region, role } = status
     if (role !== "leader") return undefined
-    const last = this.searched.get(region.id)
-    if (last?.peerId !== peerId || last.version !== epochOf(region).version) return { lane: "quiet" }
+    const last = this.lastSearchOf(status)
+    if (last === undefined) return { lane: "quiet" }
     const list = this.runner.dueKeys.of(region.id)
     if (list === undefined) return this.mayHaveGarbage(status, last) ? { lane: last.lane } : undefined
     if (this.nowMs() - last.endedMs >= listTrustMs && this.mayHaveGarbage(status, last)) return { lane: last.lane }

@@ -1,4 +1,5 @@
 /** Starts a store's background cleanup of old versions, old locks and expired raw values. */
+import type { PendingCleanup } from "@reefkv/core/internal"
 import { Clock, Effect, type Scope } from "effect"
 import type { Runner, RunnerParts } from "../command/Runner.ts"
 import { ExpiredKeys } from "./ExpiredKeys.ts"
@@ -23,7 +24,11 @@ export const startCleaning = Effect.fnUntraced(function* (
   parts: RunnerParts,
   runner: Runner,
   locks: OldLocks
-): Effect.fn.Return<() => Cleaned, never, Scope.Scope> {
+): Effect.fn.Return<
+  { readonly cleaned: () => Cleaned; readonly pendingCleanup: () => PendingCleanup },
+  never,
+  Scope.Scope
+> {
   const { clocks, config, others = noOtherStores, router, scheduler } = parts
   const { monotonicMs: nowMs, nowSeconds } = clocks
   const progressOf = (name: string) =>
@@ -56,10 +61,15 @@ export const startCleaning = Effect.fnUntraced(function* (
     }
   }
   if (hasExpiries) yield* Effect.forkScoped(expired.run(scheduler.timestamp))
-  return () => ({
+  const cleaned = () => ({
     expiredKeys: expired.deleted,
     versions: collector.deleted,
     searchedRecords: collector.searchedRecords,
     transactions: locks.resolved
   })
+  const pendingCleanup = () => ({
+    ...(hasVersions ? collector.pending() : { gcKeys: 0, gcRegions: 0 }),
+    rawExpiryRegions: hasExpiries ? expired.dueRegions() : 0
+  })
+  return { cleaned, pendingCleanup }
 })

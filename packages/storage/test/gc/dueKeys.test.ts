@@ -188,3 +188,17 @@ test("a raw key that lies between the versions of a key does not expose an older
   const walk = GarbageWalk.ofKeys([between], pointsAt(0x300), () => {})
   expect([walk.over, walk.step(engine.latest, 100, 1e6).records]).toEqual([true, 0])
 })
+
+test("the pending work is the written keys, or the whole region once its list is lost", () =>
+  run(function* () {
+    const store = yield* startStore(loaded(500))
+    const pending = () => Object.values(store.storage.pendingCleanup())
+    for (let id = 0; id < 5; id++) store.write(version(id, 10 + id))
+    const seen = [pending()]
+    yield* store.collect(11)
+    seen.push(pending())
+    store.router.loseLeadership(1)
+    seen.push(pending())
+    yield* store.collect(20)
+    expect([...seen, pending()].map(String)).toEqual(["5,0,0", "3,0,0", "0,1,0", "0,0,0"])
+  }))

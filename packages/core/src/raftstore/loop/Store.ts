@@ -26,6 +26,7 @@ import {
 } from "@reefkv/wire"
 import { Context, Deferred, Effect, Exit, Layer, Random, Result, type Scope, Stream } from "effect"
 import { EntryKind } from "../../raft/index.ts"
+import { CleanupMeter } from "../contract/CleanupMeter.ts"
 import { CpuMeter } from "../contract/CpuMeter.ts"
 import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClient.ts"
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
@@ -166,6 +167,7 @@ export const startStore = Effect.fnUntraced(function* (
     scheduler,
     workers,
     readCpu: yield* CpuMeter,
+    readCleanup: yield* CleanupMeter,
     random: () => random.nextDoubleUnsafe(),
     incarnation,
     run

@@ -24,6 +24,11 @@ export const onStoreHeartbeatDue = (store: StoreState): void => {
   else heartbeatStore(store)
 }
 
+const cleanupOf = (store: StoreState, stats: ReturnType<typeof readStats>): pdpb.CleanupReport | undefined => {
+  const work = store.services.readCleanup()
+  return work && { ...work, reclaimableBytes: stats.reclaimableBytes ?? 0, fileBytes: stats.sizeBytes }
+}
+
 export const heartbeatStore = (store: StoreState): void => {
   const stats = readStats(store)
   const { receiving, staged, applying, inPlace } = store.incoming.counts()
@@ -77,6 +82,7 @@ export const heartbeatStore = (store: StoreState): void => {
     slowScore: slowScoreOf(health),
     health,
     cpu: store.services.readCpu(),
+    cleanup: cleanupOf(store, stats),
     run
   })
   store.services.workers.storeHeartbeat.submit(store.lastHeartbeat, (answer) => {

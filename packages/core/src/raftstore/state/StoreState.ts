@@ -22,6 +22,7 @@ import {
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
 import { encodeFirstEntry } from "../codec/commandCodec.ts"
+import type { ReadCleanup } from "../contract/CleanupMeter.ts"
 import type { ReadCpu } from "../contract/CpuMeter.ts"
 import type { RecoveryDue } from "../contract/Recovery.ts"
 import type { WriteObserver, WriteTrace } from "../contract/Router.ts"
@@ -70,6 +71,7 @@ export interface StoreServices {
   readonly scheduler: SchedulerClientService
   readonly workers: StoreWorkers
   readonly readCpu: ReadCpu
+  readonly readCleanup: ReadCleanup
   /** Uniform in [0, 1). */
   readonly random: () => number
   /** A random number, drawn at each start. It distinguishes this store's read contexts from those before a restart. */

@@ -162,7 +162,8 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
   // `timestampAtOnce` always fails: it has no deadline, so it would wait forever for an owner that is stopped.
   const forwarded: PdClient = {
     ...forwardedPd(clusterId, askOwner, (_, onFail) => onFail()),
-    ...(welcome.tellsLead !== true && { leadMs: () => Effect.succeed(0) })
+    ...(welcome.tellsLead !== true && { leadMs: () => Effect.succeed(0) }),
+    ...(welcome.tellsCleanup !== true && { pendingCleanup: () => Effect.succeed([]) })
   }
   if (welcome.answersForBackup === true) return forwarded
   const pd: PdClient = { ...forwarded, askBackupWriter: () => Effect.succeed("unsupported") }

@@ -170,6 +170,7 @@ export class GuestConnection {
       keepsBackupState: true,
       answersForBackup: true,
       tellsLead: true,
+      tellsCleanup: true,
       features: STORE_FEATURES,
       parts
     }

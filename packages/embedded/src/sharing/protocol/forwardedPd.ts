@@ -32,7 +32,8 @@ const methods: Record<PdMethod, true> = {
   gcSafePoint: true,
   advanceGcSafePoint: true,
   updateBackupState: true,
-  askBackupWriter: true
+  askBackupWriter: true,
+  pendingCleanup: true
 }
 
 export const isPdMethod = (name: string): name is PdMethod => Object.hasOwn(methods, name)

@@ -19,6 +19,8 @@ export interface Welcome {
   readonly answersForBackup?: true
   /** The owner's scheduler has the method `leadMs`. */
   readonly tellsLead?: true
+  /** The owner's scheduler has the method `pendingCleanup`. */
+  readonly tellsCleanup?: true
   /** The bits of `StoreFeature`. */
   readonly features?: number
   readonly parts: ReadonlyArray<{

@@ -13,7 +13,7 @@ import {
   schedulerNames
 } from "@reefkv/scheduler"
 import { isFragile, isOnOneMachine } from "@reefkv/scheduler/internal/health"
-import { metapb } from "@reefkv/wire"
+import { metapb, type pdpb } from "@reefkv/wire"
 import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
@@ -56,6 +56,8 @@ export const clusterStatusJson = ({
   const alive = members.filter(({ liveness }) => liveness === "alive")
   const paused = schedulerNames.filter((name) => !config.schedulers.includes(name))
   const sum = (of: (store: StoreStatus) => number): number => members.reduce((total, store) => total + of(store), 0)
+  const cleanups = alive.flatMap(({ stats }) => stats?.cleanup ?? [])
+  const pending = (name: keyof pdpb.CleanupReport): number => cleanups.reduce((total, one) => total + one[name], 0)
   return {
     // A string, because it can use all 64 bits.
     cluster_id: String(cluster.clusterId),
@@ -78,6 +80,15 @@ export const clusterStatusJson = ({
     })),
     schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
     backups,
+    ...(cleanups.length > 0 && {
+      cleanup: {
+        gc_keys: pending("gcKeys"),
+        gc_regions: pending("gcRegions"),
+        raw_expiry_regions: pending("rawExpiryRegions"),
+        reclaimable_bytes: pending("reclaimableBytes"),
+        file_bytes: pending("fileBytes")
+      }
+    }),
     ...(paused.length > 0 && { paused_balancers: paused }),
     stores: {
       count: members.length,

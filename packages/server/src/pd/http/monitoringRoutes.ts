@@ -18,7 +18,8 @@ export interface MonitoringOptions {
   readonly portCounters: () => PortCounters | undefined
   readonly counts: PdCounts
   readonly startSeconds: number
-  readonly queueMetrics: Effect.Effect<ReadonlyArray<Family>>
+  /** The metrics that are read from the stored data. */
+  readonly storedMetrics: Effect.Effect<ReadonlyArray<Family>>
   readonly tls?: Tls | undefined
 }
 
@@ -40,7 +41,7 @@ export const monitoringRoutes = (options: MonitoringOptions): ReadonlyArray<Rout
         const now = { ...(yield* clusterFacts(scheduler)), operators: yield* scheduler.operators }
         const { counts, startSeconds, tls } = options
         const own = pdMetrics({ ...now, counts, startSeconds, tls, port: options.portCounters() })
-        const body = prometheusText([...own, ...(yield* options.queueMetrics)])
+        const body = prometheusText([...own, ...(yield* options.storedMetrics)])
         return { status: 200, contentType: PROMETHEUS_TYPE, body }
       })
     )

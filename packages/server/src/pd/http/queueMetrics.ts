@@ -2,9 +2,10 @@
  * The metrics of queues. The queues are read only when the metrics are scraped, and nothing is written, so these
  * metrics cause no background work.
  */
-import { Clock, Effect, Exit, Fiber, type Scope } from "effect"
+import type { Effect } from "effect"
 import type { QueueRow } from "../../contract/collections.ts"
 import { byLabel, type Family, gauge } from "../../monitoring/prometheus.ts"
+import { metricsOnScrape } from "./metricsOnScrape.ts"
 
 /**
  * The most queues that get their own series. The remaining queues are reported together under the empty name, so that
@@ -13,12 +14,6 @@ import { byLabel, type Family, gauge } from "../../monitoring/prometheus.ts"
 const namedQueuesMax = 100
 /** How long the result of a read is reused by later scrapes. */
 const keptMs = 10_000
-/**
- * The longest time that a scrape waits for the queues. Reading them blocks while stores do not answer, which is when
- * the other metrics matter most.
- */
-const waitMsMax = 1_000
-const readMsMax = 60_000
 
 const hungIn = ({ holders = [] }: QueueRow): number => holders.filter(({ isHung }) => isHung).length
 
@@ -108,26 +103,5 @@ const familiesOf = (queues: ReadonlyArray<QueueRow>, isRead: boolean): ReadonlyA
   ]
 }
 
-export const makeQueueMetrics = Effect.fnUntraced(function* (
-  read: Effect.Effect<ReadonlyArray<QueueRow>, unknown>
-): Effect.fn.Return<Effect.Effect<ReadonlyArray<Family>>, never, Scope.Scope> {
-  const scope = yield* Effect.scope
-  const clock = yield* Clock.Clock
-  const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  let queues: ReadonlyArray<QueueRow> = []
-  let isRead = false
-  let nextMs = Number.NEGATIVE_INFINITY
-  const refresh = Effect.map(Effect.exit(Effect.timeout(read, readMsMax)), (exit) => {
-    isRead = Exit.isSuccess(exit)
-    if (Exit.isSuccess(exit)) queues = exit.value
-    nextMs = nowMs() + keptMs
-  })
-  return Effect.gen(function* () {
-    if (nowMs() >= nextMs) {
-      nextMs = Number.POSITIVE_INFINITY
-      const reading = yield* Effect.forkIn(Effect.interruptible(refresh), scope)
-      yield* Effect.interruptible(Effect.timeoutOption(Fiber.await(reading), waitMsMax))
-    }
-    return familiesOf(queues, isRead)
-  }).pipe(Effect.uninterruptible)
-})
+export const makeQueueMetrics = (read: Effect.Effect<ReadonlyArray<QueueRow>, unknown>) =>
+  metricsOnScrape(read, keptMs, (queues, isRead) => familiesOf(queues ?? [], isRead))

@@ -39,6 +39,7 @@ export const storeMetrics = (source: StatusSource): ReadonlyArray<Family> => [
 const requestMetrics = ({ storage, times }: StatusSource): ReadonlyArray<Family> => {
   const { latchedKeys, lockWaits, slicedReads } = storage.stats()
   const waits = storage.waits()
+  const { gcKeys, gcRegions, rawExpiryRegions } = storage.pendingCleanup()
   return [
     histogram(
       "tikv_grpc_msg_duration_seconds",
@@ -73,6 +74,17 @@ const requestMetrics = ({ storage, times }: StatusSource): ReadonlyArray<Family>
       "Expired raw keys that this store deleted as the leader of their regions.",
       storage.expiredKeysDeleted()
     ),
+    gauge(
+      "reefkv_expiry_pending_regions",
+      "Regions that this store leads and has still to search for expired raw keys.",
+      rawExpiryRegions
+    ),
+    gauge(
+      "reefkv_gc_pending_keys",
+      "Written keys that GC will search on this store once the safe point has passed them, counted once for each write.",
+      gcKeys
+    ),
+    gauge("reefkv_gc_pending_regions", "Regions that this store leads and that GC will search as a whole.", gcRegions),
     counter(
       "reefkv_gc_versions_deleted_total",
       "Old versions that this store deleted as the leader of their regions.",

@@ -1,0 +1,32 @@
+/** The status of a directory says how much cleanup is left. */
+import { afterAll, expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { expiryKey, packKey } from "@reefkv/format/internal"
+import { Effect } from "effect"
+import { ctlAt } from "../queueCommands.ts"
+
+const directory = mkdtempSync(join(tmpdir(), "reefkv-cleanup-"))
+afterAll(() => rmSync(directory, { recursive: true }))
+const status = (...flags) => ctlAt("127.0.0.1:24999", "--data", directory, ...flags, "status")
+
+test("the status counts the due expiries and has the figures of the store, while its program runs and afterwards", async () => {
+  // A client without collections does not delete expired rows, so the count stays as it is.
+  const whileOpen = Effect.gen(function* () {
+    const { txn } = yield* makeEmbeddedClient({ directory })
+    const expiries = Array.from({ length: 1_300 }, (_, id) => expiryKey(id < 1_200 ? 5 : 2 ** 45, "a", packKey([id])))
+    yield* txn.transaction((one) =>
+      Effect.sync(() => {
+        for (const key of expiries) one.put(key, Uint8Array.of(1))
+      })
+    )
+    return yield* Effect.promise(() => status("--json"))
+  })
+  const { cleanup } = JSON.parse(await Effect.runPromise(Effect.scoped(whileOpen)))
+  expect(cleanup.expired_rows).toBe(1_200)
+  expect(cleanup.gc_keys + cleanup.gc_regions).toBeGreaterThan(0)
+  expect(cleanup.file_bytes).toBeGreaterThan(0)
+  expect(await status()).toMatch(/\ncleanup +1,?200 expired rows to delete, .*for GC to search/)
+}, 60_000)
