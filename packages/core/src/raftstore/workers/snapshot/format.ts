@@ -130,14 +130,20 @@ export const totalBytes = (totals: Totals): number => totals.reduce((sum, family
 
 // ---- writing
 
-/** Builds one chunk. */
+/**
+ * A full chunk exceeds its expected size by its last entry. This share of extra space usually saves enlarging the
+ * buffer. That matters because V8 runs a full garbage collection after every few dozen megabytes of new buffers.
+ */
+const slackShare = 1 / 16
+
+/** Builds one chunk. The builder must not be used after `finish`, because the chunk may share its memory. */
 export class ChunkBuilder {
   private buffer: Uint8Array
   private view: DataView
   private length = headerBytes
 
   constructor(expectedBytes: number) {
-    this.buffer = new Uint8Array(headerBytes + expectedBytes + checksumBytes)
+    this.buffer = new Uint8Array(headerBytes + Math.ceil(expectedBytes * (1 + slackShare)) + checksumBytes)
     this.view = new DataView(this.buffer.buffer)
   }
 
@@ -197,7 +203,9 @@ const seal = (buffer: Uint8Array, length: number, seq: number, kind: number): Ui
   view.setUint32(6, seq)
   view.setUint32(10, length - headerBytes)
   view.setUint32(length, crc32(buffer.subarray(0, length)))
-  return buffer.slice(0, length + checksumBytes)
+  const end = length + checksumBytes
+  // Copy a chunk that would keep much unused memory alive.
+  return end >= buffer.length * (1 - 2 * slackShare) ? buffer.subarray(0, end) : buffer.slice(0, end)
 }
 
 // ---- reading
