@@ -71,7 +71,9 @@ export interface ConfChangeSingle {
   readonly nodeId: number
 }
 
-/** A change of membership, decoded. No changes with transition `auto` means: leave the joint configuration. */
+/**
+ * A decoded change of membership. If `changes` is empty and `transition` is `auto`, it leaves the joint configuration.
+ */
 export interface ConfChangeV2 {
   readonly transition: ConfChangeTransition
   readonly changes: ReadonlyArray<ConfChangeSingle>

@@ -153,7 +153,7 @@ export class Verdict {
       const fault = this.faultOf(id)
       return fault !== undefined && probationMsOf(fault) > 0
     }
-    // Avoid no subject if all of them are slow, because moving leaders would only add work.
+    // If all of them are slow, leaders stay where they are, because moving them would only add work.
     if (running.every(({ id }) => isSick(id))) return []
     // Only a minority can be avoided, so rank the candidates. A store that is already avoided and still busy ranks
     // above a store that has just become busy. Leaders thus do not move back and forth if they cause the slowness
