@@ -13,8 +13,12 @@ import { isOutsideRights, KvError } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
 import { isRestoring } from "./isRestoring.ts"
 
-/** The most entries in one transaction. */
-const pageEntries = 64
+/**
+ * The entries in one transaction. A page doubles after each commit, because a commit costs as much as many entries. It
+ * begins small, and is small again after a conflict or an error, so that it can commit beside a program's writes.
+ */
+const pageEntriesMin = 64
+const pageEntriesMax = 512
 /** A run ends after it has had to skip the entries of this many owners. */
 const skippedOwnersMax = 256
 
@@ -64,9 +68,13 @@ export const deleteDue = async (
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined
   let owner: string | undefined
+  let nextEntries = pageEntriesMin
+  let pageEntries = nextEntries
   /** Deletes one page of entries. Returns the last processed entry, or undefined at the end of the range. */
   const deletePage = async (txn: KvTransaction): Promise<Uint8Array | undefined> => {
     owner = undefined
+    pageEntries = nextEntries
+    nextEntries = pageEntriesMin
     const page = await txn.scan({ ...range, limit: pageEntries }).toArray()
     let bytes = 0
     for (const [at, [entry, value]] of page.entries()) {
@@ -85,6 +93,8 @@ export const deleteDue = async (
   do {
     try {
       const last = await store.transaction(deletePage)
+      // While owners are skipped, a transaction may use only the beginning of its page.
+      if (skipped === undefined) nextEntries = Math.min(2 * pageEntries, pageEntriesMax)
       if (last === undefined) isDone = true
       else range = restOf(range, last)
     } catch (error) {
