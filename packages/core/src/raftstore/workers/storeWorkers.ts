@@ -5,7 +5,7 @@
 
 import type { EngineError, EngineService, KeyRange, RaftLogService } from "@reefkv/engine"
 import type { metapb, pdpb, RegionId } from "@reefkv/wire"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Schedule, Scope } from "effect"
 import type { RegionWithLeader, SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { TransportService } from "../contract/Transport.ts"
@@ -58,6 +58,18 @@ export interface StoreWorkers {
  */
 const tasksMax = 1024
 
+const fullDiskPauseMs = 1_000
+
+/**
+ * Waits while the disk is full, because a failure would stop the store. A direct snapshot that has filled the disk
+ * leaves such a range, and the store can still serve its regions.
+ */
+const clearGarbage = (engine: EngineService, range: KeyRange): Effect.Effect<void, EngineError> =>
+  Effect.retry(clearRange(engine, range), {
+    while: ({ reason }) => reason === "disk-full",
+    schedule: Schedule.spaced(fullDiskPauseMs)
+  })
+
 export const makeStoreWorkers = Effect.fnUntraced(function* (
   config: StoreConfig,
   engine: EngineService,
@@ -96,7 +108,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
       concurrency: config.snapshotSendsMax
     }),
     applySnapshot: yield* Worker.make((task: ApplySnapshotTask) => applySnapshot(engine, task.staged, task), waits),
-    clearGarbage: yield* Worker.make((range: KeyRange) => clearRange(engine, range), waits),
+    clearGarbage: yield* Worker.make((range: KeyRange) => clearGarbage(engine, range), waits),
     hash: yield* Worker.make(
       ({ scope, ...task }: HashTask) =>
         runHashTask(task, config.scanSliceEntries, dataFamiliesOf(engine)).pipe(

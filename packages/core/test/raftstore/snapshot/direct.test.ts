@@ -1,6 +1,6 @@
 /** A large snapshot of a new range is written in place. However it ends early, none of its rows stays. */
 import { expect, test } from "bun:test"
-import { WriteBatch } from "@reefkv/engine"
+import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { epochOf, metapb, raft_serverpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Stream } from "effect"
@@ -69,12 +69,18 @@ const halfReceived = Effect.gen(function* () {
   const cluster = yield* localSchedulerWith({ config: { schedulers: [], maxReplicas: 1 } })
   yield* startOneStore({ cluster })
   const options = { cluster, config, disk: new MemoryDisk(), address: "receiver" }
-  const store = yield* startOneStore({ ...options, seed: 2 })
+  const disk = { isFull: false }
+  const noSpace = new EngineError({ reason: "disk-full", message: "no space" })
+  const engine = (inner: EngineService): EngineService => ({
+    ...inner,
+    write: (batch, how) => Effect.suspend(() => (disk.isFull ? Effect.fail(noSpace) : inner.write(batch, how)))
+  })
+  const store = yield* startOneStore({ ...options, engine, seed: 2 })
   const transfer = yield* send(store, 500)
   expect([rowsOn(store), stagedRegionIds(store.engine.latest)]).toEqual([rows / 2, []])
   const destroy = () =>
     destroyLater(store.state, store.state.peers.get(500)!, "stale", { epoch: epochOf(transfer.region) })
-  return { store, options, destroy, ...transfer }
+  return { store, options, disk, destroy, ...transfer }
 })
 
 const isEmptied = (store: OneStore) =>
@@ -102,6 +108,19 @@ test("a broken stream leaves no row, and the next snapshot is accepted", () =>
       yield* isEmptied(store)
       expect(yield* (yield* send(store, 500)).finish).toBe("accepted")
       expect(rowsOn(store)).toBe(rows)
+    })
+  ))
+
+test("a snapshot that fills the disk does not stop the store, which deletes the rows once it can", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { disk, finish, store } = yield* halfReceived
+      disk.isFull = true
+      expect(yield* finish).toContain("no space")
+      yield* store.forMs(2_000)
+      expect(store.state.phase).toBe("running")
+      disk.isFull = false
+      yield* isEmptied(store)
     })
   ))
 
