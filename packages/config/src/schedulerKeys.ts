@@ -157,7 +157,7 @@ export const schedulerKeys = {
     ),
     lowSpaceRatio: ratio(
       d.lowSpaceRatio,
-      "A store that uses more than this share of its space gets no new replicas, and gives replicas to stores that have room."
+      "A store that uses more than this share of its space gives replicas to stores that have room. It gets a new replica only if a region lacks one, no other store can take it, and at least 8 GiB stay free."
     ),
     slowDiskMs: durationMs(
       d.slowDiskMs,

@@ -204,3 +204,62 @@ test("a scheduler that has just started moves no replica to a store whose disk i
   world.cluster.putStore({ ...world.cluster.store(4)!, stats: undefined })
   expect(descOf(balanceRegion(world.view))).toBe("nothing")
 })
+
+describe("a region that lacks replicas, when other files fill all disks", () => {
+  const newCluster = (others: ReturnType<typeof disk>) =>
+    new DecisionWorld().store(1, disk(300, 0.85)).store(2, others).store(3, others)
+  const planFor = (world: DecisionWorld) => {
+    const region = world.region({ stores: [1], bytes: 64 * mib })
+    return checkReplica(world.view, region)
+  }
+
+  test("gets them if many gigabytes are free, and they stay", () => {
+    const world = newCluster(disk(300, 0.85))
+    const decision = planFor(world)
+    if (decision._tag !== "Plan") throw new Error(decision.reason)
+    world.carryOut(decision.plan)
+    expect(
+      world.cluster.regions
+        .get(1)!
+        .meta.peers.map(({ storeId }) => storeId)
+        .sort()
+    ).toEqual([1, 2, 3])
+    world.store(4, disk(300, 0.81))
+    expect(descOf(balanceRegion(world.view))).toBe("nothing")
+    expect(descOf(checkReplica(world.view, world.cluster.regions.get(1)!))).toBe("nothing")
+  })
+
+  test.each([
+    ["less than 8 GiB would stay free", disk(50, 0.84)],
+    ["the store's own files take more than is free", disk(300, 0.85, { usedSize: 46 * gib })],
+    ["the store has no disk", disk(300, 0.85, { isInMemory: true })]
+  ])("gets none if %s", (_, others) => {
+    expect(planFor(newCluster(others))).toMatchObject({ obstacles: ["space"] })
+  })
+
+  test("counts the replicas that are on their way", () => {
+    const world = newCluster(disk(60, 0.85))
+    let planned = 0
+    for (let decision = planFor(world); decision._tag === "Plan" && planned < 100; decision = planFor(world)) {
+      world.operators.add(decision.plan)
+      planned++
+    }
+    // Both stores may share one disk, on which 1 GiB can be used.
+    expect(planned).toBeWithin(1, gib / (2 * 64 * mib) + 1)
+  })
+
+  test("waits for a store below the limit, from which the replica would not have to move again", () => {
+    const world = newCluster(disk(300, 0.85)).store(4, disk(300, 0.1, { isBusy: true }))
+    expect(descOf(planFor(world))).toBe("nothing")
+  })
+
+  test("a store that is only busy is not reported as lacking space", () => {
+    const busy = disk(300, 0.85, { receivingSnapCount: 1_000 })
+    expect(planFor(newCluster(busy))).toMatchObject({ obstacles: ["queue"] })
+  })
+
+  test("a lost disk is replaced", () => {
+    const world = newCluster(disk(300, 0.85)).store(4, { state: metapb.StoreState.Tombstone })
+    expect(descOf(checkReplica(world.view, world.region({ stores: [1, 2, 4] })))).toBe("replace-down-replica")
+  })
+})

@@ -119,11 +119,11 @@ const decide = (view: ClusterView, region: RegionInfo): Decision => {
     return wanting({ change: changeOf[trouble], storeId: peer.storeId }, replace(view, region, peer, trouble))
   }
   if (peers.length < maxReplicas) {
-    const target = replicaTargets(view, region, presentRoles(region), "learner", "repair")[0]
+    const target = replicaTargets(view, region, presentRoles(region), "learner", "need")[0]
     waiting = wanting(
       { change: "missing" },
       target === undefined
-        ? hindered(findTargetHindrance(view, region), "no store for a missing replica")
+        ? hindered(findTargetHindrance(view, region, undefined, undefined, "need"), "no store for a missing replica")
         : planAdd(view, region, target.meta.id, "learner", makeUp)
     )
     if (target !== undefined) return waiting
@@ -165,14 +165,14 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
   for (const peer of learners) planned.set(peer.storeId, "voter")
   const added: Array<StoreId> = []
   while (learners.length + added.length < missing) {
-    const next = replicaTargets(view, region, planned, "voter", "repair")[0]?.meta.id
+    const next = replicaTargets(view, region, planned, "voter", "need")[0]?.meta.id
     if (next === undefined) break
     planned.set(next, "voter")
     added.push(next)
   }
   if (learners.length + added.length < missing) {
     return hindered(
-      findTargetHindrance(view, region),
+      findTargetHindrance(view, region, undefined, undefined, "need"),
       `${counted(voters, "voter")} until ${missing} more can be added at once`
     )
   }
@@ -199,10 +199,13 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     return hindered(snapshotHindrance(region, learner))
   }
   const targetWithin = (reach: Reach) => replacementTargets(view, region, peer.storeId, reach)[0]?.meta.id
+  // The store of a replica that is away or damaged can soon hold the replica again. From a disk that is low on space,
+  // the balancer would then move the replica back.
+  const widest: Reach = trouble === "away" || trouble === "damaged" ? "repair" : "need"
   // Prefer a permanent store to replace an extra store that is away: in a scale-in, the other extra nodes are likely to
   // be stopped next.
   const target: StoreId | undefined =
-    learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin("repair")
+    learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin(widest)
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
   // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one.
@@ -211,7 +214,7 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     return planRemove(view, region, peer.storeId, words("remove-damaged-replica"))
   }
   return hindered(
-    findTargetHindrance(view, region, peer.storeId),
+    findTargetHindrance(view, region, peer.storeId, undefined, widest),
     `no store to replace the ${trouble} replica on store ${peer.storeId}`
   )
 }

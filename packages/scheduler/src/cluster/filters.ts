@@ -17,7 +17,7 @@ import {
   saysDamaged,
   snapshotsOf
 } from "./StoreInfo.ts"
-import { hasSpaceFor, isLowOnSpace } from "./space.ts"
+import { hasSpaceFor, hasSpareSpaceFor, isLowOnSpace } from "./space.ts"
 import type { Hindrance, Obstacle } from "./wanted.ts"
 
 /** Why the store may receive neither replicas nor leaders; undefined if it may. */
@@ -36,10 +36,14 @@ interface Refusal {
   readonly obstacle: Obstacle
 }
 
-const refusalOfReplica = (view: ClusterView, store: StoreInfo): Refusal | undefined => {
+/** `needy` is the region, if it needs the replica so much that it may use a disk that is low on space. */
+const lacksSpace = (view: ClusterView, store: StoreInfo, needy?: RegionInfo): boolean =>
+  isLowOnSpace(store, view.config.lowSpaceRatio) && (needy === undefined || !hasSpareSpaceFor(view, store, needy))
+
+const refusalOfReplica = (view: ClusterView, store: StoreInfo, needy?: RegionInfo): Refusal | undefined => {
   const unready = whyNotReady(view, store)
   if (unready !== undefined) return { why: unready, obstacle: unready === "is busy" ? "queue" : "silent" }
-  if (isLowOnSpace(store, view.config.lowSpaceRatio)) return { why: "is low on space", obstacle: "space" }
+  if (lacksSpace(view, store, needy)) return { why: "is low on space", obstacle: "space" }
   if (snapshotsOf(store) > view.config.maxSnapshotCount) {
     return { why: `has ${snapshotsOf(store)} snapshots under way`, obstacle: "queue" }
   }
@@ -135,8 +139,10 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
  * - `share`: an extra store, provided that the extra stores stay within their share of the region's replicas.
  * - `repair`: any extra store, if no permanent store is left that could take the replica. A permanent store without
  *   heartbeats still counts until it is down, so the scheduler waits for it.
+ * - `need`: as `repair`. If all remaining stores are low on space, also those that have space to spare (space.ts). The
+ *   balancer moves replicas only to stores below the limit, so such a replica has nowhere to move back to.
  */
-export type Reach = "permanent" | "share" | "repair"
+export type Reach = "permanent" | "share" | "repair" | "need"
 
 /**
  * Returns the stores that may receive a replica of the region in addition to the replicas in `others`. Stores with
@@ -154,27 +160,29 @@ export const replicaTargets = (
   role: Role = "voter",
   reach: Reach = "share"
 ): ReadonlyArray<StoreInfo> => {
-  const free = view.stores.filter(
+  const candidates = view.stores.filter(
     (store) =>
       findPeer(region.meta, store.meta.id) === undefined &&
       !others.has(store.meta.id) &&
       !saysDamaged(store, region.meta.id) &&
       isUp(store) &&
       view.livenessOf(store) !== "down" &&
-      !isLowOnSpace(store, view.config.lowSpaceRatio) &&
       whyNotIsolated(view, others, store.meta.id) === undefined
   )
+  const needy = reach === "need" && candidates.every((store) => lacksSpace(view, store)) ? region : undefined
+  const free = candidates.filter((store) => !lacksSpace(view, store, needy))
   const isWithinReach = ({ meta }: StoreInfo): boolean =>
     reach === "permanent" ? !isExtra(meta) : !exceedsShare(view, others, meta.id)
   const alive = free.filter((store) => whyNotAlive(view, store) === undefined)
   const preferred = alive.filter(isWithinReach)
-  const isLastResort = reach === "repair" && preferred.length === 0 && free.every(({ meta }) => isExtra(meta))
+  const isRepair = reach === "repair" || reach === "need"
+  const isLastResort = isRepair && preferred.length === 0 && free.every(({ meta }) => isExtra(meta))
   const possible = isLastResort ? alive : preferred
   const crowded = possible.map((store) => crowding(view, others, store.meta.id, role))
   const least = Math.min(...crowded)
   const able = byScore(
     view,
-    possible.filter((store, at) => crowded[at] === least && whyNotReplicaTarget(view, store) === undefined)
+    possible.filter((store, at) => crowded[at] === least && refusalOfReplica(view, store, needy) === undefined)
   )
   // The score alone is not enough: a store with a small disk has the lowest score even when its disk is nearly full.
   const roomy = able.filter((store) => hasSpaceFor(view, store, region) && !view.isUnreliable(store.meta.id))
@@ -220,18 +228,19 @@ export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): Re
 
 /**
  * Explains why no store can receive a replica of the region, with one reason per store. `needs` holds a balancer's
- * additional requirements for a target.
+ * additional requirements for a target. `reach` is the one with which the target was searched.
  */
 export const findTargetHindrance = (
   view: ClusterView,
   region: RegionInfo,
   leaving?: StoreId,
-  needs?: { readonly staysApart: boolean; readonly hasRoom: (store: StoreInfo, peakRatio?: number) => boolean }
+  needs?: { readonly staysApart: boolean; readonly hasRoom: (store: StoreInfo, peakRatio?: number) => boolean },
+  reach: Reach = "share"
 ): Hindrance => {
   const others = rolesWithout(region, leaving)
   const refusalOf = (store: StoreInfo): Refusal | undefined => {
     const { id } = store.meta
-    const own = refusalOfReplica(view, store)
+    const own = refusalOfReplica(view, store, reach === "need" ? region : undefined)
     // Report that a store is busy only if no lasting reason rules it out. Waiting would not help in that case.
     if (own !== undefined && own.obstacle !== "queue") return own
     const shared = whyNotIsolated(view, others, id)

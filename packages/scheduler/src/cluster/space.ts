@@ -8,6 +8,7 @@
  *
  * - A store above `lowSpaceRatio` sheds replicas to stores that stay below that limit.
  * - Any other optional move must leave its target a margin below `lowSpaceRatio`.
+ * - A store above the limit gets only a replica that a region needs, and that no store below the limit can take.
  *
  * As a result, no optional move forces its target to shed replicas, and a store that has shed just enough replicas gets
  * none back. Other programs' files can still push a disk across the limit and back. A store that had to shed replicas
@@ -21,6 +22,8 @@ import type { Hindrance } from "./wanted.ts"
 
 /** A replica may take this many times the estimated space, for example because its rows compress badly. */
 const estimateErrorMax = 2
+/** The free space that a store above `lowSpaceRatio` keeps at least. Source: PD `StoreInfo.IsLowSpace`. */
+const spareBytesMin = 8 * 1024 ** 3
 
 /**
  * What the balancer does for a store that is low on space. `settling` means that no more moves are needed, because
@@ -86,6 +89,20 @@ export const hasSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionI
   // files have nearly filled.
   const margin = Math.min(marginRatio, view.space().storeBytes / store.stats!.capacity)
   return mostUsedRatio(view, store, region, view.recentPeakOf(store)) <= view.config.lowSpaceRatio - margin
+}
+
+/**
+ * True if a store that is low on space can still hold a replica that the region needs. That is the case on a large disk
+ * that other files fill. After all replicas have arrived, the disk must have `spareBytesMin` free, and as much as the
+ * store's own files take. So replicas use at most half of the space that the other files leave. PD limits the number of
+ * regions instead, which would leave the rest of a larger database with one copy.
+ */
+export const hasSpareSpaceFor = (view: ClusterView, store: StoreInfo, region: RegionInfo): boolean => {
+  if (!hasDisk(store)) return false
+  const { available, capacity, usedSize } = store.stats!
+  const freeBytes = capacity * (1 - mostUsedRatio(view, store, region, 0))
+  const ownBytes = usedSize + (available - freeBytes)
+  return freeBytes >= Math.max(spareBytesMin, ownBytes)
 }
 
 /**
