@@ -59,7 +59,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     yield* watch
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
-        const { failure, serves, waitsFor: ofCluster } = yield* status
+        const { failure, lacks, serves, waitsFor: ofCluster } = yield* status
         if (failure !== undefined && !isServing) {
           // Delay the failure, because the other nodes must learn its cause too, and this node may be their leader.
           return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
@@ -67,7 +67,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
         if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
         isServing ||= serves
         const waitsFor = ofCluster ?? (yield* node.whyBehind)
-        if (waitsFor === undefined) return send({ type: "replicated" })
+        if (waitsFor === undefined) return send({ type: "replicated", lacks })
         send({ type: "waits", reason: waitsFor })
         yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)
       }

@@ -1,5 +1,5 @@
 /** Reports how far the start of a node's cluster has progressed, from `GET /status` on the node's own port. */
-import { existsSync } from "node:fs"
+import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { nodeMark } from "@reefkv/client/embedded/toNode"
 import { expandHome } from "@reefkv/disk/internal"
@@ -11,6 +11,8 @@ import { whyNotOwnName } from "./ownName.ts"
 
 /** The smallest number of voters that tolerates the failure of one voter. */
 const survivingVoters = 3
+/** A smaller database gets its replicas within seconds, so its first node waits for them as every other node does. */
+const largeStoreBytes = 16 * 1024 * 1024
 
 export interface NodeStatus {
   /** False while no scheduler leads, or no store has joined. */
@@ -19,6 +21,8 @@ export interface NodeStatus {
    * What the cluster still waits for before it serves, or before it has as many replicas as its number of peers allows.
    */
   readonly waitsFor: string | undefined
+  /** The replicas that the cluster still lacks, if this node does not wait for them. */
+  readonly lacks?: string | undefined
   /** Why the cluster will not serve: `backup.restore-if-empty` cannot read its archive. */
   readonly failure?: string
 }
@@ -33,7 +37,29 @@ const Answer = Schema.Struct({
   regions: Schema.Struct({ replicas_wanted: Schema.Number })
 })
 
-const statusOf = (answer: typeof Answer.Type, peers: number, isFirstStart: boolean): NodeStatus => {
+/**
+ * - `empty`: the node's first start, with little or no data. The node waits for all replicas.
+ * - `source`: the node's first start, with a large embedded database. Copying can take many minutes, during which the
+ *   node has all rows and can serve them. It does not wait for the copies: it is a voter of every region, so any one
+ *   other node may stop. The other nodes do wait, because this node may stop only when they are voters.
+ * - `restart`: any later start.
+ */
+type Start = "empty" | "source" | "restart"
+
+const bytesIn = (folder: string): number =>
+  (existsSync(folder) ? readdirSync(folder, { recursive: true, encoding: "utf8" }) : []).reduce(
+    (sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0),
+    0
+  )
+
+const startOf = (directory: string): Start => {
+  if (existsSync(join(directory, nodeMark))) return "restart"
+  // A directory of the first release has a second store.
+  const bytes = bytesIn(join(directory, "store")) + bytesIn(join(directory, "transactions", "store"))
+  return bytes >= largeStoreBytes ? "source" : "empty"
+}
+
+const statusOf = (answer: typeof Answer.Type, peers: number, start: Start): NodeStatus => {
   const { problems, regions, schedulers, stores } = answer
   const textOf = (...kinds: ReadonlyArray<string>) => problems.find(({ kind }) => kinds.includes(kind))?.text
   const restoring = answer.backups?.find(({ state }) => state === "restoring")
@@ -43,13 +69,13 @@ const statusOf = (answer: typeof Answer.Type, peers: number, isFirstStart: boole
     return { serves: false, waitsFor: textOf("no-store") ?? `the cluster is being restored from ${to}`, ...failure }
   }
   const noStore = textOf("no-store")
-  if (noStore !== undefined || !isFirstStart) return { serves: noStore === undefined, waitsFor: noStore }
+  if (noStore !== undefined || start === "restart") return { serves: noStore === undefined, waitsFor: noStore }
   const voters = schedulers.filter(({ role }) => role !== "learner").length
   const waitsFor =
-    textOf("no-quorum", "missing-replica", "unreported-region") ??
+    textOf("no-quorum", ...(start === "source" ? [] : ["missing-replica"]), "unreported-region") ??
     (stores.count < Math.min(peers, regions.replicas_wanted) ? textOf("too-few-stores") : undefined) ??
     (peers >= survivingVoters && voters < survivingVoters ? `only ${voters} of the schedulers vote` : undefined)
-  return { serves: true, waitsFor }
+  return { serves: true, waitsFor, lacks: start === "source" ? textOf("missing-replica") : undefined }
 }
 
 /**
@@ -63,14 +89,18 @@ export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
   // The message for a closed port names both possible causes. The node cannot verify that its address leads to it,
   // because another machine may forward the ports.
   const whileClosed = `the node is starting${listening === address ? "" : `, or ${address} does not lead to ${listening}, on which it listens`}`
-  const isFirstStart = !existsSync(join(expandHome(values.node.dataDir), nodeMark))
+  // A directory that cannot be read fails the node's start, which names the cause.
+  const start = yield* Effect.orElseSucceed(
+    Effect.try(() => startOf(expandHome(values.node.dataDir))),
+    (): Start => "empty"
+  )
   const ask = yield* makeAskPort(values.security)
   const waiting = (waitsFor: string): NodeStatus => ({ serves: false, waitsFor })
   return Effect.gen(function* () {
     // Ask `/ready` first, because it names the missing peers at once, whereas `/status` waits for a leader.
     const { code, reason } = yield* whyNotReady(ask, address)
     if (code === "no-leader" && reason !== undefined) return waiting(reason)
-    return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, isFirstStart)
+    return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, start)
   }).pipe(
     Effect.catch(({ isClosed, message }) =>
       Effect.map(whyNotOwnName(parts), (why) => waiting(why ?? (isClosed ? whileClosed : message)))

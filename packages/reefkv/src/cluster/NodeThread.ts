@@ -48,7 +48,8 @@ const limitsOf = ({ plan }: NodeStart) =>
 export class NodeThread {
   /** Resolves with the addresses of the schedulers. */
   readonly serves: Promise<ReadonlyArray<string>>
-  readonly replicated: Promise<void>
+  /** Resolves when the cluster can rely on the node, with the replicas that other nodes still lack, if any. */
+  readonly replicated: Promise<string | undefined>
   /** Resolves when the thread has exited, with its failure if it had one. */
   readonly ended: Promise<KvError | undefined>
   /** What the node's start is waiting for, as last reported. */
@@ -62,7 +63,7 @@ export class NodeThread {
     const { flags } = start
     const where = `the node ${flags["node.host"]} in ${flags["node.data-dir"]}`
     const serves = Promise.withResolvers<ReadonlyArray<string>>()
-    const replicated = Promise.withResolvers<void>()
+    const replicated = Promise.withResolvers<string | undefined>()
     const ended = Promise.withResolvers<KvError | undefined>()
     this.serves = serves.promise
     this.replicated = replicated.promise
@@ -90,7 +91,7 @@ export class NodeThread {
       if (message.type === "waits") this.waitsFor = message.reason
       else if (message.type === "configured") this.gracefulShutdownMs = message.gracefulShutdownMs
       else if (message.type === "serves") serves.resolve(message.endpoints)
-      else if (message.type === "replicated") replicated.resolve()
+      else if (message.type === "replicated") replicated.resolve(message.lacks)
       else if (message.type === "log") {
         for (const { onEvent } of listeners) onEvent({ ...message, type: "node-log" })
       } else if (message.type === "backup-incomplete") {

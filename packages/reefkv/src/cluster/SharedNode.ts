@@ -34,7 +34,7 @@ export class SharedNode {
   /** Undefined while this process is a guest. */
   thread: NodeThread | undefined
   private readonly onServes = Promise.withResolvers<ReadonlyArray<string>>()
-  private readonly onReplicated = Promise.withResolvers<void>()
+  private readonly onReplicated = Promise.withResolvers<string | undefined>()
   /** `serves`, `replicated` and `ended` have the same meaning as in NodeThread. */
   readonly serves = this.onServes.promise
   readonly replicated = this.onReplicated.promise
@@ -119,7 +119,7 @@ export class SharedNode {
     }
     this.hasServedAsGuest = true
     this.onServes.resolve(record.endpoints)
-    this.onReplicated.resolve()
+    this.onReplicated.resolve(undefined)
     return record
   }
 
@@ -157,7 +157,10 @@ export class SharedNode {
           if (!thread.isEnding) publish()
         }
         timers.push(setTimeout(onReady, replicasWaitMs).unref())
-        void thread.replicated.then(onReady).then(this.onReplicated.resolve)
+        void thread.replicated.then((lacks) => {
+          onReady()
+          this.onReplicated.resolve(lacks)
+        })
         this.onServes.resolve(found)
       })
       return await thread.ended

@@ -35,9 +35,10 @@ export type FromNode =
   | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
   /**
    * The node has caught up. At its first start, this also means that all replicas have been created, as far as the
-   * number of peers allows.
+   * number of peers allows. The exception is the node that has brought a large database: `lacks` then describes the
+   * replicas that are still missing.
    */
-  | { readonly type: "replicated" }
+  | { readonly type: "replicated"; readonly lacks: string | undefined }
   /** An event that is passed to the application unchanged. */
   | { readonly type: "backup-incomplete"; readonly message: string }
   | { readonly type: "credentials"; readonly call: number }

@@ -96,7 +96,7 @@ export const openNode = async (
 /**
  * Waits until the cluster serves and the node has its replicas. The replicas matter for two reasons: without them, a
  * write to a new cluster would depend on one machine; and a rolling deploy stops the next instance as soon as this
- * instance serves.
+ * instance serves. The node that brings a large database has all its replicas from the start (nodeStatus.ts).
  */
 const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEvent) => {
   const tell = (message: string) => onEvent({ type: "node-waits", message })
@@ -114,9 +114,9 @@ const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEv
         "unavailable"
       )
     }
-    if ((await Promise.race([failed, thread.replicated, timeout, after(replicasWaitMs)])) === "late") {
-      tell(`open continues, although the cluster is not complete: ${thread.waitsFor}`)
-    }
+    const late = Promise.race([timeout, after(replicasWaitMs)]).then(() => thread.waitsFor)
+    const lacks = await Promise.race([failed, thread.replicated, late])
+    if (lacks !== undefined) tell(`open continues, although the cluster is not complete: ${lacks}`)
     return endpoints
   } finally {
     for (const timer of timers) clearTimeout(timer)
