@@ -11,7 +11,7 @@
 import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk/internal"
-import { Engine } from "@reefkv/engine"
+import { Engine, type EngineFactory } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
 import { KvError, type RawClientService } from "@reefkv/network-client/internal"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
@@ -19,7 +19,7 @@ import { Effect, Stream } from "effect"
 import { replacedFolder } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { messageOf } from "../engines/customLayer.ts"
-import { loadEngine } from "../engines/loadEngine.ts"
+import { type EngineChoice, loadEngine } from "../engines/loadEngine.ts"
 import { openHost } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOfPart } from "../inProcess/StorePart.ts"
@@ -31,9 +31,9 @@ const copiesAtOnce = 128
  */
 const copyTs = 1n
 
-const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
+const copyRawKeys = Effect.fnUntraced(function* (directory: string, factory: EngineFactory) {
   const parts = yield* openHost({
-    engine: "sqlite",
+    engine: factory,
     gate: new WriteGate(),
     directory,
     historyMs: () => Number.POSITIVE_INFINITY,
@@ -64,9 +64,8 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
  * Verifies the pages and rows of the copy. The store is reopened for this, so the rows come from its file and not from
  * a cache.
  */
-const verifyCopy = Effect.fnUntraced(function* (directory: string) {
+const verifyCopy = Effect.fnUntraced(function* (directory: string, factory: EngineFactory) {
   const folder = join(directory, "transactions", "store")
-  const { layer } = yield* loadEngine("sqlite")
   const verify = Effect.gen(function* () {
     const engine = yield* Engine
     yield* engine.checkPages ?? Effect.void
@@ -75,7 +74,7 @@ const verifyCopy = Effect.fnUntraced(function* (directory: string) {
   })
   const problem = `${folder} has failed its check, so the raw keys stay in ${join(directory, "store")}`
   yield* Effect.mapError(
-    Effect.provide(verify, layer({ directory: folder })),
+    Effect.provide(verify, factory.layer({ directory: folder })),
     (cause) => new KvError({ reason: "refused", message: `${problem}: ${messageOf(cause)}`, cause })
   )
 })
@@ -115,9 +114,10 @@ export const finishJoining = (directory: string): Effect.Effect<void, KvError> =
     rmSync(replaced, { recursive: true, force: true })
   })
 
-export const joinParts = Effect.fnUntraced(function* (directory: string) {
-  if (!(yield* copyRawKeys(directory))) return
-  yield* verifyCopy(directory)
+export const joinParts = Effect.fnUntraced(function* (directory: string, engine: EngineChoice = "sqlite") {
+  const factory = yield* loadEngine(engine)
+  if (!(yield* copyRawKeys(directory, factory))) return
+  yield* verifyCopy(directory, factory)
   const commit = () => move(join(directory, "scheduler"), join(directory, replacedFolder, "scheduler"))
   yield* changeFolders(directory, commit)
   yield* finishJoining(directory)

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { ensureFolder, refuseForeignLinks, writeWholeFile } from "@reefkv/disk/internal"
+import type { EngineFactory } from "@reefkv/engine"
 import type { KvError } from "@reefkv/network-client/internal"
 import { peekRecords } from "@reefkv/scheduler"
 import { Effect } from "effect"
@@ -13,9 +14,9 @@ import { changeFiles } from "../directory/fileErrors.ts"
  * Reads the cluster id and API version of an embedded directory, without changing it. Returns undefined if the
  * scheduler's folder has no records of a standalone scheduler.
  */
-export const inspectEmbedded = Effect.fnUntraced(function* (directory: string) {
+export const inspectEmbedded = Effect.fnUntraced(function* (directory: string, engine: EngineFactory) {
   if (existsSync(join(directory, nodeMark)) && existsSync(join(directory, "store"))) return undefined
-  const engines = yield* engineLayers("sqlite", directory)
+  const engines = yield* engineLayers(engine, directory)
   const { clusterId } = yield* Effect.scoped(Effect.flatMap(engines.peek, ({ scheduler }) => peekRecords(scheduler)))
   return clusterId === undefined ? undefined : { clusterId, apiVersion: yield* admit(engines, directory) }
 })

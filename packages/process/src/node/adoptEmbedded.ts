@@ -1,7 +1,7 @@
 /**
  * Converts the directory of a standalone embedded database into the first node of a cluster. Its store needs no change.
  * Its scheduler already has the records of a standalone scheduler, so ids and timestamps continue. Only the scheduler's
- * Raft log is missing. The steps are:
+ * Raft log is missing. The store keeps its engine, and the scheduler stays on SQLite. The steps are:
  *
  * 1. Check the settings, and wait for the empty peers. This changes no file.
  * 2. If the directory is from the first release, join its two stores into one (joinParts.ts).
@@ -68,17 +68,19 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   yield* finishJoining(directory)
   if (!isEmbedded(directory)) return false
   const kind = readDirectoryMarker(join(directory, "store")) ?? "sqlite"
-  if (kind !== "sqlite") {
-    return yield* problem(
-      `node.data-dir: ${directory} has an embedded database in the engine ${kind}, and only one in sqlite can become a node. Restore its backup into a new cluster`
-    )
-  }
-  yield* loadEngine("sqlite")
-  const found = yield* inspectEmbedded(directory)
+  const engine = yield* loadEngine(values.storage.engine)
+  const wrongEngine = problem(
+    `storage.engine: ${directory} has an embedded database, in ${kind}. Start the node with that engine instead of ${engine.kind}, or first change the engine with \`reefkv ctl convert\``
+  )
+  // Only the store's own engine can read the store. A directory on SQLite is inspected first, because it may be a
+  // node's or a damaged one, which needs another message.
+  if (engine.kind !== kind && kind !== "sqlite") return yield* wrongEngine
+  const sqlite = yield* loadEngine("sqlite")
+  const found = yield* inspectEmbedded(directory, engine.kind === kind ? engine : sqlite)
   if (found === undefined) return false
   const { address, listen: own, member, store } = yield* nodeParts(values, [])
-  const { apiVersion, engine } = values.storage
-  if (engine !== "sqlite") return yield* problem(`storage.engine: ${directory} has an embedded database, in sqlite`)
+  const { apiVersion } = values.storage
+  if (engine.kind !== kind) return yield* wrongEngine
   if (apiVersion !== "v2" && apiVersion !== "auto") {
     return yield* problem(`storage.api-version: ${directory} has an embedded database, which needs v2`)
   }
@@ -99,7 +101,7 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   })
   yield* Effect.provide(Effect.scoped(waiting), securityLayer(values.security))
   yield* Effect.logInfo(`the embedded database in ${directory} becomes the first node`)
-  if (found.apiVersion === "V1TTL") yield* joinParts(directory)
+  if (found.apiVersion === "V1TTL") yield* joinParts(directory, values.storage.engine)
   yield* prepareScheduler(join(directory, "scheduler"))
   return true
 })

@@ -17,7 +17,7 @@ import { memberProcess, parseClusterId, type SchedulerValues } from "../servers/
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { parseAddress } from "../settings/address.ts"
 import { StartError } from "../settings/command.ts"
-import { prepareNodeFolder } from "./nodeFolder.ts"
+import { prepareNodeFolder, schedulerEngineOf } from "./nodeFolder.ts"
 import type { NodeValues } from "./nodeParts.ts"
 
 /**
@@ -65,6 +65,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const folder = parts.member.storage.dataDir
   const all = yield* Scope.fork(yield* Effect.scope)
   const ident = yield* inspect(parts.member, parts.store)
+  const member = { ...parts.member, storage: { ...parts.member.storage, engine: yield* schedulerEngineOf(parts) } }
   const foundClusterId = ident?.clusterId
   const lostClusterId = yield* parseClusterId(recovery.clusterId)
   if (lostClusterId !== undefined && foundClusterId !== undefined && lostClusterId !== foundClusterId) {
@@ -77,7 +78,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
   const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
     const isNew = !existsSync(folder)
-    yield* prepareNodeFolder(parts.member.storage)
+    yield* prepareNodeFolder(member.storage)
     const scope = yield* Scope.fork(all)
     let server: MemberServer["Service"] | undefined
     // Delete a new folder that was never used, because peers that were slow or down during the first check can refuse
@@ -90,7 +91,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
       Effect.catch(deleteIfBlank, ({ message }) => Effect.logWarning(message))
     )
     const layer = memberProcess(
-      parts.member,
+      member,
       dashboardFiles,
       { ...seating, storeClusterId, storeId: ident?.storeId, isRecovering },
       node.dashboardNames
