@@ -41,6 +41,8 @@ import { compareIdle, idleParts } from "./regions/idleClusters.ts"
 import { compareSplits, splitParts } from "./regions/splits.ts"
 import { withPrefix } from "./report.ts"
 import { benchRestart, restartDefaults } from "./restart/restart.ts"
+import { benchGrow, growDefaults } from "./scale/grow.ts"
+import { benchSteadyLoad, steadyLoadDefaults } from "./scale/steadyLoad.ts"
 import { benchScaling } from "./scaling/scaling.ts"
 import { benchScheduler, schedulerDefaults } from "./scheduler/scheduler.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
@@ -97,6 +99,7 @@ const flags = {
     rate: { type: "string" },
     leads: { type: "string" },
     megabytes: { type: "string" },
+    "region-megabytes": { type: "string" },
     suites: { type: "string" },
     rows: { type: "string" },
     sizes: { type: "string" },
@@ -531,6 +534,22 @@ const benches = {
       directory: values.directory,
       json,
       svg: values.svg
+    }),
+  grow: async (json: string | undefined) =>
+    plan(benchGrow, {
+      engine: await engineOf("engine", values.engine ?? growDefaults.engine, durable),
+      megabytes: ifGiven(values.megabytes, (text) => positive("megabytes", text)) ?? growDefaults.megabytes,
+      regionMegabytes: ifGiven(values["region-megabytes"], (text) => positive("region-megabytes", text)),
+      directory: values.directory,
+      json
+    }),
+  steady: async (json: string | undefined) =>
+    plan(benchSteadyLoad, {
+      engine: await engineOf("engine", values.engine ?? steadyLoadDefaults.engine, durable),
+      sizes: values.sizes?.split(",").map((text) => whole("sizes", text, 1e9, 1)) ?? steadyLoadDefaults.sizes,
+      seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? steadyLoadDefaults.seconds,
+      directory: values.directory,
+      json
     }),
   backup: async (json: string | undefined) => {
     const only = listOf("only", values.only, ["manual", "continuous", ...continuousParts])

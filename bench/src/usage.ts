@@ -30,6 +30,8 @@ import { comparisonDefaults } from "./regions/comparison.ts"
 import { idleParts } from "./regions/idleClusters.ts"
 import { splitParts } from "./regions/splits.ts"
 import { restartDefaults } from "./restart/restart.ts"
+import { growDefaults } from "./scale/grow.ts"
+import { steadyLoadDefaults } from "./scale/steadyLoad.ts"
 import { schedulerDefaults } from "./scheduler/scheduler.ts"
 import { splitDefaults } from "./split/split.ts"
 import { spreadDefaults, spreadParts } from "./spread/spread.ts"
@@ -231,6 +233,16 @@ aging
   --regions N            for these megabytes (default ${agingDefaults.regions})
   --seconds N            longest wait after the deletes (default ${agingDefaults.seconds})
   --svg FILE             also draws each measure of each workload, to WORKLOAD-MEASURE-FILE
+
+grow
+  --megabytes N          rows of the embedded database that becomes three instances (default ${growDefaults.megabytes})
+  --region-megabytes N   the size into which the nodes split regions, to scale a small run down
+  --engine NAME          sqlite or rocksdb (default ${growDefaults.engine})
+
+steady
+  --sizes LIST           rows of the embedded databases that get ten calls a second (default ${steadyLoadDefaults.sizes.join(",")})
+  --seconds N            (default ${steadyLoadDefaults.seconds})
+  --engine NAME          sqlite or rocksdb (default ${steadyLoadDefaults.engine})
 
 backup
   --only LIST            manual, continuous, or parts of continuous: embedded, nodes, durable, sizes, restore,

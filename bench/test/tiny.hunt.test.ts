@@ -58,6 +58,7 @@ const checks = {
   aging: ({ aged }) => expectRows(aged, 1, ({ tenths }) => tenths[9].done === 500),
   failover: ({ results }) =>
     expect(results.pauses[0]).toMatchObject({ system: "ReefKV", signal: "SIGKILL", errors: [] }),
+  steady: ({ results }) => expectRows(results, 2, (row) => row.percentOfCore > 0),
   backup: ({ rows }) => expectRows(rows, 2, ([, figure]) => figure > 0),
   app: ({ results: [{ plan, systems }, orderEntry] }, output) => {
     for (const system of orderEntry.systems)
@@ -82,8 +83,8 @@ const checks = {
 }
 
 test("each benchmark has a check", () => {
-  // All of micro runs as a command of the README, and ycsb has a file of its own.
-  expect([...Object.keys(checks), "micro", "ycsb"].sort()).toEqual(benchNames.toSorted())
+  // All of micro runs as a command of the README, and grow and ycsb have files of their own.
+  expect([...Object.keys(checks), "grow", "micro", "ycsb"].sort()).toEqual(benchNames.toSorted())
 })
 
 describe.skipIf(process.platform !== "linux")("--tiny", () => {

@@ -37,6 +37,11 @@ const inParts = (job: Job, count = 1): ReadonlyArray<Job> =>
 
 const secondsOfTier: Readonly<Record<Tier, number>> = { quick: 5, system: 50, hunt: 120 }
 const installSeconds = 300
+/** Runs at full size, which cannot be divided. */
+const secondsOfFile: Readonly<Record<string, number>> = {
+  "bench/test/growFullSize.hunt.test.ts": 900,
+  "bench/test/steadyFullSize.hunt.test.ts": 2_200
+}
 
 const testJob = (file: string, isSeeded: boolean): Job => ({
   name: file,
@@ -48,7 +53,7 @@ const testJob = (file: string, isSeeded: boolean): Job => ({
   }),
   isSeeded,
   isOnline: installs(file),
-  estimatedSeconds: installs(file) ? installSeconds : secondsOfTier[tierOf(file)]
+  estimatedSeconds: secondsOfFile[file] ?? (installs(file) ? installSeconds : secondsOfTier[tierOf(file)])
 })
 
 const testJobs = (): ReadonlyArray<Job> => {
