@@ -137,6 +137,13 @@ export const inServices: MutantsByName = {
     from: 'if (only !== undefined && promote.length + demote.length === 1) return [{ type: "promoteLearner", ...only }]',
     to: 'if (demote.length === 0) return promote.map((replica) => ({ type: "promoteLearner" as const, ...replica }))'
   },
+  "sent-before-split": {
+    what: "a leader sends an oversized region to its learners instead of splitting it first",
+    workload: "scenario/growth/large-database",
+    in: "waitsForSplit",
+    from: "nowMs - leader.splitAwaitedSinceMs < splitWaitMsMax",
+    to: "false"
+  },
   "vote-without-data": {
     what: "an operator promotes a learner that has not received its snapshot",
     workload: "snapshots",

@@ -47,6 +47,15 @@ const growthSteps = 4
 /** Longest time from the third store's start to three voters, in an idle cluster with default intervals. */
 const promptMs = 700
 
+/**
+ * Scaled-down region sizes. Split checks are rare, so the first region is eight times too large when the other
+ * stores join, as the region of an embedded database is.
+ */
+const smallRegions = { regionMaxBytes: 3_000, regionSplitBytes: 2_000, splitCheckIntervalMs: 2_000 } as const
+const largeRows = { count: 96, bytes: 250 } as const
+const largeKeys = Array.from({ length: largeRows.count }, (_, i) => `row${String(i).padStart(2, "0")}`)
+const largeGrowthMs = 30_000
+
 /** A scenario of growth. When its plot begins, `first` is the only running store and holds the only voter. */
 interface Growing extends Omit<Scenario, "plot"> {
   readonly plot: (s: Steps, first: SimStore, others: ReadonlyArray<SimStore>) => void
@@ -72,6 +81,42 @@ const plots: Readonly<Record<string, Growing>> = {
       s.mustGet(key, "2")
       s.start(victim)
       untilGrown(s)
+    }
+  },
+  "large-database": {
+    what: "an oversized region splits before it is sent, and its growth survives lost messages and a restart of any store",
+    options: { store: smallRegions, network: { loss: 0.01, duplication: 0.02 }, thinkMs: 100 },
+    plot: (s, first, others) => {
+      // A store makes its first split check just after its start.
+      s.forMs(200)
+      s.fill("row", largeRows.count, largeRows.bytes)
+      s.onEvent((event) => {
+        if (event.type !== "SnapshotSent") return
+        s.assert(event.bytes <= 2 * smallRegions.regionMaxBytes, `a snapshot has ${event.bytes} bytes`)
+      })
+      const grownKeys = () =>
+        largeKeys.filter((one) => {
+          const region = s.leads(one)?.region
+          return region !== undefined && isGrown(region)
+        })
+      for (const store of others) join(store)
+      s.until("a learner exists", () => s.region(key).peers.length > 1)
+      s.assert(s.region(key).endKey.length === 0, "the region has split before it got a learner")
+      const load = s.load(2)
+      s.until("a region has three voters", () => grownKeys().length > 0, largeGrowthMs)
+      const complete = grownKeys()
+      s.assert(complete.length < largeKeys.length, "the growth has ended before the restart")
+      const victim = s.rng.pick(s.stores)
+      s.kill(victim)
+      s.forMs(s.rng.between(0, 3_000))
+      s.start(victim)
+      for (const one of complete) s.assert(votersOf(s.region(one)) === 3, `the region of ${one} has lost a voter`)
+      s.until("all regions have three voters", () => grownKeys().length === largeKeys.length, largeGrowthMs)
+      load.stop()
+      s.kill(first)
+      for (const store of others) for (const one of largeKeys) s.holds(store, one, "x".repeat(largeRows.bytes))
+      s.put(key, "2")
+      s.start(first)
     }
   },
   "second-store-waits": {
