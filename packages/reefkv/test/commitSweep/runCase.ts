@@ -1,6 +1,7 @@
 /** Runs one transaction with one accident, and judges what is visible afterwards. */
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
+import { KvError, presumeAbsenceIn } from "../../../network-client/src/internal/index.ts"
 import type { BatchedRequest } from "../../../network-client/src/store/BatchLane.ts"
 import { type Accident, errorsIn, keysOf, kindOf, type Target } from "./accidents.ts"
 import { makeWorld, type Servers } from "./World.ts"
@@ -25,6 +26,12 @@ export const verdict = ({ outcome, runs, values, visibleRuns }: Observed): strin
   if (outcome === "committed" && !isVisible && values.length > 0) return "a reported commit is not visible"
   if (outcome !== "committed" && outcome !== "undetermined" && isVisible) return "a reported failure is visible"
   return undefined
+}
+
+const renewals = {
+  extended: Effect.succeed(2n ** 62n),
+  ended: Effect.succeed(1n),
+  failing: Effect.fail(new KvError({ reason: "unavailable", message: "the limit cannot be renewed" }))
 }
 
 /** Shows all fields. Long byte strings are replaced by their hashes. */
@@ -81,6 +88,8 @@ export const runCase = async (servers: Servers, way: Way, accident?: Accident, a
     for (const key of reads) yield* txn.get(key)
     isReading = false
     for (const key of locks) yield* txn.getForUpdate(key)
+    if (way.limit !== undefined && runs === 1) txn.limitCommit({ timestamp: 1n, renew: renewals[way.limit] })
+    if (way.presumes && presumeAbsenceIn(txn)) txn.insert(ownKey(runs), `run ${runs}`)
     for (const key of writes.length === 0 ? [] : [...writes, ownKey(runs)]) txn.put(key, `run ${runs}`)
   })
   const options = { isolation, attempts: 4 }

@@ -6,14 +6,20 @@ export interface Way {
   readonly locks?: ReadonlyArray<string>
   /** Each run of the transaction's function also writes a key of its own, after the last of these keys. */
   readonly writes?: ReadonlyArray<string>
+  /**
+   * Gives the first run a commit limit that has passed. Its renewal extends the limit, finds that it has ended, or fails.
+   */
+  readonly limit?: "extended" | "ended" | "failing"
+  /** True if the function inserts its own key without reading it first, as collections do. */
+  readonly presumes?: boolean
   readonly isolation?: "serializable"
   /** True to call `transaction` with an Effect, instead of `transactionAsync`. */
   readonly usesEffect?: boolean
-  /** True if the store offers to obtain the commit's timestamp. TiKV never does, so it skips such a way. */
+  /** True if the store offers to obtain the commit's timestamp. */
   readonly takesTimestamps?: boolean
   /** True if the client does not know the regions yet, which rules out the fast path. */
   readonly isCold?: boolean
-  /** The requests without an accident, as `kindOf` names them, without repetitions. */
+  /** The requests without an accident, as `kindOf` names them, without repetitions. Other servers skip the way. */
   readonly shape: Partial<Record<Servers, string>>
 }
 
@@ -67,6 +73,14 @@ export const ways: Readonly<Record<string, Way>> = {
     usesEffect: true,
     shape: { ReefKV: "pessimisticLock prewrite:async commit", TiKV: "pessimisticLock prewrite commit" }
   },
+  "limit that is extended": { writes: ["a"], limit: "extended", shape: onBoth("prewrite:1pc commit") },
+  "limit that has ended": { writes: ["a"], limit: "ended", shape: { ReefKV: "prewrite:1pc batchRollback" } },
+  "large single phase with a failing limit": {
+    writes: long("a", "c", "e", "g"),
+    limit: "failing",
+    shape: { ReefKV: "prewrite batchRollback prewrite:1pc" }
+  },
+  "presumed absence": { writes: ["a"], presumes: true, shape: onBoth("prewrite:1pc") },
   "locks only": {
     locks: ["a", "x"],
     shape: {
