@@ -79,7 +79,7 @@ export const inTransactions: MutantsByName = {
   "locked-by-another-taken-as-own": {
     what: "a prewrite takes the lock of another transaction for its own",
     workload: "bank",
-    in: "prewriteKey",
+    in: "checkOwnLock",
     from: "if (existing.startTs !== startTs) {",
     to: "if (existing.startTs === 0n) {"
   },
@@ -100,7 +100,7 @@ export const inTransactions: MutantsByName = {
   "one-phase-below-reads": {
     what: "a calculated commit timestamp can be below that of a read that was served",
     workload: "bank",
-    in: "prewrite",
+    in: "planPrewrite",
     from: "max(readTs, max(txn.startTs, request.forUpdateTs))",
     to: "max(txn.startTs, request.forUpdateTs)"
   },

@@ -7,6 +7,10 @@
  *               highest `minCommitTs` of its locks.
  *   one phase   all keys are in this request: they are committed at once, without locks
  *
+ * 1. `planPrewrite` derives what holds for all keys, such as the limits of the commit timestamp.
+ * 2. `checkKeys` runs `prewriteKey` on each key: first the key's lock, then its versions, then the assertion.
+ * 3. If every key has passed, `prewrite` writes the locks, or `commitOnePhase` the versions.
+ *
  * A request can arrive more than once, also after the transaction has committed. Source: tikv
  * `src/storage/txn/{actions,commands}/prewrite.rs`.
  */
@@ -36,6 +40,8 @@ const {
   PrewriteRequest_PessimisticAction: Action,
   WriteConflict_Reason: Reason
 } = kvrpcpb
+type Action = kvrpcpb.PrewriteRequest_PessimisticAction
+type Mutation = kvrpcpb.Mutation
 
 export interface PrewriteOptions {
   readonly memory: TxnMemory
@@ -62,6 +68,9 @@ interface KeyResult {
   readonly minCommitTs: bigint
 }
 
+/** The result for a key that is already prewritten, or only checked. */
+type NoLock = KeyResult & { readonly type: "none" }
+
 /** The result for a mutation that adds a lock or, in a one-phase commit, a version. */
 interface NewLock extends KeyResult {
   readonly key: MvccKey
@@ -71,14 +80,26 @@ interface NewLock extends KeyResult {
   readonly pessimistic: LockRecord | undefined
 }
 
-interface Request extends PrewriteOptions {
+/** The outcome of `checkKeys`. `committed` means that an earlier request has committed. */
+type Outcome =
+  | { readonly type: "passed" }
+  | { readonly type: "committed"; readonly commitTs: bigint }
+  | { readonly type: "failed"; readonly errors: Prewritten["errors"] }
+
+interface Request extends Required<Omit<PrewriteOptions, "ignoresPending">> {
+  readonly txn: MvccTxn
+  readonly request: kvrpcpb.PrewriteRequest
+  readonly locks: Array<NewLock>
+  /** The highest `minCommitTs` of the keys so far. */
+  commitTs: bigint
+  /** The highest commit timestamp that needs no confirmation. */
+  readonly confirmedTsMax: bigint
   /** True if mutations with CheckNotExists get a lock too. See `listsCheckedKeys`. */
   readonly locksCheckedKeys: boolean
+  /** False once the transaction needs two phases. */
   calculatesCommitTs: boolean
   /** The lowest commit timestamp that can be calculated, unless a pessimistic lock demands a higher one. */
   readonly calculatedTs: bigint
-  readonly txn: MvccTxn
-  readonly request: kvrpcpb.PrewriteRequest
   readonly isRetry: boolean
   readonly isPessimistic: boolean
   /** The result of `freeKeys`. */
@@ -121,148 +142,172 @@ const listsCheckedKeys = ({ mutations, primaryLock, secondaries, txnSize }: kvrp
 }
 
 export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options: PrewriteOptions): Prewritten => {
+  const r = planPrewrite(txn, request, options)
+  const outcome = checkKeys(r)
+  if (outcome.type !== "passed") txn.writes.length = 0
+  if (outcome.type === "failed") return { errors: outcome.errors, minCommitTs: 0n, onePcCommitTs: 0n }
+  if (outcome.type === "committed") return replyAt(r, outcome.commitTs)
+
+  txn.isCommitTsCalculated = r.calculatesCommitTs
+  if (r.hasNoFallback && r.commitTs > r.confirmedTsMax) txn.unconfirmedTs = r.commitTs - 1n
+  if (r.calculatesCommitTs && request.tryOnePc) commitOnePhase(r)
+  else for (const lock of r.locks) txn.putLock(lock.key, lockOf(r, lock))
+  return replyAt(r, r.commitTs)
+}
+
+const replyAt = ({ calculatesCommitTs, request }: Request, commitTs: bigint): Prewritten => ({
+  errors: [],
+  minCommitTs: calculatesCommitTs && request.useAsyncCommit ? commitTs : 0n,
+  onePcCommitTs: calculatesCommitTs && request.tryOnePc ? commitTs : 0n
+})
+
+const planPrewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options: PrewriteOptions): Request => {
   const { hasNoFallback = false, memory } = options
+  const { maxCommitTs, mutations } = request
   const isPessimistic = request.forUpdateTs !== 0n
-  const isRetry =
-    (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion))
-  const { maxCommitTs } = request
   const allowedTs = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
   const areReadsPast = isNewerThan(request, memory.givenTs) || (hasNoFallback && memory.givenTs <= memory.schedulerTs)
   const confirmedTsMax = areReadsPast ? allowedTs : 0n
-  // Start by calculating even if `commitTsMax` is 0n, because a duplicate request must return the timestamp that the
-  // first request calculated.
-  let calculates = request.useAsyncCommit || request.tryOnePc
-  const locks: Array<NewLock> = []
-  const errors: Array<kvrpcpb.KeyError> = []
-  let assertion: KeyFailure | undefined
-  let commitTs = 0n
-  const result = (): Prewritten => ({
-    errors,
-    minCommitTs: calculates && request.useAsyncCommit ? commitTs : 0n,
-    onePcCommitTs: calculates && request.tryOnePc ? commitTs : 0n
-  })
-  const fail = (failure: KeyFailure): Prewritten => {
-    txn.writes.length = 0
-    return { errors: [failure.keyError], minCommitTs: 0n, onePcCommitTs: 0n }
-  }
-
-  const { mutations } = request
   const readTs = options.ignoresPending ? memory.nearTs : memory.maxTs
   const keys = options.keys ?? mutations.map(({ key }) => mvccKey(key))
-  const r: Request = {
-    memory,
-    commitTsMax: hasNoFallback ? TIMESTAMP_MAX : confirmedTsMax,
-    locksCheckedKeys: hasNoFallback && listsCheckedKeys(request),
+  return {
     txn,
     request,
-    isRetry,
+    memory,
+    keys,
+    locks: [],
+    commitTs: 0n,
+    hasNoFallback,
+    confirmedTsMax,
+    commitTsMax: hasNoFallback ? TIMESTAMP_MAX : confirmedTsMax,
+    locksCheckedKeys: hasNoFallback && listsCheckedKeys(request),
+    isRetry: (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion)),
     isPessimistic,
-    calculatesCommitTs: calculates,
+    // Start by calculating even if `commitTsMax` is 0n, because a duplicate request must return the timestamp that the
+    // first request calculated.
+    calculatesCommitTs: request.useAsyncCommit || request.tryOnePc,
     calculatedTs: max(request.minCommitTs, max(readTs, max(txn.startTs, request.forUpdateTs)) + 1n),
     free: isPessimistic || request.skipConstraintCheck ? undefined : freeKeys(txn, mutations, keys),
     expectedForUpdateTs: isPessimistic
       ? new Map(request.forUpdateTsConstraints.map((one) => [one.index, one.expectedForUpdateTs]))
       : undefined
   }
-  for (let index = 0; index < mutations.length; index++) {
+}
+
+const passed: Outcome = { type: "passed" }
+const failedWith = ({ keyError }: KeyFailure): Outcome => ({ type: "failed", errors: [keyError] })
+
+/** Reports all foreign locks together, so that the client can resolve them at once. Any other failure comes first. */
+const checkKeys = (r: Request): Outcome => {
+  const { keys, request, txn } = r
+  let locked: Array<kvrpcpb.KeyError> | undefined
+  let assertion: KeyFailure | undefined
+  for (let index = 0; index < request.mutations.length; index++) {
     const key = keys[index] as MvccKey
-    let failure: KeyFailure | undefined
-    try {
-      r.calculatesCommitTs = calculates
-      const one = prewriteKey(r, key, mutations[index] as kvrpcpb.Mutation, index)
-      if ("key" in one) locks.push(one)
-      if (!calculates) continue
-      if (one.minCommitTs > commitTs) commitTs = one.minCommitTs
-      if (one.minCommitTs !== 0n) continue
-    } catch (error) {
-      if (!(error instanceof KeyFailure)) throw error
-      if (error.kind === "assertion") {
-        assertion ??= error
-        continue
-      }
-      if (error.kind === "other") return fail(error)
-      failure = error
+    const result = addKey(r, key, index)
+    if (result.kind === "added") continue
+    if (result.kind === "other") return failedWith(result)
+    if (result.kind === "assertion") {
+      assertion ??= result
+      continue
     }
     // The failure or fallback may only mean that this request is a duplicate, and that its transaction has already
     // committed.
-    const outcome = txn.reader.outcome(key, txn.startTs)
-    if (outcome.type === "committed") {
-      txn.writes.length = 0
-      errors.length = 0
-      commitTs = outcome.commitTs
-      return result()
-    }
-    if (failure === undefined) calculates = false
-    else if (failure.kind === "locked") errors.push(failure.keyError)
-    else return fail(failure)
+    const earlier = txn.reader.outcome(key, txn.startTs)
+    if (earlier.type === "committed") return earlier
+    if (result.kind === "fallback") r.calculatesCommitTs = false
+    else if (result.kind === "locked") {
+      locked ??= []
+      locked.push(result.keyError)
+    } else return failedWith(result)
   }
-  if (assertion !== undefined) return fail(assertion)
-  if (errors.length > 0) {
-    txn.writes.length = 0
-    return { errors, minCommitTs: 0n, onePcCommitTs: 0n }
-  }
-  if (hasNoFallback && !calculates)
-    return fail(aborted(`transaction ${txn.startTs} already has locks for a commit in two phases`))
-  txn.isCommitTsCalculated = calculates
-  if (hasNoFallback && commitTs > confirmedTsMax) txn.unconfirmedTs = commitTs - 1n
-  if (calculates && request.tryOnePc) {
-    for (const { key, pessimistic, shortValue, type } of locks) {
-      txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue })
-      if (pessimistic !== undefined) txn.unlock(key)
-    }
-    // Only pessimistic transactions need to be remembered. A duplicate optimistic prewrite finds the committed version
-    // in its conflict check.
-    if (isPessimistic) memory.onCommitted(txn.startTs)
-  } else {
-    for (const one of locks) txn.putLock(one.key, lockOf(r, one, calculates && request.useAsyncCommit))
-  }
-  return result()
+  if (assertion !== undefined) return failedWith(assertion)
+  if (locked !== undefined) return { type: "failed", errors: locked }
+  if (r.hasNoFallback && !r.calculatesCommitTs)
+    return failedWith(aborted(`transaction ${txn.startTs} already has locks for a commit in two phases`))
+  return passed
 }
 
-/** Prewrites one key. Throws KeyFailure. */
-const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index: number): KeyResult | NewLock => {
+const added = { kind: "added" } as const
+/** The key has passed its checks, but forces the transaction into two phases. */
+const fallback = { kind: "fallback" } as const
+
+/** Prewrites one key, and adds its lock and its `minCommitTs` to the request. */
+const addKey = (r: Request, key: MvccKey, index: number): typeof added | typeof fallback | KeyFailure => {
+  try {
+    const result = prewriteKey(r, key, r.request.mutations[index] as Mutation, index)
+    if (result.type !== "none") r.locks.push(result)
+    if (!r.calculatesCommitTs) return added
+    r.commitTs = max(r.commitTs, result.minCommitTs)
+    return result.minCommitTs === 0n ? fallback : added
+  } catch (error) {
+    if (error instanceof KeyFailure) return error
+    throw error
+  }
+}
+
+const commitOnePhase = ({ commitTs, isPessimistic, locks, memory, txn }: Request): void => {
+  for (const { key, pessimistic, shortValue, type } of locks) {
+    txn.putWrite(key, commitTs, { type, startTs: txn.startTs, shortValue })
+    if (pessimistic !== undefined) txn.unlock(key)
+  }
+  // Only pessimistic transactions need to be remembered. A duplicate optimistic prewrite finds the committed version
+  // in its conflict check.
+  if (isPessimistic) memory.onCommitted(txn.startTs)
+}
+
+/** Checks one key, and returns the lock that it needs. Throws KeyFailure. */
+const prewriteKey = (r: Request, key: MvccKey, mutation: Mutation, index: number): NoLock | NewLock => {
   const { isPessimistic, memory, request, txn } = r
   const { startTs } = txn
-  const action = isPessimistic
-    ? (request.pessimisticActions[index] ?? Action.SKIP_PESSIMISTIC_CHECK)
-    : Action.SKIP_PESSIMISTIC_CHECK
-  const type = lockTypeOf(mutation.op) ?? (r.locksCheckedKeys ? "lock" : undefined)
+  const action = (isPessimistic ? request.pessimisticActions[index] : undefined) ?? Action.SKIP_PESSIMISTIC_CHECK
+  const type = lockTypeOf(mutation.op) ?? (r.locksCheckedKeys ? "lock" : "none")
   if (isPessimistic && mutation.op === Op.CheckNotExists)
     throw aborted("a pessimistic transaction cannot prewrite CheckNotExists")
   if (mutation.op === Op.Insert || mutation.op === Op.CheckNotExists) memory.onRead(startTs)
 
-  const existing = mutation.op === Op.SharedLock ? txn.lock(key) : exclusiveLock(txn, key)
-  let isAmended = false
-  if (existing !== undefined) {
-    if (existing.startTs !== startTs) {
-      if (action === Action.DO_PESSIMISTIC_CHECK) throw pessimisticLockLost(key, startTs)
-      // A pessimistic transaction meets such locks on keys that it did not lock before. With a TTL of 0 its client resolves
-      // the lock at once instead of waiting.
-      throw keyIsLocked(key, existing, isPessimistic ? { lockTtl: 0 } : {})
-    }
-    if (existing.type !== "pessimistic") {
-      return { minCommitTs: existing.secondaries === undefined ? 0n : existing.minCommitTs }
-    }
-    if (!isPessimistic) throw aborted(`optimistic transaction ${startTs} found its own pessimistic lock`)
-    const expectedTs = r.expectedForUpdateTs?.get(index)
-    if (expectedTs !== undefined && expectedTs !== existing.forUpdateTs) throw pessimisticLockLost(key, startTs)
-  } else if (mutation.op === Op.SharedLock) throw pessimisticLockLost(key, startTs)
-  else if (action === Action.DO_PESSIMISTIC_CHECK) {
-    checkUnchangedSinceStart(r, key, mutation)
-    isAmended = true
-  }
+  const own = checkOwnLock(r, key, mutation, action, index)
+  if (own !== undefined && own.type !== "pessimistic")
+    return { type: "none", minCommitTs: own.secondaries === undefined ? 0n : own.minCommitTs }
 
-  const skipsVersions = isPessimistic
-    ? action === Action.DO_PESSIMISTIC_CHECK || (action === Action.SKIP_PESSIMISTIC_CHECK && !r.isRetry)
-    : request.skipConstraintCheck
-  const isKnown = !skipsVersions && (r.free?.[index] === 1 || isUnchanged(r, key, mutation))
-  const newest = skipsVersions || isKnown ? undefined : checkVersions(r, key, mutation, action)
-  if (!isAmended) checkAssertion(r, key, mutation, action, newest, !skipsVersions)
+  if (own === undefined && action === Action.DO_PESSIMISTIC_CHECK) checkUnchangedSinceStart(r, key, mutation)
+  else checkConstraints(r, key, mutation, action, index)
 
-  if (type === undefined) return { minCommitTs: r.commitTsMax === 0n ? 0n : max(request.minCommitTs, startTs + 1n) }
+  if (type === "none") return { type, minCommitTs: r.commitTsMax === 0n ? 0n : max(request.minCommitTs, startTs + 1n) }
   const isLongPut = type === "put" && mutation.value.length > shortValueMaxBytes
-  if (isLongPut && (isPessimistic || skipsVersions)) checkNotCommitted(r, key)
-  return lockKey(r, key, type, mutation.value, existing)
+  if (isLongPut && (isPessimistic || request.skipConstraintCheck)) checkNotCommitted(r, key)
+  return lockKey(r, key, type, mutation.value, own)
+}
+
+/** Returns the transaction's lock on the key, if any. Throws if the key has another lock than the request expects. */
+const checkOwnLock = (r: Request, key: MvccKey, { op }: Mutation, action: Action, index: number) => {
+  const { isPessimistic, txn } = r
+  const { startTs } = txn
+  const existing = op === Op.SharedLock ? txn.lock(key) : exclusiveLock(txn, key)
+  if (existing === undefined) {
+    if (op === Op.SharedLock) throw pessimisticLockLost(key, startTs)
+    return undefined
+  }
+  if (existing.startTs !== startTs) {
+    if (action === Action.DO_PESSIMISTIC_CHECK) throw pessimisticLockLost(key, startTs)
+    // A pessimistic transaction meets such locks on keys that it did not lock before. With a TTL of 0 its client
+    // resolves the lock at once instead of waiting.
+    throw keyIsLocked(key, existing, isPessimistic ? { lockTtl: 0 } : {})
+  }
+  if (existing.type !== "pessimistic") return existing
+  if (!isPessimistic) throw aborted(`optimistic transaction ${startTs} found its own pessimistic lock`)
+  const expectedTs = r.expectedForUpdateTs?.get(index)
+  if (expectedTs !== undefined && expectedTs !== existing.forUpdateTs) throw pessimisticLockLost(key, startTs)
+  return existing
+}
+
+const checkConstraints = (r: Request, key: MvccKey, mutation: Mutation, action: Action, index: number) => {
+  const skipsVersions = r.isPessimistic
+    ? action === Action.DO_PESSIMISTIC_CHECK || (action === Action.SKIP_PESSIMISTIC_CHECK && !r.isRetry)
+    : r.request.skipConstraintCheck
+  const needsVersions = !skipsVersions && r.free?.[index] !== 1 && !isUnchanged(r, key, mutation)
+  const newest = needsVersions ? checkVersions(r, key, mutation, action) : undefined
+  checkAssertion(r, key, mutation, action, newest, !skipsVersions)
 }
 
 /**
@@ -303,8 +348,9 @@ const lockKey = (
   }
 }
 
-const lockOf = ({ request, txn }: Request, added: NewLock, isAsyncCommit: boolean): LockRecord => {
-  const { key, minCommitTs, pessimistic, shortValue, type } = added
+const lockOf = ({ calculatesCommitTs, request, txn }: Request, lock: NewLock): LockRecord => {
+  const isAsyncCommit = calculatesCommitTs && request.useAsyncCommit
+  const { key, minCommitTs, pessimistic, shortValue, type } = lock
   return {
     type,
     primary: request.primaryLock,
@@ -331,7 +377,7 @@ const lockTypeOf = (op: kvrpcpb.Op): NewLock["type"] | undefined => {
  * Checks a key whose pessimistic lock is missing, for example because it was lost in a leader change. If the key was
  * not written since the transaction started, the lost lock did no harm, and the prewrite continues.
  */
-const checkUnchangedSinceStart = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation): void => {
+const checkUnchangedSinceStart = (r: Request, key: MvccKey, mutation: Mutation): void => {
   const { reader, startTs } = r.txn
   const newest = reader.newest(key)
   if (newest !== undefined && newest.commitTs >= startTs) throw pessimisticLockLost(key, startTs)
@@ -342,20 +388,24 @@ const checkUnchangedSinceStart = (r: Request, key: MvccKey, mutation: kvrpcpb.Mu
  * Returns true if the version bounds prove that the key was not written since the transaction started, and the mutation
  * does not depend on older versions.
  */
-const isUnchanged = ({ request, txn }: Request, key: MvccKey, { assertion, op }: kvrpcpb.Mutation): boolean =>
+const isUnchanged = ({ request, txn }: Request, key: MvccKey, { assertion, op }: Mutation): boolean =>
   (op === Op.Put || op === Op.Del) &&
   (assertion === Assertion.None || request.assertionLevel === AssertionLevel.Off) &&
   txn.bounds?.isBefore(key.stored, txn.startTs) === true
 
 /**
  * Checks for write conflicts, and throws if another transaction has written the key since this transaction read it.
- * Returns the newest version, not counting skipped rollbacks.
+ * Returns the newest version, not counting skipped rollbacks. For example, for an optimistic transaction:
+ *
+ *   commit ts   10    20    30          start ts 25 reads a@10 and b@20
+ *   key a       put                     a passes
+ *   key b             put   delete      b conflicts, because the transaction has not seen b@30
  */
 export const checkVersions = (
   { request, txn }: Checked,
   key: MvccKey,
-  { op }: kvrpcpb.Mutation,
-  action: kvrpcpb.PrewriteRequest_PessimisticAction
+  { op }: Mutation,
+  action: Action
 ): Version | undefined => {
   const { reader, startTs } = txn
   const { forUpdateTs, primaryLock } = request
@@ -393,8 +443,8 @@ export const checkVersions = (
 export const checkAssertion = (
   r: Checked,
   key: MvccKey,
-  mutation: kvrpcpb.Mutation,
-  action: kvrpcpb.PrewriteRequest_PessimisticAction,
+  mutation: Mutation,
+  action: Action,
   newest: Version | undefined,
   isLoaded: boolean
 ): void => {
