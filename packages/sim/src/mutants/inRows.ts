@@ -5,7 +5,7 @@ export const inRows: MutantsByName = {
   "old-entries-stay": {
     what: "a write does not delete the index entries of the row that it replaces",
     workload: "rows",
-    in: "writeRow",
+    in: "writeEntries",
     from: "for (const entry of removed) txn.delete(entry)"
   },
   "unique-entry-not-claimed": {
