@@ -5,7 +5,7 @@ export const inRepair: MutantsByName = {
   "damaged-in-silence": {
     what: "a damaged leader does not wake its hibernating group, which then has no working leader",
     workload: "scenario/found/damaged-leader-of-a-hibernating-group",
-    in: "onTick",
+    in: "tickPeers",
     from: "if (slow) wakeOthers(store, peer)"
   },
   "ready-of-the-damaged": {
@@ -138,7 +138,7 @@ export const inRepair: MutantsByName = {
   "tombstone-message-sent-once": {
     what: "a removed peer is notified only once: if it hibernates and misses the message, it stays",
     workload: "scenario/found/removed-while-hibernating",
-    in: "onTick",
+    in: "tickPeers",
     from: "if (slow) resendTombstones(store, peer)"
   },
   "stale-by-version-only": {

@@ -47,18 +47,31 @@ export const driveTicks = (store: StoreState): Effect.Effect<never> =>
 const slowTicks = 16
 
 export const onTick = (store: StoreState): void => {
-  const { config, answers, nowMs } = store
+  const { config, nowMs } = store
   store.tick++
   store.counters.ticks++
-  const slow = store.tick % slowTicks === 0
-  const mergeRounds = store.tick % config.heartbeatTicks === 0
   const splitChecks = isDue(store.nextSplitCheckMs, nowMs)
   const logGc = isDue(store.nextLogGcMs, nowMs)
   if (splitChecks) store.nextSplitCheckMs = nowMs + config.splitCheckIntervalMs
   if (logGc) store.nextLogGcMs = nowMs + config.logGcIntervalMs
-  const endsWindow = store.tick % Math.ceil(trafficWindowMs / config.raftTickMs) === 0
-  const reaskTick = store.tick - reaskTicks(store)
+
   watchCatchUps(store)
+  tickPeers(store, splitChecks, logGc)
+  tickSlowMeasure(store)
+  tickHealth(store)
+  announceStop(store)
+  if (logGc && store.logGcDue.size > 0) store.logGcRounds++
+  if (store.logGcRounds > 0) submitLogGc(store)
+  if (isDue(store.nextStoreHeartbeatMs, nowMs)) {
+    store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
+    onStoreHeartbeatDue(store)
+  }
+  tickConsistencyAndScrub(store)
+}
+
+const tickPeers = (store: StoreState, splitChecks: boolean, logGc: boolean): void => {
+  const slow = store.tick % slowTicks === 0
+  const endsWindow = store.tick % Math.ceil(trafficWindowMs / store.config.raftTickMs) === 0
   for (const peer of store.peers.values()) {
     if (peer.destroyOrder !== undefined) continue
     if (slow) resendTombstones(store, peer)
@@ -69,43 +82,64 @@ export const onTick = (store: StoreState): void => {
       if (slow) wakeOthers(store, peer)
       continue
     }
-    if (peer.hibernating) {
-      // A hibernating group sends no messages, so do not run the timer of the stale-peer check.
-      peer.leaderHeardMs = nowMs
-      runSlowCheck(store, peer)
-      if (slow && peer.hibernating) peer.rest()
-    } else {
-      if (!hibernateIfIdle(store, peer)) {
-        peer.raft.setNow(nowMs)
-        if (peer.raft.tick(campaignDelayTicks(store)) || peer.raft.hasReady()) store.touch(peer)
-        noticeLogDamage(store, peer)
-      }
-      if (!peer.proposals.isEmpty) peer.proposals.onTime(nowMs, answers)
-      if (peer.reads.size > 0) {
-        peer.reads.onTime(nowMs, answers)
-        if (peer.reads.reaskOlderThan(reaskTick)) store.touch(peer)
-      }
-      if (peer.held !== undefined) onHeldTime(store, peer)
-      if (peer.pendingSplit !== undefined) expireSplitCaller(store, peer)
-      if (mergeRounds && (peer.freeze !== undefined || peer.mergeRound !== undefined)) driveMerge(store, peer)
-      askSchedulerIfStale(store, peer)
-      if (slow) peer.storage.releaseIdleCache()
-    }
+    if (peer.hibernating) tickHibernating(store, peer, slow)
+    else tickAwake(store, peer, slow)
     if (endsWindow) endTrafficWindow(store, peer)
-    if (!peer.isLeader || peer.damaged !== undefined) continue
-    if (nowMs >= peer.report.nextMs) {
-      heartbeatNow(store, peer)
-      measureIfWorth(store, peer)
-    }
-    if (splitChecks && peer.size.needsSplitCheck(config, nowMs)) startSplitCheck(store, peer, "size")
-    if (logGc && !peer.hibernating) compactIfWorth(store, peer)
+    if (peer.isLeader && peer.damaged === undefined) tickLeader(store, peer, splitChecks, logGc)
   }
+}
+
+const tickHibernating = (store: StoreState, peer: Peer, slow: boolean): void => {
+  // A hibernating group sends no messages, so do not run the timer of the stale-peer check.
+  peer.leaderHeardMs = store.nowMs
+  runSlowCheck(store, peer)
+  if (slow && peer.hibernating) peer.rest()
+}
+
+const tickAwake = (store: StoreState, peer: Peer, slow: boolean): void => {
+  if (!hibernateIfIdle(store, peer)) {
+    peer.raft.setNow(store.nowMs)
+    if (peer.raft.tick(campaignDelayTicks(store)) || peer.raft.hasReady()) store.touch(peer)
+    noticeLogDamage(store, peer)
+  }
+  tickRequests(store, peer)
+  const isMerging = peer.freeze !== undefined || peer.mergeRound !== undefined
+  if (isMerging && store.tick % store.config.heartbeatTicks === 0) driveMerge(store, peer)
+  askSchedulerIfStale(store, peer)
+  if (slow) peer.storage.releaseIdleCache()
+}
+
+/** Times out waiting requests, and repeats unanswered read index requests. */
+const tickRequests = (store: StoreState, peer: Peer): void => {
+  const { answers, nowMs } = store
+  if (!peer.proposals.isEmpty) peer.proposals.onTime(nowMs, answers)
+  if (peer.reads.size > 0) {
+    peer.reads.onTime(nowMs, answers)
+    if (peer.reads.reaskOlderThan(store.tick - reaskTicks(store))) store.touch(peer)
+  }
+  if (peer.held !== undefined) onHeldTime(store, peer)
+  if (peer.pendingSplit !== undefined) expireSplitCaller(store, peer)
+}
+
+const tickLeader = (store: StoreState, peer: Peer, splitChecks: boolean, logGc: boolean): void => {
+  const { config, nowMs } = store
+  if (nowMs >= peer.report.nextMs) {
+    heartbeatNow(store, peer)
+    measureIfWorth(store, peer)
+  }
+  if (splitChecks && peer.size.needsSplitCheck(config, nowMs)) startSplitCheck(store, peer, "size")
+  if (logGc && !peer.hibernating) compactIfWorth(store, peer)
+}
+
+const tickSlowMeasure = (store: StoreState): void => {
   // This interval is not counted in ticks, because an idle embedded store has few of them.
-  store.nextSlowMeasureMs ??= nowMs + slowMeasureMs - config.raftTickMs
-  if (isDue(store.nextSlowMeasureMs, nowMs)) {
-    store.nextSlowMeasureMs = nowMs + slowMeasureMs
-    measureOneQuiet(store)
-  }
+  store.nextSlowMeasureMs ??= store.nowMs + slowMeasureMs - store.config.raftTickMs
+  if (!isDue(store.nextSlowMeasureMs, store.nowMs)) return
+  store.nextSlowMeasureMs = store.nowMs + slowMeasureMs
+  measureOneQuiet(store)
+}
+
+const tickHealth = (store: StoreState): void => {
   handOverIfSlow(store)
   pollMismatches(store)
   startRecheck(store)
@@ -113,13 +147,10 @@ export const onTick = (store: StoreState): void => {
   handOverIfDamaged(store)
   exchangeKeepAlives(store)
   measureHealth(store)
-  announceStop(store)
-  if (logGc && store.logGcDue.size > 0) store.logGcRounds++
-  if (store.logGcRounds > 0) submitLogGc(store)
-  if (isDue(store.nextStoreHeartbeatMs, nowMs)) {
-    store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
-    onStoreHeartbeatDue(store)
-  }
+}
+
+const tickConsistencyAndScrub = (store: StoreState): void => {
+  const { config, nowMs } = store
   driveRounds(store)
   startCheckIfDue(store)
   if (config.scrubIntervalMs > 0 && isDue(store.nextScrubMs, nowMs)) {
