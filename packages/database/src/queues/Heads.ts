@@ -11,7 +11,7 @@
  * again once for each k. For example, with a sender S and a consumer C:
  *
  *    1,000 ms   S begins a transaction and sends message m, whose key gets the time 1,000.
- *    1,024 ms C passes a multiple of 1,024 and reads the last 2,048 ms again. It cannot see m, which is not committed.
+ *    1,024 ms   C passes a multiple of 1,024 and reads the last 2,048 ms again. It cannot see the uncommitted m.
  *    1,300 ms   S commits. C has taken newer messages meanwhile, so its head is already past m.
  *    1,344 ms   C passes a multiple of 64 and reads again from 1,216, which does not reach m.
  *    1,408 ms   C passes a multiple of 128 and reads again from 1,152, which does not reach m either.

@@ -4,7 +4,9 @@
  * their number.
  *
  *   no new resolved timestamp for one tick ─┬─ the store does not answer ─────────┬─▶ read at the other voters
- *                                           └─ the scheduler names another leader ─┘ └─ one serves it ─▶ the feeds move
+ *                                           └─ the scheduler names another leader ─┘
+ *
+ * If one of the other voters serves that read, the feeds move to its store.
  *
  * Idle regions and regions with a long transaction send no resolved timestamps either, and the scheduler can be out of
  * date. So a feed moves only when another store has proved that it is the leader, and stays registered until then. A

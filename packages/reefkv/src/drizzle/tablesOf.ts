@@ -56,8 +56,8 @@ const tableOf = (given: SqlCollection | SqlTable): SQLiteTable => {
 }
 
 /**
- * Returns a Drizzle table for each property: `tablesOf({ users, orders })`. Pass the same collections as to `openSql`.
- * A field whose schema states no single type needs an entry in the option `columns`.
+ * Returns a Drizzle table for each property: `tablesOf({ users, orders })`. Pass the same values as to `openSql`,
+ * including their options. A field whose schema states no single type needs an entry in the option `columns`.
  */
 export const tablesOf = <const All extends Record<string, SqlCollection | SqlTable>>(
   all: All

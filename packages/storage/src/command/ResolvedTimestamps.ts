@@ -3,8 +3,8 @@
  * reads at or before it without asking the leader ("stale reads"), even while the region has no leader.
  *
  *   first stale read of a region ─▶ served by a read index, and the region is watched from now on
- *   at once, and then every second: take a timestamp ─▶ read each watched region at it, by a read index ─▶ note the
- *   result
+ *   at once, and then every second: take a timestamp ─▶ read each watched region at it, by a read index
+ *     ─▶ note the result
  *
  * The resolved timestamp is the timestamp that was taken, or the start timestamp of the oldest transaction with a lock
  * in the region if that is lower. That transaction may have committed at any later timestamp. Pessimistic locks do not

@@ -2,8 +2,8 @@
  * The change feed of a store. It sends the commits in the regions that this store leads to each client that has
  * registered for them.
  *
- *   register ─▶ read the region, to check leader and epoch ─▶ between two passes of the store's loop: snapshot, and
- *   observe writes
+ *   register ─▶ read the region, to check leader and epoch
+ *     ─▶ between two passes of the store's loop: take a snapshot, and observe writes
  *     ─▶ rows since the client's timestamp, from the snapshot ─▶ INITIALIZED ─▶ rows as writes are applied
  *
  * InitialScans.ts has the steps up to INITIALIZED.

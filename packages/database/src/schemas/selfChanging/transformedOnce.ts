@@ -61,7 +61,8 @@ export function* transformedOnce(write: Write): Steps<unknown> {
   }
   if (merge.kept.length === 0) return run.output
   if (merge.unclear !== undefined) {
-    // Suggest `patch` only where it helps. A patch keeps only top-level fields, and cannot restore a lost input.
+    // Suggest `patch` only where it helps. A patch passes stored values on unchanged only for top-level fields, and
+    // cannot restore a lost input.
     const canPatch = write.fresh.length === 0 && !write.passed && merge.unclear.length === 1
     const orPatch = canPatch && merge.kept.every(([name]) => pair.parts.has(name)) ? ", or use patch" : ""
     const problem = `is already transformed. Pass the original input for such fields${orPatch}. If the whole value is new input, use put with { fresh: true }`
