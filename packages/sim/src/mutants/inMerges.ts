@@ -118,7 +118,7 @@ export const inMerges: MutantsByName = {
   "merge-snapshot-thaws": {
     what: "a replica that was frozen by a snapshot is not frozen on disk",
     workload: "scenario/merge/frozen-by-snapshot",
-    in: "applySnapshot",
+    in: "writeRecords",
     from: ", freeze: staged.freeze"
   },
   "merge-takes-half-a-source": {

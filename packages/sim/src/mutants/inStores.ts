@@ -252,7 +252,7 @@ export const inStores: MutantsByName = {
   "snapshot-not-synced": {
     what: "the log is reset before the snapshot's data is synced",
     workload: "snapshots",
-    in: "applySnapshot",
+    in: "writeRecords",
     from: "engine.write(done, { sync: true })",
     to: "engine.write(done, { sync: false })"
   },

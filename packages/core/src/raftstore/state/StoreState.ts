@@ -294,8 +294,8 @@ export class StoreState {
     const peer = this.peers.get(regionId)
     if (peer === undefined) return false
     const isUnchecked = this.rechecks.has(peer) || this.rechecks.has(undefined)
-    if (isUnchecked || peer.damaged !== undefined || peer.mismatch !== undefined) return true
-    return peer.nextSnapshotMs > this.nowMs || waitsForSplit(peer, toPeerId, this.config, this.nowMs)
+    const mayBeDamaged = peer.damaged !== undefined || peer.mismatch !== undefined || peer.nextSnapshotMs > this.nowMs
+    return isUnchecked || mayBeDamaged || waitsForSplit(peer, toPeerId, this.config, this.nowMs)
   }
 
   /**

@@ -17,6 +17,7 @@ import {
   readHead,
   readStaged,
   receiveSnapshot,
+  stagedChunkBytes,
   stagedRegionIds
 } from "../../../src/raftstore/workers/snapshot/stage.ts"
 import { runTest } from "../support/run.ts"
@@ -345,3 +346,23 @@ describe("clearRange", () => {
       })
     ))
 })
+
+test("large chunks are staged as small ones, which a restarted store applies", () =>
+  runTest(
+    Effect.gen(function* () {
+      const from = yield* source
+      yield* write(from, (batch) => {
+        for (let i = 0; i < 40; i++)
+          batch.put(families[i % 3]!, bytes(`m${i}`), bytes(`${i}`.padEnd(stagedChunkBytes / 4)))
+      })
+      const made = yield* generateSnapshot(from, region.id, { ...limits, snapshotChunkBytes: 6 * stagedChunkBytes })
+      const head = headFor(made)
+      const target = makeMemoryEngine()
+      const staged = yield* receiveSnapshot(target, head, made, made.chunks)
+      const found = readStaged(target.latest, region.id)!
+      expect(staged.chunks).toBeGreaterThanOrEqual(10)
+      expect(found.chunks).toBe(staged.chunks)
+      yield* applySnapshot(target, found, { alsoClear: [] })
+      expect(dump(target)).toEqual(dump(from).filter((line) => /^\w+\/[km]/.test(line)))
+    })
+  ))

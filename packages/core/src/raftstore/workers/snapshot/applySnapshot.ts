@@ -70,7 +70,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
     // State `Applying` must never be written here. After a crash, the store would look for staged chunks.
     const done = new WriteBatch()
     if (options.source !== undefined) putTombstone(done, options.source)
-    const applyState = yield* finish(engine, staged, done)
+    const applyState = yield* writeRecords(engine, staged, done)
     for (const range of options.alsoClear) yield* clearRange(engine, range)
     return applyState
   }
@@ -90,11 +90,11 @@ export const applySnapshot = Effect.fnUntraced(function* (
   const chunks = stagedRange(regionId)
   const mismatch = engine.digests && (yield* retryUnreadable(findMismatch(engine, ["raft"], chunks)))
   if (mismatch !== undefined) return yield* new SnapshotFormatError({ message: mismatch.message })
-  return yield* finish(engine, staged, new WriteBatch().deleteRange("raft", chunks.start, chunks.end))
+  return yield* writeRecords(engine, staged, new WriteBatch().deleteRange("raft", chunks.start, chunks.end))
 })
 
 /** Adds the region's new records to `done`, and writes it with a sync. */
-const finish = Effect.fnUntraced(function* (engine: EngineService, staged: StagedSnapshot, done: WriteBatch) {
+const writeRecords = Effect.fnUntraced(function* (engine: EngineService, staged: StagedSnapshot, done: WriteBatch) {
   const { region, regionId, snapshot } = staged
   const { index, term } = snapshot.metadata
   const applyState: ApplyState = { appliedIndex: index, appliedTerm: term, truncatedIndex: index, truncatedTerm: term }

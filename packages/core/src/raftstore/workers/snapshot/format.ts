@@ -264,3 +264,23 @@ export const putEntries = (body: Uint8Array, batch: WriteBatch): void =>
   visitEntries(body, (family, key, value) => {
     batch.put(dualFamilies[family] as DataFamily, key, value)
   })
+
+/**
+ * Divides the entries of a valid data chunk among chunks of about `bodyBytes`, which are numbered from `firstSeq`.
+ * Returns at least one chunk.
+ */
+export const divideChunk = (chunk: Uint8Array, firstSeq: number, bodyBytes: number): Array<Uint8Array> => {
+  const body = chunk.subarray(headerBytes, chunk.length - checksumBytes)
+  const newBuilder = () => new ChunkBuilder(Math.min(bodyBytes, body.length))
+  const parts: Array<Uint8Array> = []
+  let builder = newBuilder()
+  visitEntries(body, (family, key, value) => {
+    if (builder.bodyBytes >= bodyBytes) {
+      parts.push(builder.finish(firstSeq + parts.length))
+      builder = newBuilder()
+    }
+    builder.add(family, key, value)
+  })
+  parts.push(builder.finish(firstSeq + parts.length))
+  return parts
+}

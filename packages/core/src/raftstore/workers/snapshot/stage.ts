@@ -1,7 +1,7 @@
 /**
- * Receives a snapshot from another store, outside the store's loop. Each chunk is checked and written unchanged under a staging
- * key of the `raft` column family. If the totals in the end chunk match, the head of the stream is written beside the chunks,
- * and the snapshot is staged.
+ * Receives a snapshot from another store, outside the store's loop. Each chunk is checked, divided into smaller chunks
+ * of the same format, and written under staging keys of the `raft` column family. If the totals in the end chunk match,
+ * the head of the stream is written beside the chunks, and the snapshot is staged.
  *
  * Chunks are staged in the engine, and not in memory or in files, for three reasons. Memory holds only one chunk, however large
  * the region is. There are no files to clean up. And a crash loses only the engine's latest writes: if region state `Applying`,
@@ -38,6 +38,7 @@ import { allStagedRange, parseRegionKey, stagedChunkKey, stagedManifestKey, stag
 import {
   decodeChunk,
   decodeManifest,
+  divideChunk,
   emptyTotals,
   type MergeRecords,
   SnapshotFormatError,
@@ -64,6 +65,12 @@ export interface StagedSnapshot extends MergeRecords {
 
 /** The options for writing a snapshot's data. The store's loop must not wait behind these writes. */
 export const bulkWrite = { sync: false, isBulk: true } as const
+
+/**
+ * The size of a staged chunk. It is small because SQLite stores the `raft` family in a table without rowids, where each
+ * comparison of two keys reads a whole row.
+ */
+export const stagedChunkBytes = 32 * 1024
 
 const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused", reason })
 
@@ -115,15 +122,17 @@ export const receiveSnapshot = (
   Effect.gen(function* () {
     yield* dropStaged(engine, region.id)
     const checker = new ChunkChecker(region, dataFamiliesOf(engine))
+    let stagedChunks = 0
     yield* chunks.pipe(
       Stream.mapError((cause) => refused(`the stream broke: ${String(cause)}`)),
       Stream.runForEach((bytes) =>
         Effect.gen(function* () {
           const batch = new WriteBatch()
-          const seq = checker.check(bytes, isDirect ? batch : undefined)
-          if (typeof seq !== "number") return yield* Effect.fail(seq)
+          const refusal = checker.check(bytes, isDirect ? batch : undefined)
+          if (refusal !== undefined) return yield* Effect.fail(refusal)
           if (checker.ended) return
-          if (!isDirect) batch.put("raft", stagedChunkKey(region.id, seq), bytes)
+          for (const part of isDirect ? [] : divideChunk(bytes, stagedChunks, stagedChunkBytes))
+            batch.put("raft", stagedChunkKey(region.id, stagedChunks++), part)
           if (batch.length > 0) yield* engine.write(batch, bulkWrite)
         })
       )
@@ -133,7 +142,7 @@ export const receiveSnapshot = (
       const manifest = encode(raft_serverpb.RaftMessage, head)
       yield* engine.write(new WriteBatch().put("raft", stagedManifestKey(region.id), manifest), { sync: false })
     }
-    const totals = { chunks: checker.chunks, bytes: checker.bytes }
+    const totals = { chunks: stagedChunks, bytes: checker.bytes }
     return { regionId: region.id, region, snapshot, freeze, lastSourceId, lineage, isDirect, ...totals }
   }).pipe(
     Effect.onExit((exit) =>
@@ -148,7 +157,7 @@ const otherVersion = "the snapshot is from a store of another API version"
 /** Checks the chunks of one stream: their positions, the order and range of their keys, the totals. */
 class ChunkChecker {
   ended = false
-  chunks = 0
+  private chunks = 0
   private readonly region: metapb.Region
   private readonly families: ReadonlyArray<DataFamily>
   private readonly totals: Totals
@@ -165,8 +174,8 @@ class ChunkChecker {
     return totalBytes(this.totals)
   }
 
-  /** The chunk's position, or the reason to reject the snapshot. Adds the chunk's rows to `rows`. */
-  check(bytes: Uint8Array, rows: WriteBatch | undefined): number | SnapshotRefused {
+  /** Returns the reason to reject the snapshot, if there is one. Adds the chunk's rows to `rows`. */
+  check(bytes: Uint8Array, rows: WriteBatch | undefined): SnapshotRefused | undefined {
     try {
       const chunk = decodeChunk(bytes)
       if (this.ended) return refused("a chunk after the end chunk")
@@ -179,7 +188,7 @@ class ChunkChecker {
         this.chunks += 1
         // Copy the key, because it is a view into this chunk, which would otherwise stay in memory.
         this.last &&= copyBytes(this.last)
-        return chunk.seq
+        return undefined
       }
       if (chunk.totals.length !== this.families.length) return refused(otherVersion)
       for (let i = 0; i < this.families.length; i++) {
@@ -192,7 +201,7 @@ class ChunkChecker {
         }
       }
       this.ended = true
-      return chunk.seq
+      return undefined
     } catch (error) {
       if (error instanceof SnapshotFormatError) return refused(error.message)
       throw error
