@@ -39,6 +39,9 @@ test("an internal import follows its name, and a public one does not", async () 
   expect(await relinked(file, 'import { type A, makeDatabase as make } from "../src/old.ts"')).toMatch(
     /^import { makeDatabase as make } from ".*\/Database.ts";$/
   )
+  expect(await relinked(file, 'import "../../network-client/src/old/ReadBarriers.ts"')).toContain(
+    "/tikv/ReadBarriers.ts"
+  )
   expect(await relinked(file, 'import("../src/old/DenoStore.ts")')).toContain("/kvConnect/DenoStore.ts")
   expect(await relinked(file, 'import("../src/queues/cron.ts")')).toContain("/packages/database/src/queues/cron.ts")
   for (const entry of ["index", "engine"]) {

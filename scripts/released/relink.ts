@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { basename, dirname, join, relative } from "node:path"
 import { root } from "../tiers.ts"
 import { renamed } from "./renamed.ts"
-import { publicEntry } from "./select.ts"
+import { bareImport, publicEntry } from "./select.ts"
 
 /** Deleted internal exports that tests use only to put a program together. The module has a substitute for each. */
 const substituted: ReadonlySet<string> = new Set(["layerQueueControl", "LoadRowFiles", "rowFiles"])
@@ -62,6 +62,11 @@ export const relinked = async (file: string, text: string): Promise<string> => {
       ? specifier
       : (theOnly(filesIn("reefkv").filter((path) => basename(path) === basename(specifier))) ?? specifier)
   )
+  result = result.replace(bareImport, (statement, specifier: string, workspace: string, fileName: string) => {
+    if (publicEntry.test(specifier) || existsSync(join(folder, specifier))) return statement
+    const home = theOnly(filesIn(workspace).filter((path) => basename(path) === fileName))
+    return home === undefined ? statement : `import ${JSON.stringify(home)}`
+  })
   for (const [statement, list = "", specifier = ""] of text.matchAll(namedImport)) {
     if (publicEntry.test(specifier)) continue
     const bindings = list.split(",").map((binding) => binding.trim())

@@ -10,6 +10,9 @@ import { testHashes } from "./singleTests.ts"
 export const publicEntry =
   /^reefkv(\/(?!internal)[\w-]+)?$|\/src\/(index|betterAuth|drizzle|engine|engineTesting|keyv|kvConnect|sql|testing|unstorage)\.ts$/
 
+/** An import for its side effect. The groups are the specifier, the package and the file name. */
+export const bareImport = /^import "((?:\.\.\/)+([\w-]+)\/src\/(?:[\w-]+\/)*([\w-]+\.ts))"$/gm
+
 /** They test the data of releases, which today's tests open too. */
 const ofReleasedData = new Bun.Glob(`${testFolder}/{releases,life}/**`)
 
@@ -68,7 +71,7 @@ const withSortedImports = (text: string, resolved: (text: string) => string): st
     return ""
   })
   const current = (name: string): string => (imports.includes(name) ? (renamed.get(name) ?? name) : name)
-  return `${imports.map(current).sort()}\n${resolved(rest).replace(/\w+/g, current)}`
+  return `${imports.map(current).sort()}\n${resolved(rest.replace(bareImport, "import $2 $3")).replace(/\w+/g, current)}`
 }
 
 /** A string that begins with "./" or "../", or that is joined to the folder of the module. */
