@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { etcdserverpb, kvrpcpb, physicalMsOf } from "@reefkv/wire"
-import { trustedMs } from "../../../network-client/src/txn/safePoints.ts"
+import { trustedMs } from "../../../network-client/src/txn/history/safePoints.ts"
 import { connect } from "../../src/index.ts"
 import { failureOf, until, withClients } from "./withClients.ts"
 

@@ -1,7 +1,7 @@
 /** A snapshot shows the moment of its call. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { MomentTimestamp } from "../../../network-client/src/txn/ReadTimestamp.ts"
+import { MomentTimestamp } from "../../../network-client/src/txn/reads/ReadTimestamp.ts"
 import { collection, KvError, unchecked } from "../../../reefkv/src/index.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 

@@ -1,6 +1,6 @@
 /** Work on many rows is divided into turns of the event loop, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { WriteBuffer } from "../../../network-client/src/txn/WriteBuffer.ts"
+import { WriteBuffer } from "../../../network-client/src/txn/buffer/WriteBuffer.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { rowsPerYield } from "../../src/time/TimeSlices.ts"

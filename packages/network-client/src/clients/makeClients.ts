@@ -16,7 +16,7 @@ import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
 import { storeHas } from "../servers/abilities.ts"
-import { TxnClient, type TxnClientService } from "../txn/TxnClient.ts"
+import { TxnClient, type TxnClientService } from "../txn/contract/TxnClient.ts"
 import { makeTxnClient } from "./makeTxnClient.ts"
 
 export interface Clients {

@@ -22,7 +22,7 @@ import { makeStores } from "../store/Stores.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import type { TracingOptions } from "../tracing/CallTraces.ts"
 import { makeCallTraces } from "../tracing/makeCallTraces.ts"
-import type { TxnClient } from "../txn/TxnClient.ts"
+import type { TxnClient } from "../txn/contract/TxnClient.ts"
 import { type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "./makeClients.ts"
 import { warnOfCertificates } from "./warnOfCertificates.ts"
 

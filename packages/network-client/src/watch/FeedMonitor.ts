@@ -29,7 +29,7 @@ import { Effect, Result } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { StoreConnection } from "../store/Stores.ts"
-import { getAtPeer } from "../txn/getAtPeer.ts"
+import { getAtPeer } from "../txn/requests/getAtPeer.ts"
 
 const tickMs = 400
 /** The timeout of the probe that checks whether a store is alive. The next tick probes again. */

@@ -5,7 +5,7 @@
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { gcSafePointOf } from "../txn/safePoints.ts"
+import { gcSafePointOf } from "../txn/history/safePoints.ts"
 import type { Registration } from "./Registration.ts"
 
 /** The longest wait for the scheduler's safe point before it is asked again. */

@@ -11,7 +11,7 @@
 import { mapKey, physicalMsOf } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
-import type { Holds } from "../txn/Holds.ts"
+import type { Holds } from "../txn/history/Holds.ts"
 import type { OnUnordered, OrderedRow } from "./ChangeOrder.ts"
 import type { Watcher } from "./Watcher.ts"
 import { WatchReader } from "./WatchReader.ts"

@@ -2,7 +2,7 @@
 import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
-import type { Held, Holder } from "../txn/Holds.ts"
+import type { Held, Holder } from "../txn/history/Holds.ts"
 import { bytesOf, lacksValue, type OnUnordered, type OrderedRow } from "./ChangeOrder.ts"
 import type { ReadPosition } from "./SpanHistories.ts"
 import { keyIn } from "./Watcher.ts"

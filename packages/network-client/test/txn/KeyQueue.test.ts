@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import fc from "fast-check"
-import { KeyQueue, type QueuePosition } from "../../src/txn/KeyQueue.ts"
+import { KeyQueue, type QueuePosition } from "../../src/txn/locks/KeyQueue.ts"
 
 const key = fc.nat(7)
 const claims = fc.oneof(

@@ -1,7 +1,7 @@
 /** Where a range continues after the page of a KvRead. */
 import { expect, test } from "bun:test"
 import { decode, encode, kvrpcpb, makeKeyCodec } from "@reefkv/wire"
-import { lookedUpIn } from "../../src/txn/Lookup.ts"
+import { lookedUpIn } from "../../src/txn/reads/Lookup.ts"
 
 const { KvPair, ReadResponse } = kvrpcpb
 const bytes = (text: string) => new TextEncoder().encode(text)

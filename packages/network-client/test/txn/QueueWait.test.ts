@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { KeyQueue } from "../../src/txn/KeyQueue.ts"
-import { QueueWait } from "../../src/txn/QueueWait.ts"
+import { KeyQueue } from "../../src/txn/locks/KeyQueue.ts"
+import { QueueWait } from "../../src/txn/locks/QueueWait.ts"
 
 /** Each letter is a key. */
 const makeLine = () => {

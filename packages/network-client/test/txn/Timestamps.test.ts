@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { Timestamps } from "../../src/txn/Timestamps.ts"
+import { Timestamps } from "../../src/txn/requests/Timestamps.ts"
 
 /** In `calls`, "m" is a moment and "r" a read. `order` has the first requests that are answered; the others follow in order. */
 const play = (calls: string, order: ReadonlyArray<number>) => {

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { concatBytes, makeKeyCodec } from "@reefkv/wire"
 import { seedOr } from "../../../../scripts/testSeed.ts"
-import { sharedKeysMax } from "../../src/txn/MutationBlocks.ts"
-import { WriteBuffer } from "../../src/txn/WriteBuffer.ts"
+import { sharedKeysMax } from "../../src/txn/buffer/MutationBlocks.ts"
+import { WriteBuffer } from "../../src/txn/buffer/WriteBuffer.ts"
 
 const keyOf = (i: number) => Uint8Array.of(i >> 8, i & 255)
 

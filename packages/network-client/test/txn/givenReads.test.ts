@@ -3,8 +3,8 @@ import { expect, test } from "bun:test"
 import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { GIVEN_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
-import { givenRead, plainRead, reading } from "../../src/txn/commands.ts"
-import { getAtPeer } from "../../src/txn/getAtPeer.ts"
+import { givenRead, plainRead, reading } from "../../src/txn/requests/commands.ts"
+import { getAtPeer } from "../../src/txn/requests/getAtPeer.ts"
 
 const cached = { context: kvrpcpb.Context.create() }
 

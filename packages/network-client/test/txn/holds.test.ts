@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { Holds, holdEveryMs, someKey } from "../../src/txn/Holds.ts"
+import { Holds, holdEveryMs, someKey } from "../../src/txn/history/Holds.ts"
 
 /** `plot` gets the holds, and an effect that returns the timestamps of the next interval's reads. */
 const withHolds = (safePoint, plot) => {

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../../src/clients/networkClient.ts"
 import type { KvError } from "../../src/contract/KvError.ts"
-import type { TxnClientService } from "../../src/txn/TxnClient.ts"
+import type { TxnClientService } from "../../src/txn/contract/TxnClient.ts"
 import { advancing, turn } from "../clock.ts"
 import { bytes, type FakeCluster, makeFakeCluster } from "../FakeCluster.ts"
 

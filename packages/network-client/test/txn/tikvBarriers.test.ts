@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test"
 import { composeTimestamp, EMPTY, makeKeyCodec } from "@reefkv/wire"
 import { Duration, Effect } from "effect"
-import { trustedMs } from "../../src/txn/safePoints.ts"
-import { collectNow } from "../../src/txn/tikv/collect.ts"
-import { barrierMs, ReadBarriers } from "../../src/txn/tikv/ReadBarriers.ts"
+import { collectNow } from "../../src/txn/gc/tikv/collect.ts"
+import { trustedMs } from "../../src/txn/history/safePoints.ts"
+import { barrierMs, ReadBarriers } from "../../src/txn/history/tikv/ReadBarriers.ts"
 
 const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs

@@ -164,7 +164,7 @@ const transaction: Tour = {
     {
       title: "Lock all, then die",
       text: "A client changes 300 users in several regions. In the first phase it has locked every key. The second phase would begin with one of them, the primary key, which decides for all. At this moment the client's process dies.",
-      code: "packages/network-client/src/txn/commit.ts",
+      code: "packages/network-client/src/txn/commit/commit.ts",
       commands: ["load 300 and die"],
       speed: 0.05,
       until: { answered: true, forMs: 3_000 }
@@ -172,7 +172,7 @@ const transaction: Tour = {
     {
       title: "Readers pass",
       text: "A reader meets the lock and asks the primary key. The transaction has not committed, so the reader takes the value from before, and makes sure that it cannot commit earlier than this read.",
-      code: "packages/network-client/src/txn/SnapshotReads.ts",
+      code: "packages/network-client/src/txn/reads/SnapshotReads.ts",
       commands: ["get user/0003"],
       speed: 0.1,
       until: { answered: true, forMs: 5_000 }
@@ -180,7 +180,7 @@ const transaction: Tour = {
     {
       title: "A writer waits",
       text: "A writer needs the key itself. The dead client might still live, so the writer waits until its lock has expired. Then it rolls the transaction back, at the primary key first, and writes.",
-      code: "packages/network-client/src/txn/clearLocks.ts",
+      code: "packages/network-client/src/txn/locks/clearLocks.ts",
       commands: ["put user/0003 Ada"],
       speed: 1,
       until: { answered: true, forMs: 10_000 }

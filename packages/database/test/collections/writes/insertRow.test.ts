@@ -1,6 +1,6 @@
 /** `insertMany` reads nothing first, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { SnapshotReads } from "../../../../network-client/src/txn/SnapshotReads.ts"
+import { SnapshotReads } from "../../../../network-client/src/txn/reads/SnapshotReads.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 

@@ -1,0 +1,496 @@
+/**
+ * One attempt of a transaction, from its start until it commits or is given up.
+ *
+ *   open ── reads, writes into the buffer, locks ──▶ ended ──▶ commit (commit.ts), or the locks are removed
+ *     └── a timeout, an abort, or a close ──▶ abandoned: the locks are removed, and the call fails at once
+ *
+ * The body (the transaction's function) can lock keys (BodyLocks.ts). While it holds locks, the transaction sends
+ * heartbeats to their primary key, so that they do not expire. A retry can also hold locks that were taken before it
+ * started (RerunLock.ts).
+ */
+
+import { mapKey } from "@reefkv/wire"
+import { timeoutText } from "@reefkv/wire/internal"
+import { Effect, type Fiber, Stream } from "effect"
+import { countOf, keyItems, rangeOf } from "../../contract/arguments.ts"
+import { type Bytes, checkedKey, checkedValue, own, toKey } from "../../contract/Bytes.ts"
+import { KvError, nothingWritten } from "../../contract/KvError.ts"
+import type { Isolation, TxnScanOptions } from "../../contract/options.ts"
+import { type BufferView, WriteBuffer } from "../buffer/WriteBuffer.ts"
+import { answerDeadlineMs, type Call } from "../call/Call.ts"
+import type { Nesting, Run } from "../call/Nesting.ts"
+import type { TimeLimit } from "../call/TimeLimit.ts"
+import type { RunningBody } from "../call/Watchdog.ts"
+import type { CommitLimit, Snapshot, Transaction } from "../contract/TxnClient.ts"
+import { type Held, type Holder, holdEveryMs, someKey } from "../history/Holds.ts"
+import { BodyLocks } from "../locks/BodyLocks.ts"
+import type { ClearLocks } from "../locks/clearLocks.ts"
+import { keepAlive, lockTtlMs, lockTtlMsMax } from "../locks/lockLife.ts"
+import { DirectReads, directReads, type HasDirectReads } from "../reads/DirectReads.ts"
+import { ReadSet } from "../reads/ReadSet.ts"
+import { ReadTimestamp } from "../reads/ReadTimestamp.ts"
+import { RecordedReads } from "../reads/RecordedReads.ts"
+import { ownFound, type ReadOptions, SnapshotReads } from "../reads/SnapshotReads.ts"
+import type { Writing } from "../requests/commands.ts"
+import type { RerunLock } from "../retries/RerunLock.ts"
+import { conflictAt, hasEnded, type TxnParts } from "./TxnParts.ts"
+
+/**
+ * How long after its deadline a running body is abandoned. A request that the body waits for also fails at the
+ * deadline, with an error that names the cause. This delay lets that error arrive first.
+ */
+const graceMs = 10
+/**
+ * The deadline is checked once in this many calls. A timer is not enough, because it never fires while a body only
+ * awaits calls that need no I/O.
+ */
+const callsPerCheck = 256
+
+type Buffered = Pick<BufferView, "find">
+
+export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
+  readonly writes: WriteBuffer
+  readonly nesting: Nesting
+  innerKeys: Run["innerKeys"]
+  hasInner = false
+  isOpen = true
+  /** True if this attempt inserts keys without first reading whether they exist. See `presumeAbsenceIn`. */
+  isPresuming = false
+  /** Why the client has given the transaction up while its body was running. */
+  abandoned: KvError | undefined
+  commitLimits: ReadonlyArray<CommitLimit> = []
+  /** Set when the transaction cannot commit any more because of another one. It has to start again. */
+  conflict: KvError | undefined
+  /**
+   * The start key of the scan in whose range a conflict was found. Transactions that scan this range are retried one at
+   * a time, whichever key each of them conflicted on.
+   */
+  contended: Uint8Array | undefined
+  /** The start timestamp of the transaction that won a conflict against this attempt, if a store has reported it. */
+  winnerTs: bigint | undefined
+  /** How long the body ran. It is set when the body ends. */
+  runMs = 0
+  readonly call: Call
+  readonly rerunLock: RerunLock | undefined
+  readonly isolation: Isolation
+  /**
+   * The reads that are validated at commit. A serializable transaction records all reads, and other transactions record
+   * only the reads that check references between rows.
+   */
+  recorded: RecordedReads | undefined
+  readonly parts: TxnParts
+  private readonly clearLocks: ClearLocks
+  private snapshotReads: SnapshotReads | undefined
+  private readonly time: TimeLimit
+  private onAbandoned: ((error: KvError) => void) | undefined
+  private aborter: AbortController | undefined
+  private readonly givenSignal: AbortSignal | undefined
+  private onAbort: (() => void) | undefined
+  private readonly begunMs: number
+  private calls = 0
+  private announcedKeys = 0
+  private announcedBytes = 0
+  private lockTtlMs = lockTtlMs
+  private readonly start: ReadTimestamp
+  private bodyLocks: BodyLocks | undefined
+  private lastRead: Uint8Array = someKey
+  private heartBeats: Fiber.Fiber<void> | undefined
+
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, rerunLock?: RerunLock) {
+    const { isolation, nesting, signal, time } = call
+    this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
+    this.writes = new WriteBuffer(parts.routing.codec)
+    this.call = call
+    this.rerunLock = rerunLock
+    this.givenSignal = signal
+    this.isolation = isolation
+    this.parts = parts
+    this.clearLocks = clearLocks
+    this.time = time
+    this.nesting = nesting
+    this.start = new ReadTimestamp(parts, () => time.deadlineMs)
+  }
+
+  get deadlineMs(): number {
+    return this.time.deadlineMs
+  }
+  get answerDeadlineMs(): number {
+    return answerDeadlineMs(this.call, this.parts.routing.runner.nowMs())
+  }
+  /** The timestamp of the snapshot. */
+  get startTs(): bigint | undefined {
+    return this.start.known
+  }
+  /**
+   * The start timestamp that identifies the transaction in the stores. It equals the snapshot timestamp, unless this
+   * attempt is a retry that locked keys before it started.
+   */
+  get lockTs(): bigint | undefined {
+    return this.rerunLock?.lockTs ?? this.start.known
+  }
+  get hasTwoTimestamps(): boolean {
+    return this.rerunLock?.lockTs !== undefined
+  }
+  /** The time since `lockTs`. */
+  get ageMs(): number {
+    return this.parts.routing.runner.nowMs() - this.lockTsMs
+  }
+  get lockTsMs(): number {
+    return this.rerunLock?.lockTs === undefined ? this.start.knownSinceMs : this.rerunLock.lockTsMs
+  }
+
+  held(nowMs: number): Held | undefined {
+    const ts = this.lockTs
+    return ts === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
+  }
+
+  recordedReads(): RecordedReads {
+    this.recorded ??= new RecordedReads(new ReadSet(), this.parts, this.clearLocks, this.start, () => this.deadlineMs)
+    return this.recorded
+  }
+  private readsWith(isolation = this.isolation): SnapshotReads {
+    if (isolation === "serializable") return this.recordedReads()
+    this.snapshotReads ??= new SnapshotReads(this.parts, this.clearLocks, this.start, () => this.deadlineMs)
+    return this.snapshotReads
+  }
+
+  private get locks(): BodyLocks {
+    this.bodyLocks ??= new BodyLocks(this, this.clearLocks)
+    return this.bodyLocks
+  }
+
+  // ---- the API for the transaction's body. Getters create only the functions that a transaction uses
+
+  get timestamp(): Transaction["timestamp"] {
+    return this.abandoned === undefined ? this.start.take : Effect.fail(this.abandoned)
+  }
+  get signal(): AbortSignal {
+    this.aborter ??= new AbortController()
+    if (this.abandoned !== undefined) this.aborter.abort(this.abandoned)
+    return this.aborter.signal
+  }
+  get allowTimeFor(): Transaction["allowTimeFor"] {
+    return (keys, bytes) => {
+      this.checkOpen()
+      this.announcedKeys += countOf("keys", keys)
+      this.announcedBytes += countOf("bytes", bytes)
+      this.time.allowFor(this.announcedKeys, this.announcedBytes)
+      this.keepLocksFor(this.announcedKeys, this.announcedBytes)
+    }
+  }
+  get get(): Transaction["get"] {
+    return (key) => this.getIn(this.writes, key)
+  }
+  get getAsync(): Transaction["getAsync"] {
+    return (key) => this.getAsyncIn(this.writes, key)
+  }
+  get getNow(): Transaction["getNow"] {
+    return (key) => ownFound(this.viewNow(this.writes, key))
+  }
+  get batchGet(): Transaction["batchGet"] {
+    return (keys) => this.batchGetIn(this.writes, keys)
+  }
+  get scan(): Transaction["scan"] {
+    return (options) => {
+      const viewing = Effect.acquireRelease(
+        Effect.sync(() => this.writes.view()),
+        (view) => Effect.sync(view.release)
+      )
+      return Stream.unwrap(Effect.flatMap(viewing, (view) => this.scanIn(view, options)))
+    }
+  }
+  get put(): Transaction["put"] {
+    return (key, value) => {
+      this.checkOpen()
+      this.writes.set("put", checkedKey(key), checkedValue(value))
+    }
+  }
+  get insert(): Transaction["insert"] {
+    return (key, value) => {
+      this.checkOpen()
+      this.writes.set("insert", checkedKey(key), checkedValue(value))
+    }
+  }
+  get delete(): Transaction["delete"] {
+    return (key) => {
+      this.checkOpen()
+      this.writes.set("delete", checkedKey(key))
+    }
+  }
+  get getForUpdate(): Transaction["getForUpdate"] {
+    return (key) =>
+      this.started(() => {
+        const bytes = toKey(key)
+        const locked = this.writes.isLocked(bytes) ? Effect.void : this.locks.take([{ key: bytes }])
+        return Effect.map(locked, () => {
+          const found = this.writes.find(bytes)?.value
+          return found && own(found)
+        })
+      })
+  }
+  get lock(): Transaction["lock"] {
+    return (keys) =>
+      this.started(() => {
+        const items = keyItems(keys).filter(({ key }) => !this.writes.isLocked(key))
+        const [first, ...others] = items
+        if (first === undefined) return Effect.void
+        // The first key becomes the primary key, and must be locked before other locks refer to it.
+        if (this.holdsLocks) return this.locks.take(items)
+        return Effect.andThen(this.locks.take([first]), this.locks.take(others))
+      })
+  }
+  get limitCommit(): Transaction["limitCommit"] {
+    return (limit) => {
+      this.checkOpen()
+      if (!this.commitLimits.includes(limit)) this.commitLimits = [...this.commitLimits, limit]
+    }
+  }
+
+  frozen(isolation?: Isolation): Snapshot & HasDirectReads & { release(): void } {
+    const view = this.writes.view()
+    const reads = (readable = this.lastRead): SnapshotReads => {
+      this.checkOpen()
+      this.lastRead = readable
+      return this.readsWith(isolation)
+    }
+    return {
+      [directReads]: new DirectReads(this.parts.routing.runner, reads, view),
+      timestamp: Effect.suspend(() => this.timestamp),
+      get: (key) => this.getIn(view, key, isolation),
+      getAsync: (key) => this.getAsyncIn(view, key, isolation),
+      getNow: (key) => ownFound(this.viewNow(view, key, isolation)),
+      batchGet: (keys) => this.batchGetIn(view, keys, isolation),
+      scan: (options) => Stream.unwrap(this.scanIn(view, options, isolation)),
+      release: view.release
+    }
+  }
+
+  // ---- reads, of the buffer itself or of a view of it
+
+  private getIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["get"]> {
+    return this.started(() => {
+      const bytes = toKey(key)
+      this.lastRead = bytes
+      const known = writes.find(bytes)
+      return known === undefined
+        ? this.readsWith(isolation).get(bytes)
+        : Effect.succeed(known.value && own(known.value))
+    })
+  }
+  private async getAsyncIn(writes: Buffered, key: Bytes, isolation?: Isolation): Promise<Uint8Array | undefined> {
+    this.checkOpen()
+    const bytes = toKey(key)
+    this.lastRead = bytes
+    const known = writes.find(bytes)
+    return known === undefined ? this.readsWith(isolation).getAsync(bytes) : known.value && own(known.value)
+  }
+  viewNow(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
+    this.checkOpen()
+    const bytes = checkedKey(key)
+    const known = writes.find(bytes)
+    return known === undefined ? this.readsWith(isolation).viewNow(bytes) : { value: known.value }
+  }
+  private batchGetIn(writes: Buffered, keys: Iterable<Bytes>, isolation?: Isolation): ReturnType<Snapshot["batchGet"]> {
+    return this.started(() => {
+      const items = keyItems(keys)
+      this.lastRead = items[0]?.key ?? this.lastRead
+      const buffered = items.map(({ key }) => writes.find(key))
+      return Effect.map(this.readsWith(isolation).batchGet(items.filter((_, i) => buffered[i] === undefined)), (read) =>
+        items.map(({ key }, i) => {
+          const known = buffered[i]
+          return known === undefined ? read.get(mapKey(key)) : known.value && own(known.value)
+        })
+      )
+    })
+  }
+  private scanIn(
+    view: BufferView,
+    options: TxnScanOptions = {},
+    isolation?: Isolation
+  ): Effect.Effect<ReturnType<Snapshot["scan"]>, KvError> {
+    return this.started(() => {
+      // Remember a key that the client has the right to read. Holds.ts reads it to protect the snapshot from garbage
+      // collection.
+      const start = rangeOf(options)?.start
+      if (start !== undefined && start.length > 0) this.lastRead = start
+      return Effect.succeed(this.readsWith(isolation).scan(options, view))
+    })
+  }
+
+  // ---- for the client
+
+  /**
+   * Starts the attempt, and must be called before the body runs. `onAbandoned` is called at most once, if the attempt
+   * is abandoned before its body ends. That can happen before `begin` returns.
+   */
+  begin(onAbandoned: (error: KvError) => void): void {
+    this.onAbandoned = onAbandoned
+    this.parts.holds.add(this)
+    this.parts.bodies.add(this)
+    const signal = this.givenSignal
+    if (signal === undefined || !this.isOpen) return
+    this.onAbort = () => {
+      const message = `transaction: its signal was aborted${nothingWritten}`
+      this.abandon(new KvError({ reason: "closed", message, cause: signal.reason }))
+    }
+    if (signal.aborted) this.onAbort()
+    else signal.addEventListener("abort", this.onAbort)
+  }
+
+  /** Marks the body as ended. Later reads and writes fail. */
+  end(): void {
+    if (this.isOpen) this.runMs = this.parts.routing.runner.nowMs() - this.begunMs
+    this.rerunLock?.keep()
+    this.bodyLocks?.stopWaiting()
+    this.isOpen = false
+    this.parts.holds.delete(this)
+    this.parts.bodies.delete(this)
+    if (this.onAbort !== undefined) this.givenSignal?.removeEventListener("abort", this.onAbort)
+  }
+
+  get dueMs(): number {
+    return this.deadlineMs + graceMs
+  }
+  onDue(): void {
+    const limitMs = Math.round(this.deadlineMs - this.time.startMs)
+    const message = `transaction: timed out after ${timeoutText(limitMs)} while its function was running${nothingWritten}. The function may have been waiting for a store; otherwise shorten it, or raise timeoutMs`
+    this.abandon(this.call.contention.explained(new KvError({ reason: "deadline", message }), limitMs))
+  }
+
+  /** Ends the transaction although its body is still running. */
+  abandon(error: KvError): void {
+    if (!this.isOpen) return
+    this.abandoned = error
+    this.end()
+    this.unlock()
+    this.aborter?.abort(error)
+    this.onAbandoned?.(error)
+  }
+
+  /** Extends the default timeout and the TTL of the locks for a commit of this size. */
+  prepareFor(keys: number, bytes: number): void {
+    this.time.allowFor(keys, bytes)
+    this.keepLocksFor(keys, bytes)
+  }
+  private keepLocksFor(keys: number, bytes: number): void {
+    const extraMs = 1_000 * Math.floor(keys / 20_000 + bytes / 2 ** 23)
+    this.lockTtlMs = Math.max(this.lockTtlMs, Math.min(lockTtlMsMax, lockTtlMs + extraMs))
+  }
+
+  /**
+   * Returns a reader at `ts` for validating a serializable transaction. Its reads are not recorded, and ignore the
+   * transaction's own locks.
+   */
+  readsAt(ts: bigint, options?: Pick<ReadOptions, "giveWay" | "isCheck">): SnapshotReads {
+    const deadlineMs = () => this.deadlineMs
+    const at = new ReadTimestamp(this.parts, deadlineMs, ts, this.lockTsMs)
+    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, ...options })
+  }
+
+  /**
+   * Fails if versions at `startTs` may have been garbage-collected. TiKV accepts a transaction that started below the
+   * GC safe point, although the records that would reveal its conflicts may have been deleted.
+   */
+  checkKept(startTs: bigint): Effect.Effect<void, KvError> {
+    return this.parts.kept.check(startTs, this.lockTsMs, this.deadlineMs)
+  }
+
+  /** Protects the snapshot from garbage collection during `work`, which runs after the body has ended. */
+  holding<A, E>(work: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const { holds } = this.parts
+    return Effect.acquireUseRelease(
+      Effect.sync(() => holds.add(this)),
+      () => work,
+      () => Effect.sync(() => holds.delete(this))
+    )
+  }
+
+  /** Completes the read set. Fails if it has overflowed. */
+  settleReads(): Effect.Effect<void, KvError> {
+    const { recorded } = this
+    if (recorded === undefined) return Effect.void
+    return Effect.flatMap(recorded.settle(), () =>
+      recorded.readSet.isOverflowed ? Effect.fail(recorded.readSet.overflowError(this.isolation)) : Effect.void
+    )
+  }
+
+  canConflict(key: Uint8Array): boolean {
+    return this.writes.canConflict(key) || this.recorded?.readSet.has(key) === true
+  }
+
+  /**
+   * Records that the transaction with the start timestamp `winnerTs` won a conflict, and returns the conflict error.
+   */
+  lostTo(winnerTs: bigint, key: Uint8Array, why: string): KvError {
+    this.winnerTs = winnerTs
+    return conflictAt(key, why)
+  }
+
+  /**
+   * Returns the fields that this transaction's lock and write requests share. `primary` is used if no key was locked
+   * before.
+   */
+  writing(snapshotTs: bigint, primary: Uint8Array): Writing {
+    const forUpdateTs = this.bodyLocks?.forUpdateTs ?? 0n
+    return {
+      startTs: this.rerunLock?.lockTs ?? snapshotTs,
+      primary: this.bodyLocks?.primary ?? primary,
+      // The store measures a lock's TTL from the start of the transaction, so add the transaction's age.
+      lockTtlMs: Math.ceil(this.ageMs) + this.lockTtlMs,
+      forUpdateTs: forUpdateTs === 0n && this.hasTwoTimestamps ? snapshotTs : forUpdateTs
+    }
+  }
+  /** Sets the snapshot timestamp to `ts` unless the transaction already has one. Returns the timestamp in effect. */
+  startAt(ts: bigint): bigint {
+    return this.start.set(ts)
+  }
+  /** The `forUpdateTs` of each lock of the body, recorded only for TiKV. See `Prewriting.lockedAt`. */
+  get lockedAt(): ReadonlyMap<string, bigint> | undefined {
+    return this.bodyLocks?.lockedAt
+  }
+  /** True if the body has locked keys. */
+  get holdsLocks(): boolean {
+    return this.bodyLocks?.primary !== undefined
+  }
+  /** True if this transaction holds locks, so that other writers may be waiting for it. */
+  get blocksOthers(): boolean {
+    return this.holdsLocks || this.rerunLock?.isHeld === true
+  }
+  /** True if the transaction has no start timestamp yet, because it has read nothing. */
+  get isUnstarted(): boolean {
+    return this.start.known === undefined
+  }
+
+  /** Keeps the locks of the transaction from expiring until `stopHeartBeats`. */
+  startHeartBeats(startTs: bigint, primary: Uint8Array): void {
+    this.heartBeats ??= keepAlive(
+      this.parts,
+      () => [this.writing(startTs, primary)],
+      () => this.lockTtlMs
+    )
+  }
+  stopHeartBeats(): void {
+    this.heartBeats?.interruptUnsafe()
+    this.heartBeats = undefined
+  }
+
+  /** Removes, in the background, the locks that the body has taken. */
+  unlock(): void {
+    this.stopHeartBeats()
+    this.bodyLocks?.remove(this.writes.lockedKeys)
+  }
+
+  private started<A>(start: () => Effect.Effect<A, KvError>): Effect.Effect<A, KvError> {
+    return this.parts.routing.runner.started(() => {
+      this.checkOpen()
+      return start()
+    })
+  }
+  private checkOpen(): void {
+    if (++this.calls % callsPerCheck === 0 && this.parts.routing.runner.nowMs() >= this.dueMs) this.onDue()
+    if (!this.isOpen) throw this.endedError()
+  }
+  endedError(): KvError {
+    return this.abandoned ?? hasEnded()
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Runs the function of a transaction until it ends or the transaction is abandoned. The function runs in a context that
+ * identifies its transaction, so that a nested transaction can find the outer one (Nesting.ts).
+ */
+import { Context, Effect, Exit, Fiber } from "effect"
+import { checkNotLazy } from "../../contract/checkNotLazy.ts"
+import type { KvError } from "../../contract/KvError.ts"
+import type { TransactionOptions } from "../../contract/options.ts"
+import type { Transaction } from "../contract/TxnClient.ts"
+import type { OpenTransaction } from "./OpenTransaction.ts"
+
+/**
+ * The options for a transaction that the library starts itself, such as for a single `put`. The isolation is always
+ * "snapshot", and all other options have their defaults. The first run of the function gets no async context, because
+ * that would slow down these frequent calls.
+ */
+export const ownTransaction: TransactionOptions = Object.freeze({})
+
+// ---- functions that return a promise
+
+/** Wraps an error that a transaction's function threw, to distinguish it from the client's own errors. */
+export class Thrown {
+  readonly error: unknown
+  constructor(error: unknown) {
+    this.error = error
+  }
+}
+
+/** Node's `async_hooks` module, which is undefined in a browser. */
+const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks")
+const context = hooks && new hooks.AsyncLocalStorage<OpenTransaction | undefined>()
+const { bun, deno, node = "" } = globalThis.process?.versions ?? {}
+/** Before version 24, Node calls a hook for every promise of the process while an AsyncLocalStorage is enabled. */
+export const contextSlowsPromises = bun === undefined && deno === undefined && Number.parseInt(node, 10) < 24
+let bodiesInContext = 0
+
+/** Returns the transaction from whose running function the current call was made, if any. */
+export const callingTransaction = (): OpenTransaction | undefined => {
+  const open = bodiesInContext === 0 ? undefined : context?.getStore()
+  return open?.isOpen === true ? open : undefined
+}
+
+/** True for calls that the running function of a transaction makes, directly or through other functions. */
+export const isInsideTransaction = (): boolean => callingTransaction() !== undefined
+
+/**
+ * Runs the library's own work outside the context of the transaction whose function happened to trigger it. Otherwise
+ * the work's writes would count as nested writes of that function through `db`, and could be refused (Nesting.ts).
+ */
+export const outsideTransaction = <A>(work: () => A): A =>
+  context !== undefined && isInsideTransaction() ? context.run(undefined, work) : work()
+
+/**
+ * Runs a transaction function that may return a promise. The result never rejects. Whatever the function does after the
+ * transaction was abandoned is ignored.
+ */
+export const runAsyncBody = <A>(
+  open: OpenTransaction,
+  body: (txn: Transaction) => A | Promise<A>,
+  hasContext: boolean
+): Promise<Exit.Exit<A, Thrown | KvError>> =>
+  new Promise((resolve) => {
+    const storage = hasContext ? context : undefined
+    let hasEnded = false
+    const end = (exit: Exit.Exit<A, Thrown | KvError>): void => {
+      if (hasEnded) return
+      hasEnded = true
+      open.end()
+      if (storage !== undefined && --bodiesInContext === 0 && contextSlowsPromises) storage.disable()
+      resolve(exit)
+    }
+    const onThrown = (error: unknown): void => end(Exit.fail(new Thrown(error)))
+    const onReturned = (value: A): void => {
+      try {
+        checkNotLazy("transaction: the function", value)
+        end(Exit.succeed(value))
+      } catch (error) {
+        onThrown(error)
+      }
+    }
+    if (storage !== undefined) bodiesInContext++
+    open.begin((error) => end(Exit.fail(error)))
+    if (hasEnded) return
+    try {
+      const result = storage === undefined ? body(open) : storage.run(open, body, open)
+      Promise.resolve(result).then(onReturned, onThrown)
+    } catch (error) {
+      onThrown(error)
+    }
+  })
+
+// ---- functions that return an Effect
+
+/** The Effect counterpart of `callingTransaction`. Unlike that function, it can yield a transaction that has ended. */
+export const CallingTransaction = Context.Reference<OpenTransaction | undefined>("@reefkv/client/CallingTransaction", {
+  defaultValue: () => undefined
+})
+
+/**
+ * Runs a transaction function that returns an Effect, and interrupts it if the transaction is abandoned. The function
+ * gets its own fiber, so that the call need not wait for an uninterruptible section.
+ */
+export const runEffectBody = <A, E, R>(
+  open: OpenTransaction,
+  body: (txn: Transaction) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E | KvError, R> =>
+  Effect.contextWith((services: Context.Context<R>) =>
+    Effect.callback<A, E | KvError>((resume) => {
+      let fiber: Fiber.Fiber<A, E> | undefined
+      open.begin((error) => {
+        fiber?.interruptUnsafe()
+        resume(Effect.fail(error))
+      })
+      if (!open.isOpen) return
+      const started = Effect.runForkWith(Context.add(services, CallingTransaction, open))(
+        Effect.suspend(() => body(open))
+      )
+      // A body that never yields can pass its deadline, and be abandoned, before `fiber` is set.
+      if (open.abandoned !== undefined) return started.interruptUnsafe()
+      fiber = started
+      started.addObserver((exit) => {
+        if (open.abandoned === undefined) resume(exit)
+      })
+      return Fiber.interrupt(started)
+    })
+  )

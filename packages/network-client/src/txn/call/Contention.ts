@@ -1,0 +1,55 @@
+/**
+ * Records how long other transactions have delayed one call of `transaction`, so that an error can name contention as
+ * its cause.
+ */
+import { hex, printable } from "@reefkv/wire"
+import { KvError } from "../../contract/KvError.ts"
+
+export class Contention {
+  /** The number of times that the transaction's function has run so far. */
+  attempts = 0
+  /** Readers kept pushing the commit timestamp of an attempt, so later attempts take locks that cannot be pushed. */
+  wasOvertaken = false
+  /** The key of the call's latest conflict or lock wait. It is undefined if the call has met no other transaction. */
+  key: Uint8Array | undefined
+  /** The key of the last conflict, if the failed attempt had read that key without writing or locking it. */
+  readKey: Uint8Array | undefined
+  /** The total time spent waiting for other transactions, and in attempts that ended in a conflict. */
+  waitedMs = 0
+  /**
+   * Advice that is appended to the error message. It is set if the call has too many keys to lock them all before a
+   * retry (RerunLock.ts).
+   */
+  advice: string | undefined
+
+  onWaited(key: Uint8Array, ms: number): void {
+    this.key = key
+    this.waitedMs += ms
+  }
+
+  /**
+   * Adds the code `contention` and the statistics above to an error that ends the call. An error that has a code is not
+   * changed.
+   */
+  named(error: KvError): KvError {
+    const { advice, attempts, key, waitedMs } = this
+    if (key === undefined || error.code !== undefined) return error
+    const where = error.keyHex === undefined ? ` at ${printable(key)}` : ""
+    const tried = attempts === 1 ? "1 attempt" : `${attempts} attempts`
+    return new KvError({
+      reason: error.reason,
+      code: "contention",
+      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice === undefined ? "" : `. ${advice}`}`,
+      keyHex: error.keyHex ?? hex(key),
+      cause: error.cause
+    })
+  }
+
+  /**
+   * Marks a timeout as caused by contention if that took at least half of the call's `elapsedMs`. Other errors are not
+   * changed.
+   */
+  explained(error: KvError, elapsedMs: number): KvError {
+    return error.reason === "deadline" && this.waitedMs >= elapsedMs / 2 ? this.named(error) : error
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Validates the reads of a serializable transaction, by repeating them at its commit timestamp while its written keys
+ * are locked. If the results are unchanged, the transaction is equivalent to one that ran entirely at that timestamp.
+ *
+ * Other writers need not cooperate. The repeated read sees every commit before the timestamp. If it meets a lock, it
+ * either waits or pushes the commit timestamp of the lock's owner above its own. A commit that begins later gets a
+ * higher timestamp, from the scheduler or by the rules of CommitTimestamps.ts in the storage package.
+ */
+import { equalBytes, type kvrpcpb, mapKey } from "@reefkv/wire"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import { Effect, Stream } from "effect"
+import type { KvError } from "../../contract/KvError.ts"
+import { endsWithin, type KeyItem } from "../../contract/keys.ts"
+import type { Entry } from "../../contract/options.ts"
+import { holds } from "../../routing/RegionCache.ts"
+import { isKnownToHave } from "../../servers/abilities.ts"
+import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
+import { conflictAt } from "../attempt/TxnParts.ts"
+import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "../reads/ReadSet.ts"
+import type { SnapshotReads } from "../reads/SnapshotReads.ts"
+import type { OnlyRead } from "./commitCommands.ts"
+
+/**
+ * The limits of one batch of keys that is read again: the number of keys, and the total size of the values that were
+ * first read.
+ */
+const batchKeysMax = 1_024
+const batchBytesMax = 4 * 2 ** 20
+/** The number of steps of one validation that run concurrently. */
+const stepsMax = 8
+/** The maximum total size of the read keys and range bounds that a prewrite sends to the store for validation. */
+const sentBytesMax = 2 ** 18
+
+/**
+ * Returns true if the reads need validation. They do not if the transaction also writes every key that it read, because
+ * the prewrite checks those keys for conflicts.
+ */
+export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
+  if (recorded === undefined) return false
+  const { hasCounts, isOverflowed, keys, ranges } = recorded.readSet
+  if (!recorded.isSettled || isOverflowed || hasCounts || ranges.length > 0) return true
+  for (const id of keys.keys()) if (!writes.canConflictAt(id)) return true
+  return false
+}
+
+/**
+ * Returns the transaction's reads if the store that receives the mutations can validate them itself (unchangedReads.ts
+ * in the storage package). Closes the read set, so that no further reads are added.
+ */
+export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
+  const { parts, recorded, startTs, writes } = open
+  if (recorded?.isSettled !== true || startTs === undefined || !isKnownToHave(parts.routing, "readChecks"))
+    return undefined
+  recorded.close()
+  const { absences, counts, isOverflowed, keys: singles, ranges: pages } = recorded.readSet
+  if (isOverflowed || pages.length + counts.size + absences.size > CHECKED_RANGES_MAX) return undefined
+  let keysInRanges = 0
+  for (const { entries } of pages) keysInRanges += entries?.length ?? Number.POSITIVE_INFINITY
+  for (const { count } of counts.values()) keysInRanges += count
+  const keys: Array<Uint8Array> = []
+  for (const [id, { key }] of singles) if (!writes.canConflictAt(id)) keys.push(key)
+  if (Math.max(keys.length, keysInRanges) > CHECKED_KEYS_MAX) return undefined
+  const ranges = [...pages, ...counts.values()].map(({ range }) => range)
+  let bytes = 0
+  for (const { length } of keys) bytes += length
+  for (const { end, start } of ranges) bytes += start.length + end.length
+  const region = mutations[0] && parts.routing.cache.locate(mutations[0].key)
+  if (region === undefined || bytes > sentBytesMax) return undefined
+  const emptyAt = (ts: bigint) => [...absences.values()].map(({ rangeAt }) => rangeAt(ts))
+  const isInRegion =
+    keys.every((key) => holds(region, key)) &&
+    [...ranges, ...emptyAt(startTs)].every((range) => holds(region, range.start) && endsWithin(range, region))
+  return isInRegion ? { ts: startTs, keys, ranges, emptyAt } : undefined
+}
+
+/**
+ * Repeats the transaction's reads at `ts`. Returns a conflict if a result differs, and otherwise undefined. With
+ * `isPrewritten`, the written keys are skipped, because the stores checked them in the prewrite. Without it, the values
+ * that pessimistic locks returned are compared too.
+ */
+export const checkReads = (
+  open: OpenTransaction,
+  ts: bigint,
+  { isPrewritten }: { readonly isPrewritten: boolean }
+): Effect.Effect<KvError | undefined, KvError> =>
+  Effect.suspend(() => {
+    const check = new ReadCheck(open, ts, isPrewritten)
+    const steps = check.steps(open.recorded?.readSet)
+    const [only] = steps
+    const all =
+      only !== undefined && steps.length === 1 ? only : Effect.all(steps, { concurrency: stepsMax, discard: true })
+    return Effect.matchEffect(all, {
+      onSuccess: () => Effect.undefined,
+      onFailure: (error) => (error.reason === "conflict" ? Effect.succeed(error) : Effect.fail(error))
+    })
+  })
+
+/** One validation, divided into steps. A step that finds a change fails with a conflict. */
+class ReadCheck {
+  private readonly open: OpenTransaction
+  private readonly startTs: bigint
+  private readonly ts: bigint
+  private readonly isPrewritten: boolean
+
+  constructor(open: OpenTransaction, ts: bigint, isPrewritten: boolean) {
+    this.open = open
+    // A transaction that has read or locked something has a timestamp.
+    this.startTs = open.startTs as bigint
+    this.ts = ts
+    this.isPrewritten = isPrewritten
+  }
+
+  steps(readSet: ReadSet | undefined): Array<Effect.Effect<void, KvError>> {
+    const keys: Array<KeyRead> = []
+    for (const [id, read] of readSet?.keys ?? []) if (!this.isCheckedByStore(id)) keys.push(read)
+    if (!this.isPrewritten) {
+      for (const { key, value } of this.open.writes.lockedValues) {
+        keys.push({ key, value, bytes: value?.length ?? 0, isCopied: true })
+      }
+    }
+    return [
+      ...batchesOf(keys).map((batch) => this.checkKeys(batch)),
+      ...(readSet?.ranges ?? []).map((read) => this.checkRange(read)),
+      ...Array.from(readSet?.counts.values() ?? [], (read) => this.checkCount(read)),
+      ...Array.from(readSet?.absences.values() ?? [], (absence) => this.checkAbsence(absence))
+    ]
+  }
+
+  private isCheckedByStore(id: string): boolean {
+    return this.isPrewritten && this.open.writes.canConflictAt(id)
+  }
+
+  private checkKeys(batch: ReadonlyArray<KeyRead>): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const notCopied = batch.filter(({ isCopied }) => !isCopied)
+      const before =
+        notCopied.length === 0 ? undefined : yield* this.open.readsAt(this.startTs).batchGet(notCopied.map(keyOnly))
+      const now = yield* this.readsNow(undefined).batchGet(batch.map(keyOnly))
+      for (const { isCopied, isPresence, key, value } of batch) {
+        const id = mapKey(key)
+        const isSame = isPresence ? now.has(id) : isSameValue(isCopied ? value : before?.get(id), now.get(id))
+        if (!isSame) return yield* changedAt(key)
+      }
+    })
+  }
+
+  private checkRange(read: RangeRead): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const { buffered, entries, keysOnly, range, reverse, scanStart } = read
+      const counts = ([key]: Entry): boolean => {
+        const id = mapKey(key)
+        return !(this.isCheckedByStore(id) || (buffered !== undefined && this.open.writes.had(id, buffered)))
+      }
+      const scan = (reads: SnapshotReads) => Stream.filter(reads.scan({ ...range, keysOnly, reverse }), counts)
+      const before = entries?.filter(counts) ?? (yield* Stream.runCollect(scan(this.open.readsAt(this.startTs))))
+      // Read at most one entry more than before. That is enough to prove a difference, however much the range has
+      // grown.
+      const now = yield* Stream.runCollect(Stream.take(scan(this.readsNow(scanStart)), before.length + 1))
+      const key = firstDifference(before, now)
+      if (key === undefined) return
+      this.open.contended = scanStart
+      return yield* changedAt(key)
+    })
+  }
+
+  /**
+   * Validates a count. Only the number of keys is compared, because the transaction did not see the keys or their
+   * values.
+   */
+  private checkCount({ count, range, scanStart }: CountRead): Effect.Effect<void, KvError> {
+    return Effect.flatMap(this.readsNow(scanStart).count(range, count + 1, false), (now) => {
+      if (now.count === count) return Effect.void
+      this.open.contended = scanStart
+      return Effect.fail(
+        conflictAt(scanStart, "begins a range that was counted, and then changed by another transaction")
+      )
+    })
+  }
+
+  private checkAbsence({ isOfKind, keysMax, rangeAt }: Absence): Effect.Effect<void, KvError> {
+    return Effect.flatMap(this.readsNow(undefined).peekKeys(rangeAt(this.ts), keysMax + 1), ({ keys }) => {
+      const key = keys.find(isOfKind) ?? keys[keysMax]
+      return key === undefined
+        ? Effect.void
+        : Effect.fail(conflictAt(key, "has changed what the transaction has counted"))
+    })
+  }
+
+  /**
+   * Returns a reader at the validation timestamp. If it is used to repeat a scan, `scanStart` is that scan's start key.
+   */
+  private readsNow(scanStart: Uint8Array | undefined): SnapshotReads {
+    const { open } = this
+    // To avoid a deadlock, abort instead of waiting for the lock of a newer transaction. The prewrite follows the same
+    // rule.
+    const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>): KvError | undefined => {
+      const newer = locks.find(({ lockVersion }) => lockVersion > (open.lockTs ?? this.startTs))
+      if (newer === undefined) return undefined
+      open.contended = scanStart
+      return conflictAt(open.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")
+    }
+    return open.readsAt(this.ts, { giveWay, isCheck: this.isPrewritten })
+  }
+}
+
+const keyOnly = ({ key }: KeyRead) => ({ key })
+
+const isSameValue = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
+  a === undefined || b === undefined ? a === b : equalBytes(a, b)
+
+const changedAt = (key: Uint8Array): KvError => conflictAt(key, "was read, and then changed by another transaction")
+
+const batchesOf = (keys: ReadonlyArray<KeyRead>): Array<Array<KeyRead>> => {
+  const batches: Array<Array<KeyRead>> = []
+  let bytes = 0
+  for (const read of keys) {
+    const last = batches.at(-1)
+    bytes += read.bytes
+    if (last !== undefined && last.length < batchKeysMax && bytes <= batchBytesMax) last.push(read)
+    else {
+      batches.push([read])
+      bytes = read.bytes
+    }
+  }
+  return batches
+}
+
+/** Returns the first key that was inserted, deleted or changed. Both lists must be sorted in the same direction. */
+const firstDifference = (before: ReadonlyArray<Entry>, now: ReadonlyArray<Entry>): Uint8Array | undefined => {
+  for (const [i, [key, value]] of before.entries()) {
+    const other = now[i]
+    if (other === undefined) return key
+    if (!equalBytes(key, other[0])) return now.some(([one]) => equalBytes(one, key)) ? other[0] : key
+    if (!equalBytes(value, other[1])) return key
+  }
+  return now[before.length]?.[0]
+}

@@ -1,0 +1,69 @@
+/**
+ * One-phase commit for a transaction that is too large for async commit, but lies in one region. One phase writes no
+ * locks, which are most of the work of a bulk load. If the store declines, or the region has split, the transaction
+ * falls back to two phases.
+ */
+import { Effect, Result } from "effect"
+import type { KvError } from "../../contract/KvError.ts"
+import { sizeOf } from "../../contract/keys.ts"
+import { holds } from "../../routing/RegionCache.ts"
+import { isKnownToHave } from "../../servers/abilities.ts"
+import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
+import { type Prewriting, prewriteCommand } from "./commitCommands.ts"
+import { renewedLimit } from "./commitConditions.ts"
+import { type Begun, PrewriteRound } from "./fastPath.ts"
+
+/**
+ * The maximum number of keys. It is limited because the store processes all keys without yielding to its event loop.
+ */
+export const onePhaseKeysMax = 8_192
+/**
+ * The maximum size of the mutations. The request becomes one Raft entry, which can be three times as large and is
+ * limited to 8 MiB by default.
+ */
+export const onePhaseBytesMax = 2 * 2 ** 20
+
+/**
+ * Returns true if a large transaction can try one-phase commit. Only ReefKV's stores get such a request, because TiKV's
+ * own clients never send one.
+ */
+export const fitsOnePhase = ({ parts: { routing } }: OpenTransaction, txn: Prewriting): boolean => {
+  const { checksReads, isSmall, mutations, onlyRead } = txn
+  const [first, last] = [mutations[0], mutations.at(-1)]
+  if (first === undefined || last === undefined || mutations.length > onePhaseKeysMax) return false
+  if (isSmall || (checksReads && onlyRead === undefined) || !isKnownToHave(routing, "largeOnePhase")) return false
+  const region = routing.cache.locate(first.key)
+  // The mutations are sorted, so all are in one region if the first and the last are.
+  if (region === undefined || !holds(region, last.key)) return false
+  return mutations.reduce((sum, one) => sum + sizeOf(one), 0) <= onePhaseBytesMax
+}
+
+/**
+ * Sends the one-phase prewrite. Returns undefined if nothing was written, and the caller must send the prewrite of
+ * `inTwoPhases` instead.
+ */
+export const prewriteInOnePhase = Effect.fnUntraced(function* (
+  open: OpenTransaction,
+  inTwoPhases: Prewriting
+): Effect.fn.Return<Begun | undefined, KvError> {
+  const { deadlineMs, parts } = open
+  const { codec, runner } = parts.routing
+  const minCommitTs = (yield* parts.timestamp(deadlineMs)) + 1n
+  // Renew the commit limits first. The body of a large transaction often outlasts them, and the store would then
+  // decline.
+  const maxCommitTs = yield* renewedLimit(open, minCommitTs)
+  // If the renewal fails, fall back to two phases. The second phase checks the limits again, and reports the conflict.
+  if (typeof maxCommitTs !== "bigint") return undefined
+  const txn = { ...inTwoPhases, minCommitTs, maxCommitTs, isSmall: true, allowsAsyncCommit: false }
+  const { command, taken } = prewriteCommand(codec, txn.mutations, txn)
+  const sent = yield* Effect.result(runner.runUntil(command, open.answerDeadlineMs))
+  // After a lost response the transaction may have committed, so its outcome must be determined as for a small
+  // transaction (`settleSmall`).
+  const next = txn.hasLostAnswer ? txn : inTwoPhases
+  if (Result.isFailure(sent)) {
+    return next === inTwoPhases && sent.failure.code === "too-large" ? undefined : { txn: next, answer: sent.failure }
+  }
+  const answer = new PrewriteRound()
+  answer.onReply(sent.success.reply.value, taken())
+  return { txn: next, answer }
+})

@@ -1,0 +1,54 @@
+/**
+ * Lets a store obtain the timestamp for a commit if it runs in the same process as the scheduler's leader. This saves a
+ * round trip.
+ *
+ * Invariant: a commit timestamp that a store calculates is above a timestamp that the scheduler issued after the commit
+ * began. So each prewrite of a small transaction either carries such a timestamp, or makes its store obtain one, or may
+ * only lock its keys. A store that cannot obtain a timestamp, or has not announced the feature, does not run the
+ * prewrite. That costs one more round trip.
+ */
+import { StoreFeature } from "@reefkv/wire/internal"
+import { Effect } from "effect"
+import type { KvError } from "../../contract/KvError.ts"
+import type { KeyItem } from "../../contract/keys.ts"
+import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
+import type { OnlyRead, Prewriting } from "./commitCommands.ts"
+
+/**
+ * Returns true if all stores involved can obtain the timestamp themselves. `items` must contain a key of each region
+ * that the transaction writes.
+ */
+export const storesTakeTimestamp = (
+  { parts: { routing, timestamps } }: OpenTransaction,
+  items: ReadonlyArray<KeyItem>,
+  onlyRead: OnlyRead | undefined
+): boolean =>
+  !timestamps.hasWaitingMoment &&
+  items.every(({ key }) => routing.runner.savesRoundTrip(key, StoreFeature.commitTimestamp)) &&
+  // The ranges of absence conditions depend on the time of the commit, so the client needs its own timestamp if there
+  // are any.
+  (onlyRead === undefined || onlyRead.emptyAt(onlyRead.ts).length === 0)
+
+/**
+ * Prepares the next round of prewrites after a store has declined to obtain a timestamp. No request of `txn` may be in
+ * flight.
+ *
+ * A transaction that may have written must not wait for the scheduler, because its locks block other transactions, or
+ * it has even committed. Its `maxCommitTs` is lowered instead. The next round then either discovers that commit, or
+ * locks the keys for a second phase.
+ */
+export const withoutStoreTimestamp = (
+  open: OpenTransaction,
+  txn: Prewriting,
+  mayHaveWritten: boolean
+): Effect.Effect<void, KvError> =>
+  Effect.suspend(() => {
+    txn.takesTimestamp = false
+    if (mayHaveWritten) {
+      txn.maxCommitTs = txn.startTs
+      return Effect.void
+    }
+    return Effect.map(open.parts.timestamp(open.deadlineMs), (ts) => {
+      txn.minCommitTs = ts + 1n
+    })
+  })

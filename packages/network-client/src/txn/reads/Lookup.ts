@@ -1,0 +1,137 @@
+/** The client's types for the requests and results of KvRead. The command is described in storage/src/txn/read.ts. */
+import { EMPTY, type KeyCodec, kvrpcpb } from "@reefkv/wire"
+import { PairPage, StoreFeature } from "@reefkv/wire/internal"
+import { KvError } from "../../contract/KvError.ts"
+import { type Range, requestBounds } from "../../contract/keys.ts"
+import type { Entry } from "../../contract/options.ts"
+import type { Command } from "../../routing/Command.ts"
+import type { Routing } from "../../routing/makeRouting.ts"
+import { entriesIn, type PageLimitNow, restOf } from "../../scan/pages.ts"
+import { commandFor, type ReadPoint, reading, type TxnReply } from "../requests/commands.ts"
+
+export interface Lookup {
+  readonly keys: ReadonlyArray<Uint8Array>
+  /** The first entries of a range, up to the end of a region or of a full page. `limit` is 1 or more. */
+  readonly page?: { readonly range: Range; readonly limit: number; readonly reverse: boolean } | undefined
+  /**
+   * Asks for the rows that index entries point to. A row's key is this prefix followed by the entry's value. The
+   * entries are those of `page`. If there is no page, the first of `keys` is the only entry.
+   */
+  readonly rowPrefix?: Uint8Array | undefined
+}
+
+/** The result of a lookup. Its bytes must not be changed, because a store in this process may still use them. */
+export class LookedUp {
+  readonly ts: bigint
+  /**
+   * The values of the requested keys, followed by the values of the rows. The list ends early if the store could not
+   * read the rest immediately.
+   */
+  readonly values: ReadonlyArray<Uint8Array | undefined>
+  readonly page: PairPage
+  /** The part of the range that remains to be read after this page. */
+  readonly rest: Range | undefined
+  /** True if the store ended the page because it reached the size limit in bytes. */
+  readonly isFull: boolean
+  private views: ReadonlyArray<Entry> | undefined
+
+  constructor(ts: bigint, values: LookedUp["values"], page: PairPage, rest: Range | undefined, isFull = false) {
+    this.ts = ts
+    this.values = values
+    this.page = page
+    this.rest = rest
+    this.isFull = isFull
+  }
+
+  /** The entries of `page`, as views. */
+  get entries(): ReadonlyArray<Entry> {
+    this.views ??= this.page.views()
+    return this.views
+  }
+}
+
+const { APIVersion, Context, ReadResponse } = kvrpcpb
+const everywhere: Range = { start: EMPTY, end: EMPTY }
+/** Placeholder regions that cover all keys. A store in this process does not need a real region to read single keys. */
+const inV1 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V1 }) }
+const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V2 }) }
+
+const requestOf = (
+  codec: KeyCodec,
+  { keys, page, rowPrefix }: Lookup,
+  at: ReadPoint,
+  region: typeof inV1,
+  pageLimit?: kvrpcpb.PageLimit
+): kvrpcpb.ReadRequest => {
+  const bounds = page && requestBounds(codec, region, page.range, page.reverse)
+  const encoded: Array<Uint8Array> = []
+  for (let i = 0; i < keys.length; i++) encoded.push(codec.encodeKey(keys[i]!))
+  return {
+    context: reading(region, at),
+    version: at.ts,
+    keys: encoded,
+    startKey: bounds?.startKey ?? EMPTY,
+    endKey: bounds?.endKey ?? EMPTY,
+    limit: page?.limit ?? 0,
+    reverse: page?.reverse ?? false,
+    rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix),
+    page: pageLimit
+  }
+}
+
+/**
+ * Decodes a KvRead reply. Returns undefined if the store declined the lookup or reported an error. The caller then
+ * falls back to the ordinary commands, which wait for locks or report the cause.
+ */
+export const lookedUpIn = (
+  codec: KeyCodec,
+  { page }: Lookup,
+  reply: kvrpcpb.ReadResponse,
+  region: Range
+): LookedUp | undefined => {
+  const { absent, version: ts } = reply
+  if (ts === 0n) return undefined
+  const values =
+    absent.length === 0 ? reply.values : reply.values.map((value, at) => (absent.includes(at) ? undefined : value))
+  if (page === undefined) return new LookedUp(ts, values, PairPage.empty, undefined)
+  const entries = entriesIn(codec, reply)
+  if (entries instanceof KvError || entries.endsAtError) return undefined
+  const last = entries.copyOfKey((reply.cut === undefined ? page.limit : entries.length) - 1)
+  return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse), reply.cut !== undefined)
+}
+
+/** Runs a lookup synchronously. Returns undefined if the store is in another process, or has declined the lookup. */
+export const lookUpNow = ({ cache, codec, stores }: Routing, lookup: Lookup, at: ReadPoint): LookedUp | undefined => {
+  const { readNow } = stores
+  if (readNow === undefined) return undefined
+  const { page } = lookup
+  const anywhere = codec.api === "V2" ? inV2 : inV1
+  const region =
+    page === undefined ? anywhere : page.reverse ? cache.locateBefore(page.range.end) : cache.locate(page.range.start)
+  const reply = region && readNow(requestOf(codec, lookup, at, region))
+  return region && reply && lookedUpIn(codec, lookup, reply, region)
+}
+
+/** A key that the lookup reads, or the start of its range. */
+export const firstKeyOf = ({ keys, page }: Lookup): Uint8Array => page?.range.start ?? keys[0] ?? EMPTY
+
+const extension = { feature: StoreFeature.read, declined: { regionError: undefined, value: ReadResponse.create() } }
+
+/** Builds the KvRead command. If the timestamp in `at` is 0, the store obtains a timestamp itself. */
+export const lookupCommand = (
+  codec: KeyCodec,
+  lookup: Lookup,
+  at: ReadPoint,
+  pageLimit: PageLimitNow
+): Command<TxnReply<"read">> => {
+  const { page } = lookup
+  const before = page?.reverse === true
+  const key = before ? page.range.end : firstKeyOf(lookup)
+  return commandFor(
+    "read",
+    key,
+    (region) => requestOf(codec, lookup, at, region, pageLimit()),
+    { before, write: false },
+    extension
+  )
+}

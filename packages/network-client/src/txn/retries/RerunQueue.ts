@@ -1,0 +1,91 @@
+/**
+ * Queues the transactions of one client that are retried after a conflict (RerunLock.ts), by the keys on which they
+ * conflicted.
+ *
+ * A transaction waits in this queue before it waits in the store's lock queue. This queue costs no request, and is
+ * sufficient while all writers of a key are in this client. If other clients write the key too, it lets only one
+ * transaction of this client wait in the store at a time.
+ */
+import { mapKey } from "@reefkv/wire"
+import { ChurnMap } from "@reefkv/wire/internal"
+import type { KvError } from "../../contract/KvError.ts"
+import type { KeyItem } from "../../contract/keys.ts"
+import { KeyQueue, type QueuePosition } from "../locks/KeyQueue.ts"
+
+/**
+ * The number of this client's recent commits that are remembered. Older commits do not matter, because a conflict names
+ * the newest writer of its key.
+ */
+const ownCommitsMax = 64
+
+interface Claimed {
+  positions: number
+  /** True if the previous rerun found that another client writes the key too. */
+  isShared: boolean
+  /**
+   * The cached conflict error for this key. Every call on a hot row needs it, and creating an error with a stack trace
+   * each time would be a large part of a call's cost.
+   */
+  conflict?: KvError
+}
+
+export class RerunQueue {
+  private readonly queue = new KeyQueue()
+  private readonly claimed = new ChurnMap<string, Claimed>()
+  private readonly own = new BigUint64Array(ownCommitsMax)
+  private commits = 0
+
+  /** Queues a rerun for the keys. The caller must call `leave` exactly once for the returned position. */
+  enter(keys: ReadonlyArray<Uint8Array>): QueuePosition {
+    for (const key of keys) {
+      const id = mapKey(key)
+      const claimed = this.claimed.get(id)
+      if (claimed === undefined) this.claimed.set(id, { positions: 1, isShared: false })
+      else claimed.positions++
+    }
+    return this.queue.enter(() => keys)
+  }
+
+  leave(position: QueuePosition, keys: ReadonlyArray<Uint8Array>): void {
+    for (const key of keys) {
+      const id = mapKey(key)
+      const claimed = this.claimed.get(id)
+      if (claimed !== undefined && --claimed.positions === 0) this.claimed.delete(id)
+    }
+    this.queue.leave(position)
+  }
+
+  /** Returns the first of the keys for which a rerun holds or awaits a rerun lock. */
+  claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
+    return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
+  }
+
+  /** Returns the conflict error for an attempt that aborts because `claimedOf` returned `key`. The error is cached. */
+  conflictAt(key: Uint8Array, make: () => KvError): KvError {
+    const claimed = this.claimed.get(mapKey(key))
+    const conflict = claimed?.conflict ?? make()
+    if (claimed !== undefined) claimed.conflict = conflict
+    return conflict
+  }
+
+  isShared(key: Uint8Array): boolean {
+    return this.claimed.get(mapKey(key))?.isShared === true
+  }
+  /**
+   * Records whether other clients write the key. The flag is dropped when the last rerun for the key leaves the queue.
+   */
+  setShared(key: Uint8Array, isShared: boolean): void {
+    const claimed = this.claimed.get(mapKey(key))
+    if (claimed !== undefined) claimed.isShared = isShared
+  }
+
+  onCommit(startTs: bigint): void {
+    this.own[this.commits++ % ownCommitsMax] = startTs
+  }
+  /**
+   * Returns true if this client recently committed the transaction. A wrong answer only costs an extra lock or attempt.
+   */
+  isOwn(startTs: bigint): boolean {
+    return this.own.includes(startTs)
+  }
+}

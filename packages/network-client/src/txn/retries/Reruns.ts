@@ -1,0 +1,195 @@
+/**
+ * Prepares the next attempt of a `transaction` call after a conflict, by acquiring a rerun lock (RerunLock.ts) on the
+ * keys that conflicted, which are called lost keys. If that is not enough, the rerun lock also covers all keys that the
+ * function writes on each run.
+ */
+import { compareBytes, mapKey } from "@reefkv/wire"
+import { Deferred, Effect } from "effect"
+import { own } from "../../contract/Bytes.ts"
+import type { KvError } from "../../contract/KvError.ts"
+import { Backoff } from "../../time/backoff.ts"
+import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
+import type { TxnParts } from "../attempt/TxnParts.ts"
+import type { Call } from "../call/Call.ts"
+import { timeForWrites } from "../call/TimeLimit.ts"
+import type { ClearLocks } from "../locks/clearLocks.ts"
+import { type RerunKeys, RerunLock, smallRerunKeysMax } from "./RerunLock.ts"
+
+/**
+ * The number of conflicting keys that are remembered. It is limited because locking each key costs a request. The
+ * oldest keys are dropped first.
+ */
+const lostKeysMax = smallRerunKeysMax
+/**
+ * If the runs have more written keys in common than this, the rerun lock covers only the keys that conflicted. Other
+ * writers would wait too long for so many locks.
+ */
+export const repeatedKeysMax = 65_536
+/**
+ * A function may hold its rerun lock for twice the duration of its longest run, and at least for this long. The time is
+ * limited because the function may be waiting for a write that is queued behind the lock, and the client cannot
+ * distinguish that from slow work.
+ */
+export const holdMsMin = 200
+/**
+ * How long a large rerun waits for the rollback of the previous run. Each lock that remains from that run would make a
+ * whole batch of lock requests fail.
+ */
+const rollbackWaitMsMax = 1_000
+
+export class Reruns {
+  rerunLock: RerunLock | undefined
+  private readonly parts: TxnParts
+  private readonly clearLocks: ClearLocks
+  private readonly call: Call
+  /**
+   * The keys that conflicted, oldest first. They are indexed by `mapKey`, or by the scanned range in which the conflict
+   * was found.
+   */
+  private readonly lost = new Map<string, Uint8Array>()
+  private readonly backoff = new Backoff()
+  /** The `mapKey` of each key that the last run wrote. */
+  private written: ReadonlyArray<string> | undefined
+  /** The keys that both of the last two runs wrote. See `RerunKeys`. */
+  private repeated: ReadonlyArray<Uint8Array> = []
+  private needsLocks = false
+  private longestRunMs = 0
+
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call) {
+    this.parts = parts
+    this.clearLocks = clearLocks
+    this.call = call
+  }
+
+  /** Records a conflict. Call this for each attempt that ends in a conflict. */
+  onLost(open: OpenTransaction, { key }: KvError): void {
+    const { contended, runMs, winnerTs } = open
+    const { call, parts, rerunLock } = this
+    this.longestRunMs = Math.max(this.longestRunMs, runMs)
+    call.contention.readKey = key !== undefined && open.writes.find(key) === undefined ? key : undefined
+    if (key === undefined) return
+    call.nesting.releaseRerunLocksAt(key)
+    call.contention.key = key
+    this.countWait()
+    this.rememberRepeated(open, key)
+    // A lock cannot prevent inserts into a range. So after a conflict in a range, all readers of the range queue for
+    // its start key, whichever key each of them conflicted on.
+    this.remember(contended ?? key)
+    if (contended !== undefined && rerunLock !== undefined) this.remember(key, `range ${mapKey(contended)}`)
+    const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
+    this.needsLocks ||= isOtherClient || rerunLock !== undefined || call.nesting.isInner || this.repeated.length > 0
+  }
+
+  /** Waits until the function can run again. Fails with `conflict` if the call times out first. */
+  next(open: OpenTransaction, conflict: KvError): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const { call, parts } = this
+      const { runner } = parts.routing
+      const givenUp = (): KvError => {
+        this.countWait()
+        return call.contention.named(conflict)
+      }
+      const isHelpless = conflict.keyHex === undefined || this.rerunLock?.lockTs !== undefined
+      const keys = this.rerunKeys()
+      if (isHelpless || open.hasInner || !this.holdsExactly(keys.all)) this.end()
+      // Back off if the conflict has no key, or happened despite locks in the stores, because a rerun lock may not
+      // prevent the next conflict. Also back off after an inner transaction, so that it can receive its response if the
+      // function did not await it.
+      if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
+      const repeated = call.nesting.checkRerun(open)
+      if (repeated !== undefined) return yield* repeated
+      if (keys.all.length === 0) return
+      if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(open, keys)
+      if (!this.holdsExactly(keys.all)) this.end()
+      const rerunLock = this.rerunLock ?? new RerunLock(parts, this.clearLocks, call, keys)
+      this.rerunLock = rerunLock
+      yield* rerunLock.awaitPosition()
+      if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
+      const holdMs = Math.max(holdMsMin, 2 * this.longestRunMs)
+      const isLast = call.contention.attempts + 1 >= call.attemptsMax
+      if (rerunLock.isHeld && (this.needsLocks || isLast || keys.all.some((key) => parts.reruns.isShared(key)))) {
+        this.countWait()
+        yield* parts.until(call.time.deadlineMs, rerunLock.lock(holdMs), () => Effect.fail(givenUp()))
+      }
+      this.countWait()
+      // A rerun lock with many keys gets more time, because releasing it too early wastes all of its lock requests.
+      rerunLock.limitTo(runner.nowMs() + holdMs + timeForWrites(keys.repeated.length, 0))
+    })
+  }
+
+  end(): void {
+    this.rerunLock?.release()
+    this.rerunLock = undefined
+  }
+
+  /**
+   * Returns true if the current rerun lock covers exactly these keys. The next rerun then keeps its queue position, and
+   * only adds locks in the stores.
+   */
+  private holdsExactly(keys: ReadonlyArray<Uint8Array>): boolean {
+    const { rerunLock } = this
+    if (rerunLock?.isHeld !== true || rerunLock.keys.all.length !== keys.length) return false
+    return rerunLock.keys.all.every((key, i) => compareBytes(key, keys[i] as Uint8Array) === 0)
+  }
+
+  /**
+   * Decides whether the rerun lock should cover all keys that both of the last two runs wrote. A conflict names only
+   * one key. If that key differs from run to run, locking it does not help: the transaction writes many busy keys, or
+   * the index entries of a hot row. The next run can then conflict on any of its keys, even on a key that no other
+   * writer has changed so far.
+   */
+  private rememberRepeated({ conflict, writes }: OpenTransaction, lostKey: Uint8Array): void {
+    const { attemptsMax, contention } = this.call
+    const hasEndedEarly = conflict !== undefined
+    if (hasEndedEarly && this.repeated.length > 0) return
+    const { written } = this
+    this.written = writes.ids()
+    if (written === undefined) return
+    // Ignore a conflict on a key that was only read, because locking the written keys would not prevent it.
+    const isNewLoss = !this.lost.has(`key ${mapKey(lostKey)}`) && (hasEndedEarly || writes.find(lostKey) !== undefined)
+    if (!isNewLoss && this.repeated.length === 0 && contention.attempts + 1 < attemptsMax) return
+    const before = new Set(written)
+    const again = writes.mutations().filter(({ key }) => before.has(mapKey(key)))
+    const isTooMany = again.length > repeatedKeysMax
+    // Copy the keys. A mutation's key is a view into a block, and would keep the values of the failed run in memory.
+    this.repeated = isTooMany ? [] : again.map(({ key }) => own(key))
+    contention.advice = isTooMany
+      ? `Each run writes the same ${again.length} keys, but a transaction can lock at most ${repeatedKeysMax} keys before it runs again. Split it into smaller transactions`
+      : undefined
+  }
+
+  /**
+   * Extends a default timeout by the time needed for the failed runs and for locking. Then waits for the rollback of
+   * the last run.
+   */
+  private prepareLargeLock({ lockTs }: OpenTransaction, keys: RerunKeys): Effect.Effect<unknown> {
+    const { call, parts } = this
+    call.time.allowFor(3 * (this.written?.length ?? 0) + keys.all.length, 0)
+    const rollback = lockTs === undefined ? undefined : parts.finishing.get(lockTs)
+    if (rollback === undefined) return Effect.void
+    // Limit the wait, because the rollback may be stuck on a region that the next run does not need.
+    const untilMs = Math.min(call.time.deadlineMs, parts.routing.runner.nowMs() + rollbackWaitMsMax)
+    return parts.until(untilMs, Deferred.await(rollback), () => Effect.succeed(false))
+  }
+
+  private remember(key: Uint8Array, name = `key ${mapKey(key)}`): void {
+    this.lost.delete(name)
+    this.lost.set(name, key)
+    const [oldest] = this.lost.keys()
+    if (oldest !== undefined && this.lost.size > lostKeysMax) this.lost.delete(oldest)
+  }
+
+  private rerunKeys(): RerunKeys {
+    const { repeated } = this
+    const lost = sortedSet([...this.lost.values()])
+    return { lost, repeated, all: repeated.length === 0 ? lost : sortedSet([...repeated, ...lost]) }
+  }
+
+  private countWait(): void {
+    const { contention, time } = this.call
+    contention.waitedMs = this.parts.routing.runner.nowMs() - time.startMs
+  }
+}
+
+const sortedSet = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>
+  [...new Map(keys.map((key) => [mapKey(key), key])).values()].sort(compareBytes)
