@@ -92,6 +92,15 @@ const folderRules = [
     ["clients"],
     ["internal"]
   ]),
+  ...folders("txn", "packages/network-client/src/txn", [
+    ["contract", "buffer"],
+    ["requests", "call"],
+    ["history", "locks"],
+    ["reads", "retries", "gc"],
+    ["attempt"],
+    ["commit"],
+    ["run"]
+  ]),
   ...folders("embedded", "packages/embedded/src", [
     ["engines"],
     ["directory", "time"],

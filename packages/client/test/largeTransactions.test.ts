@@ -9,7 +9,7 @@ import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/Stor
 import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"
 import { WriteBuffer } from "../../network-client/src/txn/buffer/WriteBuffer.ts"
-import { onePhaseBytesMax, onePhaseKeysMax } from "../../network-client/src/txn/commit/onePhase.ts"
+import { onePhaseBytesMax, onePhaseKeysMax } from "../../network-client/src/txn/commit/largeOnePhase.ts"
 import type { Transaction } from "../../network-client/src/txn/contract/TxnClient.ts"
 import { repeatedKeysMax } from "../../network-client/src/txn/retries/Reruns.ts"
 import { advancing } from "../../network-client/test/clock.ts"

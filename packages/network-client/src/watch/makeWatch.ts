@@ -5,10 +5,10 @@ import { rangeOf, sinceOf } from "../contract/arguments.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { type Range, usualKeyBytesMax } from "../contract/keys.ts"
 import type { Change, WatchOptions } from "../contract/options.ts"
-import type { TxnParts } from "../txn/attempt/TxnParts.ts"
 import type { TxnClientService } from "../txn/contract/TxnClient.ts"
 import type { HistoryStart } from "../txn/history/HistoryStart.ts"
 import type { ClearLocks } from "../txn/locks/clearLocks.ts"
+import type { ReadParts } from "../txn/reads/ReadParts.ts"
 import { ReadTimestamp } from "../txn/reads/ReadTimestamp.ts"
 import { SnapshotReads } from "../txn/reads/SnapshotReads.ts"
 import { getCommand, plainRead, scanLockCommand } from "../txn/requests/commands.ts"
@@ -64,7 +64,7 @@ const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type
 
 /** Closing the scope fails all watches with `closed`. */
 export const makeWatch = Effect.fnUntraced(function* (
-  parts: TxnParts,
+  parts: ReadParts,
   clearLocks: ClearLocks,
   history: HistoryStart,
   onStart?: () => void

@@ -57,20 +57,20 @@ export const inRoundTrips: MutantsByName = {
     what: "a prewrite without a timestamp is repeated at a store that has not announced the feature",
     workload: "scenario/txn/store-timestamp-at-an-older-store",
     in: "prewriteCommand",
-    from: "txn.takesTimestamp ? takingTimestamp : undefined",
+    from: "plan.takesTimestamp ? takingTimestamp : undefined",
     to: "undefined"
   },
   "declined-commit-without-timestamp": {
     what: "after a store has declined, the client does not use the scheduler's timestamp",
     workload: "scenario/txn/store-timestamp-declined",
     in: "withoutStoreTimestamp",
-    from: "txn.minCommitTs = ts + 1n"
+    from: "plan.minCommitTs = ts + 1n"
   },
   "declined-commit-in-one-phase": {
     what: "after a lost answer and a declined repetition, a prewrite without any new timestamp can commit",
     workload: "scenario/txn/store-timestamp-late",
     in: "withoutStoreTimestamp",
-    from: "txn.maxCommitTs = txn.startTs"
+    from: "plan.maxCommitTs = plan.startTs"
   },
   "declined-commit-waits-for-scheduler": {
     what: "a transaction that may have committed waits for the scheduler",

@@ -7,11 +7,12 @@ export const inSerializable: MutantsByName = {
   "check-before-prewrite": {
     what: "a transaction checks its reads before it locks its writes, and then commits in one phase",
     workload,
-    in: "makeCommit",
-    from: "if (needsCheck(open))",
-    to: `if (needsCheck(open)) {
-      const changed = yield* checkReads(open, yield* parts.timestamp(deadlineMs), { isPrewritten: true })
-      if (changed !== undefined) return yield* changed
+    in: "chooseProtocol",
+    from: "if (needsCheck(txn))",
+    to: `if (needsCheck(txn)) {
+      const { checkReads } = require("./checkReads.ts")
+      const changed = yield* checkReads(txn, yield* parts.timestamp(deadlineMs), { isPrewritten: true })
+      if (changed !== undefined) return yield* changed.error
     } else if (false)`
   },
   "lookup-passes-commits": {
@@ -129,15 +130,15 @@ export const inSerializable: MutantsByName = {
     what: "the check omits a key that was read and later locked, although it may have changed in between",
     workload,
     in: "ReadCheck.isCheckedByStore",
-    from: "this.open.writes.canConflictAt(id)",
-    to: "this.open.writes.had(id, this.open.writes.mark())"
+    from: "this.txn.writes.canConflictAt(id)",
+    to: "this.txn.writes.had(id, this.txn.writes.mark())"
   },
   "lock-only-not-checked": {
     what: "a transaction that locks keys and writes nothing does not check its reads",
     workload,
-    in: "makeCommit",
-    from: "Effect.flatMap(staleView(open), (stale) => (stale === undefined ? lost : Effect.succeed(stale)))",
-    to: "lost"
+    in: "commitLocksOnly",
+    from: "if (!needsValidation)",
+    to: "if (true)"
   },
   "check-ignores-locks": {
     what: "the check reads past the locks of other transactions, which may commit before its timestamp",
@@ -153,17 +154,17 @@ export const inSerializable: MutantsByName = {
   "commit-after-check": {
     what: "a transaction commits at a later timestamp than the one at which it has checked its reads",
     workload,
-    in: "makeCommit",
+    in: "commitPrimary",
     from: "if (changed !== undefined) return changed",
-    to: "if (changed !== undefined) return changed; commitTs = yield* parts.timestamp(deadlineMs)",
-    also: [{ in: "makeCommit", from: "const commitTs = yield*", to: "let commitTs = yield*" }]
+    to: "if (changed !== undefined) return changed; if (plan.checksReads) commitTs = yield* parts.timestamp(deadlineMs)",
+    also: [{ in: "commitPrimary", from: "const commitTs = yield*", to: "let commitTs = yield*" }]
   },
   "not-checked-after-push": {
     what: "readers can push a checked transaction, and it does not check its reads again at the new timestamp",
     workload,
-    in: "makeCommit",
+    in: "commitPrimary",
     from: "if (changed !== undefined) return changed",
-    to: "if (changed !== undefined) return changed; txn.checksReads = false",
-    also: [{ in: "prewriteCommand", from: "txn.checksReads ? 0n : txn.minCommitTs", to: "txn.minCommitTs" }]
+    to: "if (changed !== undefined) return changed; plan.checksReads = false",
+    also: [{ in: "prewriteCommand", from: "plan.checksReads ? 0n : plan.minCommitTs", to: "plan.minCommitTs" }]
   }
 }

@@ -93,7 +93,7 @@ export const inTransactions: MutantsByName = {
   "committed-locks-rolled-back": {
     what: "the client rolls back the remaining locks of a committed transaction",
     workload: "bank",
-    in: "makeClearLocks",
+    in: "removeLocks",
     from: "resolveLocksCommand(codec, group, startTs, commitTs)",
     to: "resolveLocksCommand(codec, group, startTs, 0n)"
   },
@@ -121,7 +121,7 @@ export const inTransactions: MutantsByName = {
   "commit-pushed-into-the-future": {
     what: "a reader in the future forces a transaction whose lock it meets to commit after it",
     workload: "scenario/txn/lock-met-in-the-future",
-    in: "makeClearLocks",
+    in: "TxnStatuses.ask",
     from: "? currentTs : readerTs",
     to: "? readerTs : readerTs"
   },
@@ -175,49 +175,47 @@ export const inTransactions: MutantsByName = {
   "lost-prewrite-not-settled": {
     what: "a client calls a transaction failed while an unanswered prewrite can still commit it",
     workload: "scenario/txn/late-prewrite-after-a-refusal",
-    in: "makeCommit",
-    from: "small && (txn.hasLostAnswer || progress.mayHaveAllLocks)",
-    to: "false"
+    in: "isInDoubt",
+    from: "|| plan.hasLostReply || progress.mayHaveAllLocks"
   },
   "second-round-not-settled": {
     what: "a client calls a transaction failed although two rounds of prewrites may have locked all its keys",
     workload: "scenario/txn/second-round-without-a-leader",
-    in: "makeCommit",
-    from: "txn.hasLostAnswer || progress.mayHaveAllLocks",
-    to: "txn.hasLostAnswer"
+    in: "isInDoubt",
+    from: "|| progress.mayHaveAllLocks"
   },
   "collected-commit-counts-as-none": {
     what: "a client takes a missing record for a rollback, although old versions were deleted",
     workload: "scenario/txn/repeated-prewrite-of-a-collected-commit",
-    in: "settleSmall",
-    from: "yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)"
+    in: "checkAllKeys",
+    from: "if (rolledBack !== undefined) yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)"
   },
   "commits-another-key-first": {
     what: "the client commits another key before the primary key, which decides for the clients that meet its locks",
     workload: "scenario/txn/client-killed-in-two-phases",
-    in: "makeCommit",
-    from: "commitCommand(codec, [{ key: txn.primary }], txn, commitTs)",
-    to: "commitCommand(codec, txn.mutations.slice(-1), txn, commitTs)"
+    in: "commitPrimary",
+    from: "[{ key: plan.primary }]",
+    to: "plan.mutations.slice(-1)"
   },
   "resolved-at-another-timestamp": {
     what: "the remaining locks of a committed transaction are committed later than its primary key",
     workload: "append",
-    in: "makeClearLocks",
+    in: "removeLocks",
     from: "resolveLocksCommand(codec, group, startTs, commitTs)",
     to: "resolveLocksCommand(codec, group, startTs, commitTs === 0n ? 0n : commitTs + (64n << 18n))"
   },
   "large-transaction-in-one-phase": {
     what: "a large transaction commits with its prewrite, although the client takes an unanswered one for a failure",
     workload: "scenario/txn/commit-without-an-answer",
-    in: "prewriteCommand",
-    from: "txn.isSmall && taken.length",
-    to: "taken.length"
+    in: "protocolOf",
+    from: "if (!plan.mayCommitInPrewrite)",
+    to: "if (!plan.mayCommitInPrewrite && keys !== plan.mutations.length)"
   },
   "declined-async-commit-taken-for-committed": {
     what: "the client takes a transaction for committed although a store has declined async commit",
     workload: "scenario/txn/async-commit-declined",
     in: "PrewriteRound.onReply",
-    from: "if (ts === 0n) this.isCommitted = false"
+    from: "if (ts === 0n) this.needsSecondPhase = true"
   },
   "async-commit-at-the-last-timestamp": {
     what: "an async commit has the timestamp of the last answer, not the highest one",
@@ -229,15 +227,15 @@ export const inTransactions: MutantsByName = {
   "declined-async-commit-resolved-as-committed": {
     what: "others take a transaction for committed because all its keys are locked, although a store has declined async commit",
     workload: "scenario/txn/async-commit-declined",
-    in: "makeClearLocks",
-    from: "decided ?? (isInTwoPhases ? undefined : commitTs)",
-    to: "decided ?? commitTs"
+    in: "endOfAsyncCommit",
+    from: "(isInTwoPhases ? undefined : endOf(commitTs))",
+    to: "endOf(commitTs)"
   },
   "secondary-lock-missing-unseen": {
     what: "an async commit counts as committed although one of its keys has no lock",
     workload: "scenario/txn/client-killed-in-async-commit",
-    in: "makeClearLocks",
-    from: "if (value.locks.length === 0) decided = value.commitTs"
+    in: "endOfAsyncCommit",
+    from: "if (value.locks.length === 0) decided = endOf(value.commitTs)"
   },
   "secondary-locks-checked-without-rollback": {
     what: "a client decides that an async commit lacks a lock, and the lock can still arrive",

@@ -20,8 +20,9 @@ import { type BufferView, WriteBuffer } from "../buffer/WriteBuffer.ts"
 import { answerDeadlineMs, type Call } from "../call/Call.ts"
 import type { Nesting, Run } from "../call/Nesting.ts"
 import type { TimeLimit } from "../call/TimeLimit.ts"
-import type { RunningBody } from "../call/Watchdog.ts"
+import type { Watched } from "../call/Watchdog.ts"
 import type { CommitLimit, Snapshot, Transaction } from "../contract/TxnClient.ts"
+import { conflictAt, hasEnded } from "../contract/txnErrors.ts"
 import { type Held, type Holder, holdEveryMs, someKey } from "../history/Holds.ts"
 import { BodyLocks } from "../locks/BodyLocks.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
@@ -33,7 +34,7 @@ import { RecordedReads } from "../reads/RecordedReads.ts"
 import { ownFound, type ReadOptions, SnapshotReads } from "../reads/SnapshotReads.ts"
 import type { Writing } from "../requests/commands.ts"
 import type { RerunLock } from "../retries/RerunLock.ts"
-import { conflictAt, hasEnded, type TxnParts } from "./TxnParts.ts"
+import type { TxnParts } from "./TxnParts.ts"
 
 /**
  * How long after its deadline a running body is abandoned. A request that the body waits for also fails at the
@@ -48,7 +49,7 @@ const callsPerCheck = 256
 
 type Buffered = Pick<BufferView, "find">
 
-export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
+export class OpenTransaction implements Transaction, Holder, Run, Watched {
   readonly writes: WriteBuffer
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
@@ -79,7 +80,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
    */
   recorded: RecordedReads | undefined
   readonly parts: TxnParts
-  private readonly clearLocks: ClearLocks
+  readonly clearLocks: ClearLocks
   private snapshotReads: SnapshotReads | undefined
   private readonly time: TimeLimit
   private onAbandoned: ((error: KvError) => void) | undefined
@@ -444,7 +445,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   startAt(ts: bigint): bigint {
     return this.start.set(ts)
   }
-  /** The `forUpdateTs` of each lock of the body, recorded only for TiKV. See `Prewriting.lockedAt`. */
+  /** The `forUpdateTs` of each lock of the body, recorded only for TiKV. See `CommitPlan.lockedAt`. */
   get lockedAt(): ReadonlyMap<string, bigint> | undefined {
     return this.bodyLocks?.lockedAt
   }

@@ -36,8 +36,8 @@ let bodiesInContext = 0
 
 /** Returns the transaction from whose running function the current call was made, if any. */
 export const callingTransaction = (): OpenTransaction | undefined => {
-  const open = bodiesInContext === 0 ? undefined : context?.getStore()
-  return open?.isOpen === true ? open : undefined
+  const txn = bodiesInContext === 0 ? undefined : context?.getStore()
+  return txn?.isOpen === true ? txn : undefined
 }
 
 /** True for calls that the running function of a transaction makes, directly or through other functions. */
@@ -55,7 +55,7 @@ export const outsideTransaction = <A>(work: () => A): A =>
  * transaction was abandoned is ignored.
  */
 export const runAsyncBody = <A>(
-  open: OpenTransaction,
+  txn: OpenTransaction,
   body: (txn: Transaction) => A | Promise<A>,
   hasContext: boolean
 ): Promise<Exit.Exit<A, Thrown | KvError>> =>
@@ -65,7 +65,7 @@ export const runAsyncBody = <A>(
     const end = (exit: Exit.Exit<A, Thrown | KvError>): void => {
       if (hasEnded) return
       hasEnded = true
-      open.end()
+      txn.end()
       if (storage !== undefined && --bodiesInContext === 0 && contextSlowsPromises) storage.disable()
       resolve(exit)
     }
@@ -79,10 +79,10 @@ export const runAsyncBody = <A>(
       }
     }
     if (storage !== undefined) bodiesInContext++
-    open.begin((error) => end(Exit.fail(error)))
+    txn.begin((error) => end(Exit.fail(error)))
     if (hasEnded) return
     try {
-      const result = storage === undefined ? body(open) : storage.run(open, body, open)
+      const result = storage === undefined ? body(txn) : storage.run(txn, body, txn)
       Promise.resolve(result).then(onReturned, onThrown)
     } catch (error) {
       onThrown(error)
@@ -101,25 +101,25 @@ export const CallingTransaction = Context.Reference<OpenTransaction | undefined>
  * gets its own fiber, so that the call need not wait for an uninterruptible section.
  */
 export const runEffectBody = <A, E, R>(
-  open: OpenTransaction,
+  txn: OpenTransaction,
   body: (txn: Transaction) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | KvError, R> =>
   Effect.contextWith((services: Context.Context<R>) =>
     Effect.callback<A, E | KvError>((resume) => {
       let fiber: Fiber.Fiber<A, E> | undefined
-      open.begin((error) => {
+      txn.begin((error) => {
         fiber?.interruptUnsafe()
         resume(Effect.fail(error))
       })
-      if (!open.isOpen) return
-      const started = Effect.runForkWith(Context.add(services, CallingTransaction, open))(
-        Effect.suspend(() => body(open))
+      if (!txn.isOpen) return
+      const started = Effect.runForkWith(Context.add(services, CallingTransaction, txn))(
+        Effect.suspend(() => body(txn))
       )
       // A body that never yields can pass its deadline, and be abandoned, before `fiber` is set.
-      if (open.abandoned !== undefined) return started.interruptUnsafe()
+      if (txn.abandoned !== undefined) return started.interruptUnsafe()
       fiber = started
       started.addObserver((exit) => {
-        if (open.abandoned === undefined) resume(exit)
+        if (txn.abandoned === undefined) resume(exit)
       })
       return Fiber.interrupt(started)
     })

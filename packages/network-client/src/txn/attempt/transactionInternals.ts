@@ -2,8 +2,8 @@
 import type { Isolation } from "../../contract/options.ts"
 import { isLastAttempt } from "../call/Call.ts"
 import type { Snapshot, Transaction } from "../contract/TxnClient.ts"
+import { mustRead } from "../contract/txnErrors.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
-import { mustRead } from "./TxnParts.ts"
 
 /**
  * Returns a reader that sees the transaction's writes so far, and no later writes. If `isolation` is "snapshot", its

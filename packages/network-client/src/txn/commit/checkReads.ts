@@ -14,11 +14,12 @@ import { endsWithin, type KeyItem } from "../../contract/keys.ts"
 import type { Entry } from "../../contract/options.ts"
 import { holds } from "../../routing/RegionCache.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { conflictAt } from "../attempt/TxnParts.ts"
+import { conflictAt } from "../contract/txnErrors.ts"
 import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "../reads/ReadSet.ts"
 import type { SnapshotReads } from "../reads/SnapshotReads.ts"
-import type { OnlyRead } from "./commitCommands.ts"
+import type { OnlyRead } from "./CommitPlan.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
+import { type Conflict, conflict } from "./Outcome.ts"
 
 /**
  * The limits of one batch of keys that is read again: the number of keys, and the total size of the values that were
@@ -35,7 +36,7 @@ const sentBytesMax = 2 ** 18
  * Returns true if the reads need validation. They do not if the transaction also writes every key that it read, because
  * the prewrite checks those keys for conflicts.
  */
-export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
+export const needsCheck = ({ recorded, writes }: CommittingTxn): boolean => {
   if (recorded === undefined) return false
   const { hasCounts, isOverflowed, keys, ranges } = recorded.readSet
   if (!recorded.isSettled || isOverflowed || hasCounts || ranges.length > 0) return true
@@ -47,8 +48,8 @@ export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
  * Returns the transaction's reads if the store that receives the mutations can validate them itself (unchangedReads.ts
  * in the storage package). Closes the read set, so that no further reads are added.
  */
-export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
-  const { parts, recorded, startTs, writes } = open
+export const readsForStore = (txn: CommittingTxn, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
+  const { parts, recorded, startTs, writes } = txn
   if (recorded?.isSettled !== true || startTs === undefined || !isKnownToHave(parts.routing, "readChecks"))
     return undefined
   recorded.close()
@@ -79,33 +80,33 @@ export const readsForStore = (open: OpenTransaction, mutations: ReadonlyArray<Ke
  * that pessimistic locks returned are compared too.
  */
 export const checkReads = (
-  open: OpenTransaction,
+  txn: CommittingTxn,
   ts: bigint,
   { isPrewritten }: { readonly isPrewritten: boolean }
-): Effect.Effect<KvError | undefined, KvError> =>
+): Effect.Effect<Conflict | undefined, KvError> =>
   Effect.suspend(() => {
-    const check = new ReadCheck(open, ts, isPrewritten)
-    const steps = check.steps(open.recorded?.readSet)
+    const check = new ReadCheck(txn, ts, isPrewritten)
+    const steps = check.steps(txn.recorded?.readSet)
     const [only] = steps
     const all =
       only !== undefined && steps.length === 1 ? only : Effect.all(steps, { concurrency: stepsMax, discard: true })
     return Effect.matchEffect(all, {
       onSuccess: () => Effect.undefined,
-      onFailure: (error) => (error.reason === "conflict" ? Effect.succeed(error) : Effect.fail(error))
+      onFailure: (error) => (error.reason === "conflict" ? Effect.succeed(conflict(error)) : Effect.fail(error))
     })
   })
 
 /** One validation, divided into steps. A step that finds a change fails with a conflict. */
 class ReadCheck {
-  private readonly open: OpenTransaction
+  private readonly txn: CommittingTxn
   private readonly startTs: bigint
   private readonly ts: bigint
   private readonly isPrewritten: boolean
 
-  constructor(open: OpenTransaction, ts: bigint, isPrewritten: boolean) {
-    this.open = open
+  constructor(txn: CommittingTxn, ts: bigint, isPrewritten: boolean) {
+    this.txn = txn
     // A transaction that has read or locked something has a timestamp.
-    this.startTs = open.startTs as bigint
+    this.startTs = txn.startTs as bigint
     this.ts = ts
     this.isPrewritten = isPrewritten
   }
@@ -114,7 +115,7 @@ class ReadCheck {
     const keys: Array<KeyRead> = []
     for (const [id, read] of readSet?.keys ?? []) if (!this.isCheckedByStore(id)) keys.push(read)
     if (!this.isPrewritten) {
-      for (const { key, value } of this.open.writes.lockedValues) {
+      for (const { key, value } of this.txn.writes.lockedValues) {
         keys.push({ key, value, bytes: value?.length ?? 0, isCopied: true })
       }
     }
@@ -127,14 +128,14 @@ class ReadCheck {
   }
 
   private isCheckedByStore(id: string): boolean {
-    return this.isPrewritten && this.open.writes.canConflictAt(id)
+    return this.isPrewritten && this.txn.writes.canConflictAt(id)
   }
 
   private checkKeys(batch: ReadonlyArray<KeyRead>): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const notCopied = batch.filter(({ isCopied }) => !isCopied)
       const before =
-        notCopied.length === 0 ? undefined : yield* this.open.readsAt(this.startTs).batchGet(notCopied.map(keyOnly))
+        notCopied.length === 0 ? undefined : yield* this.txn.readsAt(this.startTs).batchGet(notCopied.map(keyOnly))
       const now = yield* this.readsNow(undefined).batchGet(batch.map(keyOnly))
       for (const { isCopied, isPresence, key, value } of batch) {
         const id = mapKey(key)
@@ -149,16 +150,16 @@ class ReadCheck {
       const { buffered, entries, keysOnly, range, reverse, scanStart } = read
       const counts = ([key]: Entry): boolean => {
         const id = mapKey(key)
-        return !(this.isCheckedByStore(id) || (buffered !== undefined && this.open.writes.had(id, buffered)))
+        return !(this.isCheckedByStore(id) || (buffered !== undefined && this.txn.writes.had(id, buffered)))
       }
       const scan = (reads: SnapshotReads) => Stream.filter(reads.scan({ ...range, keysOnly, reverse }), counts)
-      const before = entries?.filter(counts) ?? (yield* Stream.runCollect(scan(this.open.readsAt(this.startTs))))
+      const before = entries?.filter(counts) ?? (yield* Stream.runCollect(scan(this.txn.readsAt(this.startTs))))
       // Read at most one entry more than before. That is enough to prove a difference, however much the range has
       // grown.
       const now = yield* Stream.runCollect(Stream.take(scan(this.readsNow(scanStart)), before.length + 1))
       const key = firstDifference(before, now)
       if (key === undefined) return
-      this.open.contended = scanStart
+      this.txn.contended = scanStart
       return yield* changedAt(key)
     })
   }
@@ -170,7 +171,7 @@ class ReadCheck {
   private checkCount({ count, range, scanStart }: CountRead): Effect.Effect<void, KvError> {
     return Effect.flatMap(this.readsNow(scanStart).count(range, count + 1, false), (now) => {
       if (now.count === count) return Effect.void
-      this.open.contended = scanStart
+      this.txn.contended = scanStart
       return Effect.fail(
         conflictAt(scanStart, "begins a range that was counted, and then changed by another transaction")
       )
@@ -190,16 +191,16 @@ class ReadCheck {
    * Returns a reader at the validation timestamp. If it is used to repeat a scan, `scanStart` is that scan's start key.
    */
   private readsNow(scanStart: Uint8Array | undefined): SnapshotReads {
-    const { open } = this
+    const { txn } = this
     // To avoid a deadlock, abort instead of waiting for the lock of a newer transaction. The prewrite follows the same
     // rule.
     const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>): KvError | undefined => {
-      const newer = locks.find(({ lockVersion }) => lockVersion > (open.lockTs ?? this.startTs))
+      const newer = locks.find(({ lockVersion }) => lockVersion > (txn.lockTs ?? this.startTs))
       if (newer === undefined) return undefined
-      open.contended = scanStart
-      return conflictAt(open.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")
+      txn.contended = scanStart
+      return conflictAt(txn.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")
     }
-    return open.readsAt(this.ts, { giveWay, isCheck: this.isPrewritten })
+    return txn.readsAt(this.ts, { giveWay, isCheck: this.isPrewritten })
   }
 }
 

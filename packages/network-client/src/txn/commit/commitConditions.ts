@@ -2,50 +2,48 @@
  * Checks the conditions, other than its locks, that must hold for a transaction to commit at a timestamp. Each check
  * returns a conflict if it fails.
  */
-import { Effect } from "effect"
-import { KvError, nothingWritten } from "../../contract/KvError.ts"
+import { Effect, Result } from "effect"
+import type { KvError } from "../../contract/KvError.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { conflictAt } from "../attempt/TxnParts.ts"
+import { conflictAt } from "../contract/txnErrors.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
 import { checkReads } from "./checkReads.ts"
+import { type Conflict, conflict, timeIsOver } from "./Outcome.ts"
 
-/** Creates the error for a deadline that has passed before the commit request was sent. */
-export const timeIsOver = (): KvError =>
-  new KvError({
-    reason: "deadline",
-    message: `transaction: timed out before the commit${nothingWritten}. Raise timeoutMs`
-  })
+/** The commit limits hold up to `lowestTs`, which is undefined if there are no limits. */
+interface WithinLimits {
+  readonly type: "WithinLimits"
+  readonly lowestTs: bigint | undefined
+}
 
 /**
- * Renews the commit limits that are below `ts`, and returns the error if that fails. Nothing is committed yet, so the
- * transaction can safely run again.
+ * Renews the commit limits that are below `ts`. A commit limit is a timestamp up to which something that the body
+ * relied on is valid (`Transaction.limitCommit`). Any error of a renewal counts as a conflict, because nothing is
+ * committed yet and the transaction can safely run again.
  */
-export const checkLimits = (open: OpenTransaction, ts: bigint): Effect.Effect<KvError | undefined> =>
-  Effect.map(renewedLimit(open, ts), (limit) => (typeof limit === "bigint" ? undefined : limit))
-
-/** Like `checkLimits`, but on success it returns the lowest limit, or 0n if there are no limits. */
-export const renewedLimit = Effect.fnUntraced(function* (
-  { commitLimits, deadlineMs, parts }: OpenTransaction,
+export const renewLimits = Effect.fnUntraced(function* (
+  { commitLimits, deadlineMs, parts }: CommittingTxn,
   ts: bigint
-): Effect.fn.Return<KvError | bigint> {
-  let least = 0n
+): Effect.fn.Return<WithinLimits | Conflict> {
+  let lowestTs: bigint | undefined
   for (const { renew, timestamp } of commitLimits) {
     // Apply the deadline, because the renewal can be a function of the program that never returns.
     const inTime = () => parts.until(deadlineMs, renew, () => Effect.fail(timeIsOver()))
-    const limit = timestamp >= ts ? timestamp : yield* Effect.catch(inTime(), Effect.succeed)
-    if (typeof limit !== "bigint") return limit
-    if (limit < ts) return conflictAt(undefined, "relies on something that has changed before the commit")
-    if (least === 0n || limit < least) least = limit
+    const renewed = timestamp >= ts ? undefined : yield* Effect.result(inTime())
+    if (renewed !== undefined && Result.isFailure(renewed)) return conflict(renewed.failure)
+    const limitTs = renewed?.success ?? timestamp
+    if (limitTs < ts) return conflict(conflictAt(undefined, "relies on something that has changed before the commit"))
+    if (lowestTs === undefined || limitTs < lowestTs) lowestTs = limitTs
   }
-  return least
+  return { type: "WithinLimits", lowestTs }
 })
 
 /**
  * Returns true if a lock that the body has taken may have been lost. Releasing a rerun lock can remove such a lock.
  * Also, TiKV keeps pessimistic locks in memory, and loses them when a leader fails.
  */
-export const mayLoseLocks = (open: OpenTransaction): boolean =>
-  open.hasTwoTimestamps || !isKnownToHave(open.parts.routing, "durableLocks")
+export const mayLoseLocks = (txn: CommittingTxn): boolean =>
+  txn.hasTwoTimestamps || !isKnownToHave(txn.parts.routing, "durableLocks")
 
 /**
  * Validates the reads of a transaction that ends without a prewrite, because it only locked keys or its body failed.
@@ -56,10 +54,11 @@ export const mayLoseLocks = (open: OpenTransaction): boolean =>
  * A transaction that may have lost a lock is validated at either isolation level.
  */
 export const staleView = Effect.fnUntraced(function* (
-  open: OpenTransaction
-): Effect.fn.Return<KvError | undefined, KvError> {
-  if (!open.holdsLocks || (open.isolation !== "serializable" && !mayLoseLocks(open))) return undefined
-  yield* open.settleReads()
-  const ts = yield* open.parts.timestamp(open.deadlineMs)
-  return (yield* checkLimits(open, ts)) ?? (yield* checkReads(open, ts, { isPrewritten: false }))
+  txn: CommittingTxn
+): Effect.fn.Return<Conflict | undefined, KvError> {
+  if (!txn.holdsLocks || (txn.isolation !== "serializable" && !mayLoseLocks(txn))) return undefined
+  yield* txn.settleReads()
+  const ts = yield* txn.parts.timestamp(txn.deadlineMs)
+  const limits = yield* renewLimits(txn, ts)
+  return limits.type === "Conflict" ? limits : yield* checkReads(txn, ts, { isPrewritten: false })
 })

@@ -6,19 +6,14 @@ import { equalBytes, kvrpcpb, mapKey, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { existsAlready } from "../attempt/TxnParts.ts"
-import type { Mutation } from "../buffer/Mutation.ts"
 import { isLastAttempt } from "../call/Call.ts"
+import { existsAlready } from "../contract/txnErrors.ts"
 import { grantedLocks } from "../locks/LockWait.ts"
 import { pessimisticLockCommand } from "../requests/commands.ts"
-import type { Prewriting } from "./commitCommands.ts"
+import type { CommitPlan } from "./CommitPlan.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
+import type { RefusedPrewrite } from "./PrewriteRound.ts"
 
-/**
- * A commit with more keys than this does not check whether reruns are queued for them. The check would cost more than
- * overtaking a rerun, which then takes a lock in the store.
- */
-const checkedKeysMax = 256
 /**
  * How long a rerun waits for the prewrite lock of a newer transaction. That transaction has usually met the rerun's
  * locks, and is being rolled back.
@@ -29,16 +24,6 @@ const rerunPatienceMs = 100
  * earlier would fail the whole call.
  */
 const lastPatienceMs = 400
-
-/**
- * Returns a key for which a rerun of this client is queued, if the commit should give way to that rerun instead of
- * overtaking it.
- */
-export const keyOfRerun = (open: OpenTransaction, mutations: ReadonlyArray<Mutation>): Uint8Array | undefined => {
-  const key = mutations.length > checkedKeysMax ? undefined : open.parts.reruns.claimedOf(mutations)
-  if (key === undefined || open.rerunLock !== undefined || open.holdsLocks) return undefined
-  return isLastAttempt(open.call) || open.call.nesting.isInner ? undefined : key
-}
 
 export interface Standing {
   /** True if the transaction holds locks, or may hold some. */
@@ -55,25 +40,19 @@ export interface Standing {
  * any key.
  */
 export const mustGiveWay = (
-  open: OpenTransaction,
-  txn: Prewriting,
+  txn: CommittingTxn,
+  plan: CommitPlan,
   lock: kvrpcpb.LockInfo,
   { blocksOthers, isConfirmed, pausedMs }: Standing
 ): boolean => {
-  const isNewer = lock.lockVersion > txn.startTs
+  const isNewer = lock.lockVersion > plan.startTs
   if (lock.lockType !== kvrpcpb.Op.PessimisticLock) {
-    return isNewer && (txn.guards === undefined || pausedMs >= rerunPatienceMs)
+    return isNewer && (plan.guards === undefined || pausedMs >= rerunPatienceMs)
   }
   if (isNewer) return true
-  if (isLastAttempt(open.call)) return blocksOthers && isConfirmed && pausedMs >= lastPatienceMs
+  if (isLastAttempt(txn.call)) return blocksOthers && isConfirmed && pausedMs >= lastPatienceMs
   // Do not give way yet if the lock may have expired, because resolving it can avoid a rerun.
-  return isConfirmed || physicalMsOf(lock.lockVersion) + lock.lockTtl >= physicalMsOf(txn.startTs) + open.ageMs
-}
-
-/** A prewrite request that a store has refused. */
-export interface RefusedPrewrite {
-  readonly mutations: ReadonlyArray<Mutation>
-  readonly errors: ReadonlyArray<kvrpcpb.KeyError>
+  return isConfirmed || physicalMsOf(lock.lockVersion) + lock.lockTtl >= physicalMsOf(plan.startTs) + txn.ageMs
 }
 
 /**
@@ -87,20 +66,20 @@ export interface RefusedPrewrite {
  * it gives way to this rerun, is handled in the same way.
  */
 export const lockLate = Effect.fnUntraced(function* (
-  open: OpenTransaction,
-  txn: Prewriting,
+  txn: CommittingTxn,
+  plan: CommitPlan,
   { errors, mutations }: RefusedPrewrite
 ): Effect.fn.Return<ReadonlyArray<kvrpcpb.KeyError>, KvError> {
-  const { parts, startTs: snapshotTs, rerunLock, writes } = open
+  const { parts, startTs: snapshotTs, rerunLock, writes } = txn
   const { codec } = parts.routing
-  const { guards } = txn
+  const { guards } = plan
   const conflict = errors[0]?.conflict
   if (conflict === undefined || guards === undefined || rerunLock === undefined || snapshotTs === undefined)
     return errors
   const key = codec.decodeKey(conflict.key)
   const isInSnapshot = conflict.conflictCommitTs <= snapshotTs
   const isRollback = conflict.conflictCommitTs === conflict.conflictTs
-  if (guards.has(mapKey(key)) || conflict.conflictTs === txn.startTs || !(isInSnapshot || isRollback)) return errors
+  if (guards.has(mapKey(key)) || conflict.conflictTs === plan.startTs || !(isInSnapshot || isRollback)) return errors
   const inserted = new Set(mutations.flatMap((one) => (one.op === "insert" ? mapKey(one.key) : [])))
   if (writes.isLocked(key)) {
     // The transaction's function wrote the key and then locked it. Locking it again would check nothing, because the
@@ -115,7 +94,7 @@ export const lockLate = Effect.fnUntraced(function* (
   rerunLock.adopt(unguarded, snapshotTs)
   // Do not let the store wait for other locks, because `mustGiveWay` decides whether a commit waits.
   const locking = {
-    ...txn,
+    ...plan,
     forUpdateTs: snapshotTs,
     minCommitTs: 0n,
     waitMs: -1,
@@ -125,7 +104,7 @@ export const lockLate = Effect.fnUntraced(function* (
   const left: Array<kvrpcpb.KeyError> = []
   yield* parts.each(
     unguarded.map(({ key }): KeyItem => ({ key })),
-    open.deadlineMs,
+    txn.deadlineMs,
     (group) => pessimisticLockCommand(codec, group, locking),
     ({ value: reply }, taken) => {
       left.push(...reply.errors)

@@ -1,55 +1,81 @@
 /**
- * Determines the outcome of a transaction whose last request was refused, although an earlier request may have
- * committed it. That earlier request may still be in flight, or its commit record may have been garbage-collected by
- * now.
+ * Settles a lost reply: finds out whether a request without a reply has committed the transaction.
+ *
+ * The runner (routing/Dispatcher.ts) sends such a request again until the deadline, and `plan.hasLostReply` is set.
+ * There are three cases:
+ *
+ * 1. The repeated request succeeds. Prewrite and commit are idempotent, so nothing is left to settle.
+ * 2. No reply arrives in time. The request fails with the reason `undetermined`, and so does the transaction. The next
+ *    client that meets a lock finishes the transaction one way or the other (locks/clearLocks.ts).
+ * 3. A store refuses or declines the repeated request. That proves nothing about the first request, which may have been
+ *    applied or may still arrive. The functions of this file then ask the stores.
  */
 import { Effect } from "effect"
-import { KvError, nothingWritten } from "../../contract/KvError.ts"
-import { mayBeApplied } from "../../routing/callErrors.ts"
-import { refusalOf, type TxnParts } from "../attempt/TxnParts.ts"
+import type { KvError } from "../../contract/KvError.ts"
+import { refusalOf } from "../contract/txnErrors.ts"
 import { checkSecondaryLocksCommand, getCommand, plainRead } from "../requests/commands.ts"
-import type { Prewriting } from "./commitCommands.ts"
+import type { CommitPlan } from "./CommitPlan.ts"
+import type { CommitParts, CommittingTxn } from "./CommittingTxn.ts"
+import { type CommitDecision, type Decision, outcomeUnknown, undetermined } from "./Outcome.ts"
+import type { NeedsSecondPhase } from "./PrewriteRound.ts"
+import type { PrewriteFailure, Progress } from "./prewrite.ts"
 
-export const undetermined = ({ code, message }: KvError): KvError => {
-  // Remove the claim that nothing was written. It holds for the failed request, but an earlier request may have
-  // written.
-  const why = message.replace(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
-  return new KvError({
-    reason: "undetermined",
-    code,
-    message: `transaction: the outcome is unknown (${why}); ${mayBeApplied}`
-  })
+/** The prewrites have not committed the transaction, and no delayed prewrite can do so any more. */
+interface NotCommitted {
+  readonly type: "NotCommitted"
+}
+
+/** Returns true if a prewrite may have committed the transaction, although its result does not say so. */
+export const isInDoubt = (
+  plan: CommitPlan,
+  progress: Progress,
+  result: NeedsSecondPhase | PrewriteFailure
+): boolean => {
+  if (!plan.mayCommitInPrewrite) return false
+  // A store of another version may have declined the repeated request although the first one had committed.
+  if (result.type === "NeedsSecondPhase") return plan.hasLostReply
+  return result.error.reason === "undetermined" || plan.hasLostReply || progress.mayHaveAllLocks
+}
+
+/** Settles a prewrite that `isInDoubt`. */
+export const settlePrewrite = (
+  txn: CommittingTxn,
+  plan: CommitPlan,
+  result: NeedsSecondPhase | PrewriteFailure
+): Effect.Effect<Decision | NotCommitted> => {
+  if (result.type !== "NeedsSecondPhase") {
+    txn.stopHeartBeats()
+    if (result.error.reason === "undetermined") return Effect.succeed(undetermined(result.error))
+  }
+  return Effect.catch(checkAllKeys(txn.parts, plan, txn.answerDeadlineMs), (error) =>
+    Effect.succeed(undetermined(error))
+  )
 }
 
 /**
- * Fails with `undetermined` unless the region of `key` still has all records since `startTs`. A missing commit record
- * only proves that there was no commit if nothing was garbage-collected.
+ * Settles a refused commit of the primary key, and fails with `undetermined` if an earlier request may have committed
+ * it. `refusal` is undefined if the store has found neither the lock nor a commit record.
  */
-export const checkRecordsKept = (
-  { kept, routing: { codec, runner } }: TxnParts,
-  key: Uint8Array,
-  startTs: bigint,
+export const settleRefusedPrimary = (
+  parts: CommitParts,
+  { primary, startTs }: CommitPlan,
+  refusal: KvError | undefined,
   deadlineMs: number
 ): Effect.Effect<void, KvError> =>
-  Effect.flatMap(runner.runUntil(getCommand(codec, key, plainRead(startTs)), deadlineMs), ({ reply: { value } }) =>
-    value.error === undefined || value.error.locked !== undefined ? Effect.void : Effect.fail(refusalOf(value.error))
-  ).pipe(
-    Effect.flatMap(() => kept.check(startTs, Number.NEGATIVE_INFINITY, deadlineMs)),
-    Effect.mapError(undetermined)
-  )
+  refusal === undefined ? checkRecordsKept(parts, primary, startTs, deadlineMs) : Effect.fail(outcomeUnknown(refusal))
 
 /**
- * Resolves a small transaction as another client would: it has committed if each key has its lock or its committed
- * version. A key with neither gets a rollback record, which blocks delayed prewrites. Returns the commit timestamp, or
- * 0n if the prewrites have not committed the transaction and no longer can.
+ * Resolves the transaction as another client would: it has committed if a key has its committed version, or if every
+ * key has the lock of an async commit. The store gives a key with neither a rollback record, which blocks delayed
+ * prewrites.
  */
-export const settleSmall = Effect.fnUntraced(function* (
-  parts: TxnParts,
-  { mutations, startTs }: Prewriting,
+const checkAllKeys = Effect.fnUntraced(function* (
+  parts: CommitParts,
+  { mutations, startTs }: CommitPlan,
   deadlineMs: number
-): Effect.fn.Return<bigint, KvError> {
-  let committedTs = 0n
-  let lockedTs = 0n
+): Effect.fn.Return<CommitDecision | NotCommitted, KvError> {
+  let committedTs: bigint | undefined
+  let lockedTs: bigint | undefined
   let isInTwoPhases = false
   let rolledBack: Uint8Array | undefined
   const asked = parts.each(
@@ -62,14 +88,31 @@ export const settleSmall = Effect.fnUntraced(function* (
       else if (value.locks.length === 0) rolledBack = first?.key
       for (const { minCommitTs, useAsyncCommit } of value.locks) {
         if (!useAsyncCommit) isInTwoPhases = true
-        if (minCommitTs > lockedTs) lockedTs = minCommitTs
+        if (minCommitTs > (lockedTs ?? 0n)) lockedTs = minCommitTs
       }
       return undefined
     }
   )
-  yield* Effect.mapError(asked, undetermined)
-  if (committedTs !== 0n) return committedTs
-  if (rolledBack === undefined) return isInTwoPhases ? 0n : lockedTs
-  yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)
-  return 0n
+  yield* Effect.mapError(asked, outcomeUnknown)
+  const commitTs = committedTs ?? (rolledBack === undefined && !isInTwoPhases ? lockedTs : undefined)
+  if (commitTs !== undefined) return { type: "Committed", ending: "committedAfterDoubt", commitTs }
+  if (rolledBack !== undefined) yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)
+  return { type: "NotCommitted" }
 })
+
+/**
+ * Fails with `undetermined` unless the region of `key` still has all records since `startTs`. A missing commit record
+ * only proves that there was no commit if nothing was garbage-collected.
+ */
+const checkRecordsKept = (
+  { kept, routing: { codec, runner } }: CommitParts,
+  key: Uint8Array,
+  startTs: bigint,
+  deadlineMs: number
+): Effect.Effect<void, KvError> =>
+  Effect.flatMap(runner.runUntil(getCommand(codec, key, plainRead(startTs)), deadlineMs), ({ reply: { value } }) =>
+    value.error === undefined || value.error.locked !== undefined ? Effect.void : Effect.fail(refusalOf(value.error))
+  ).pipe(
+    Effect.flatMap(() => kept.check(startTs, Number.NEGATIVE_INFINITY, deadlineMs)),
+    Effect.mapError(outcomeUnknown)
+  )

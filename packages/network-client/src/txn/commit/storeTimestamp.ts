@@ -11,15 +11,15 @@ import { StoreFeature } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import type { OnlyRead, Prewriting } from "./commitCommands.ts"
+import type { CommitPlan, OnlyRead } from "./CommitPlan.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
 
 /**
  * Returns true if all stores involved can obtain the timestamp themselves. `items` must contain a key of each region
  * that the transaction writes.
  */
 export const storesTakeTimestamp = (
-  { parts: { routing, timestamps } }: OpenTransaction,
+  { parts: { routing, timestamps } }: CommittingTxn,
   items: ReadonlyArray<KeyItem>,
   onlyRead: OnlyRead | undefined
 ): boolean =>
@@ -30,7 +30,7 @@ export const storesTakeTimestamp = (
   (onlyRead === undefined || onlyRead.emptyAt(onlyRead.ts).length === 0)
 
 /**
- * Prepares the next round of prewrites after a store has declined to obtain a timestamp. No request of `txn` may be in
+ * Prepares the next round of prewrites after a store has declined to obtain a timestamp. No request of `plan` may be in
  * flight.
  *
  * A transaction that may have written must not wait for the scheduler, because its locks block other transactions, or
@@ -38,17 +38,17 @@ export const storesTakeTimestamp = (
  * locks the keys for a second phase.
  */
 export const withoutStoreTimestamp = (
-  open: OpenTransaction,
-  txn: Prewriting,
+  txn: CommittingTxn,
+  plan: CommitPlan,
   mayHaveWritten: boolean
 ): Effect.Effect<void, KvError> =>
   Effect.suspend(() => {
-    txn.takesTimestamp = false
+    plan.takesTimestamp = false
     if (mayHaveWritten) {
-      txn.maxCommitTs = txn.startTs
+      plan.maxCommitTs = plan.startTs
       return Effect.void
     }
-    return Effect.map(open.parts.timestamp(open.deadlineMs), (ts) => {
-      txn.minCommitTs = ts + 1n
+    return Effect.map(txn.parts.timestamp(txn.deadlineMs), (ts) => {
+      plan.minCommitTs = ts + 1n
     })
   })

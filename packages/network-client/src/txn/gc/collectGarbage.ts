@@ -14,17 +14,18 @@ import { nonEmpty } from "../../contract/arguments.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"
 import { Backoff } from "../../time/backoff.ts"
-import { conflictAt, refusalOf, type TxnParts } from "../attempt/TxnParts.ts"
+import { conflictAt, refusalOf } from "../contract/txnErrors.ts"
 import { ownGcState, type SafePoints } from "../history/safePoints.ts"
 import { makeClearLocks } from "../locks/clearLocks.ts"
 import { scanLockCommand } from "../requests/commands.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 
 /** The number of locks that one ScanLock request asks for. Source: client-go `GCScanLockLimit`. */
 const locksAtOnce = 1_024
 
 /** Returns the safe point. It can be older than `historyMs`, if another service needs older data. */
 export const collectGarbage = Effect.fnUntraced(function* (
-  parts: TxnParts,
+  parts: TxnRequests,
   safePoints: SafePoints,
   historyMs: number,
   deadlineMs: number
@@ -43,7 +44,7 @@ export const collectGarbage = Effect.fnUntraced(function* (
  * time `pauseMs` is reached first, it returns the key to pass as `from` to the next call.
  */
 export const endTransactionsBefore = Effect.fnUntraced(function* (
-  parts: TxnParts,
+  parts: TxnRequests,
   ts: bigint,
   deadlineMs: number,
   /**

@@ -2,8 +2,8 @@
 import { Context, Deferred, Effect, References, type Scope } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { learnAbility } from "../../servers/abilities.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import { ownSafePoints } from "../history/safePoints.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 
 const againMs = 60_000
@@ -21,8 +21,8 @@ const onTikv = Effect.promise(() => import("./tikv/collect.ts"))
  * those of the cluster.
  */
 export const makeCollector = Effect.fnUntraced(function* (
-  parts: TxnParts,
-  partsOf: (hasOwnSafePoints: boolean) => TxnParts,
+  parts: TxnRequests,
+  partsOf: (hasOwnSafePoints: boolean) => TxnRequests,
   tikvHistoryMs: number | undefined
 ): Effect.fn.Return<(historyMs: number, deadlineMs: number) => Effect.Effect<bigint, KvError>, never, Scope.Scope> {
   const { routing } = parts

@@ -9,19 +9,21 @@ import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import type { Isolation } from "../../contract/options.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
-import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "../attempt/TxnParts.ts"
 import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
+import { conflictAt, isAboutRequest, refusalOf } from "../contract/txnErrors.ts"
 import type { Writing } from "../requests/commands.ts"
 import { withoutRepeats } from "../requests/commands.ts"
 import type { ClearLocks } from "./clearLocks.ts"
+import type { KeyQueue } from "./KeyQueue.ts"
 import { type GrantedLock, LockWait } from "./LockWait.ts"
 import { unlockLater } from "./lockLife.ts"
+import type { QueueParts } from "./QueueWait.ts"
 import { QueueWait } from "./QueueWait.ts"
 
 /** The attempt whose body takes the locks. OpenTransaction.ts describes the members. */
 export interface LockingAttempt {
-  readonly parts: TxnParts
+  readonly parts: QueueParts & { readonly firstLocks: KeyQueue }
   readonly call: Call
   readonly writes: WriteBuffer
   readonly isolation: Isolation
@@ -44,32 +46,32 @@ export class BodyLocks {
   /** The newest timestamp at which the body has locked keys, or 0n before the first lock request. */
   forUpdateTs = 0n
   /**
-   * The `forUpdateTs` of each lock, by `mapKey`. It is only recorded for TiKV, which can lose locks (see `Prewriting`).
+   * The `forUpdateTs` of each lock, by `mapKey`. It is only recorded for TiKV, which can lose locks (see `CommitPlan`).
    */
   lockedAt: Map<string, bigint> | undefined
-  private readonly open: LockingAttempt
+  private readonly txn: LockingAttempt
   private readonly clearLocks: ClearLocks
   private first: QueueWait | undefined
 
-  constructor(open: LockingAttempt, clearLocks: ClearLocks) {
-    this.open = open
+  constructor(txn: LockingAttempt, clearLocks: ClearLocks) {
+    this.txn = txn
     this.clearLocks = clearLocks
   }
 
   /** Locks the keys, and puts their values into the buffer. */
   take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
-    const { open } = this
-    return Effect.flatMap(open.timestamp, (startTs) => {
+    const { txn } = this
+    return Effect.flatMap(txn.timestamp, (startTs) => {
       if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
-      const asked = this.ask(items, startTs, new LockWait(open.parts, this.clearLocks, open.call))
+      const asked = this.ask(items, startTs, new LockWait(txn.parts, this.clearLocks, txn.call))
       const [item] = items
       // The first lock request of a transaction queues in this client behind earlier requests for the same key. A
       // nested transaction skips the queue, because the earlier requests may be waiting for a lock of its outer
       // transaction.
-      if (item === undefined || this.first !== undefined || open.blocksOthers || open.call.nesting.isInner) return asked
-      const first = new QueueWait(open.parts, open.parts.firstLocks, item.key)
+      if (item === undefined || this.first !== undefined || txn.blocksOthers || txn.call.nesting.isInner) return asked
+      const first = new QueueWait(txn.parts, txn.parts.firstLocks, item.key)
       this.first = first
-      const ready = Effect.callback<void>((resume) => first.whenReady(open.deadlineMs, () => resume(Effect.yieldNow)))
+      const ready = Effect.callback<void>((resume) => first.whenReady(txn.deadlineMs, () => resume(Effect.yieldNow)))
       return Effect.ensuring(
         first.position.isWaiting ? Effect.andThen(ready, asked) : asked,
         Effect.sync(() => first.leave())
@@ -85,24 +87,24 @@ export class BodyLocks {
   }
 
   remove(items: ReadonlyArray<KeyItem>): void {
-    const { lockTs, parts } = this.open
+    const { lockTs, parts } = this.txn
     if (lockTs !== undefined) unlockLater(parts, items, lockTs, TIMESTAMP_MAX)
   }
 
   private ask(items: ReadonlyArray<KeyItem>, startTs: bigint, wait: LockWait): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
-      const { open } = this
+      const { txn } = this
       for (let left = withoutRepeats(items); left.length > 0; ) {
-        if (!open.isOpen) return yield* open.endedError()
-        const txn = {
-          ...open.writing(startTs, (left[0] as KeyItem).key),
+        if (!txn.isOpen) return yield* txn.endedError()
+        const locking = {
+          ...txn.writing(startTs, (left[0] as KeyItem).key),
           minCommitTs:
-            open.isolation === "serializable" || open.call.contention.wasOvertaken ? 0n : this.forUpdateTs + 1n,
+            txn.isolation === "serializable" || txn.call.contention.wasOvertaken ? 0n : this.forUpdateTs + 1n,
           takesNewer: true,
-          isFirstLock: !open.blocksOthers
+          isFirstLock: !txn.blocksOthers
         }
-        const refused = yield* wait.ask(left, txn, (locks) => this.onLocked(locks, startTs, txn.forUpdateTs))
-        if (!open.isOpen) return yield* open.endedError()
+        const refused = yield* wait.ask(left, locking, (locks) => this.onLocked(locks, startTs, locking.forUpdateTs))
+        if (!txn.isOpen) return yield* txn.endedError()
         left = refused.items
         if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
       }
@@ -110,23 +112,23 @@ export class BodyLocks {
   }
 
   private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint, askedTs: bigint): void {
-    const { open } = this
-    if (!open.isOpen) {
+    const { txn } = this
+    if (!txn.isOpen) {
       // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
-      this.remove(locks.flatMap(({ key }) => (open.writes.isLocked(key) ? [] : { key })))
+      this.remove(locks.flatMap(({ key }) => (txn.writes.isLocked(key) ? [] : { key })))
       return
     }
     for (const { conflictTs, key, value } of locks) {
       this.primary ??= key
-      open.writes.setLocked(key, value && own(value))
+      txn.writes.setLocked(key, value && own(value))
       // If the key was locked at a newer version than requested, the transaction must commit after that version.
       if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
-      if (isKnownToHave(open.parts.routing, "durableLocks")) continue
+      if (isKnownToHave(txn.parts.routing, "durableLocks")) continue
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
     }
-    if (this.primary !== undefined) open.startHeartBeats(startTs, this.primary)
+    if (this.primary !== undefined) txn.startHeartBeats(startTs, this.primary)
     this.stopWaiting()
   }
 
@@ -135,21 +137,21 @@ export class BodyLocks {
    */
   private afterErrors(errors: ReadonlyArray<kvrpcpb.KeyError>, wait: LockWait): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
-      const { open } = this
+      const { txn } = this
       for (const error of errors) {
         if (error.locked !== undefined || error.conflict !== undefined) continue
         if (error.deadlock !== undefined) {
-          const key = open.parts.routing.codec.decodeKey(error.deadlock.lockKey)
-          open.conflict = open.lostTo(error.deadlock.lockTs, key, "is in a deadlock with other transactions")
-        } else if (open.holdsLocks && !isAboutRequest(error)) {
-          open.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
+          const key = txn.parts.routing.codec.decodeKey(error.deadlock.lockKey)
+          txn.conflict = txn.lostTo(error.deadlock.lockTs, key, "is in a deadlock with other transactions")
+        } else if (txn.holdsLocks && !isAboutRequest(error)) {
+          txn.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
         }
-        return yield* open.conflict ?? refusalOf(error)
+        return yield* txn.conflict ?? refusalOf(error)
       }
       // A write conflict means that the key was written after the request's `forUpdateTs`. Retry with a newer
       // timestamp.
       if (errors.some(({ conflict }) => conflict !== undefined)) {
-        this.forUpdateTs = yield* open.parts.timestamp(open.deadlineMs)
+        this.forUpdateTs = yield* txn.parts.timestamp(txn.deadlineMs)
       }
       const held = yield* wait.heldOf(errors.flatMap(({ locked }) => locked ?? []))
       if (held !== undefined) yield* wait.pass(held)

@@ -12,9 +12,10 @@ import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import { Backoff } from "../../time/backoff.ts"
-import { conflictAt, type TxnParts } from "../attempt/TxnParts.ts"
 import { answerDeadlineMs, type Call } from "../call/Call.ts"
+import { conflictAt } from "../contract/txnErrors.ts"
 import { type Locking, pessimisticLockCommand } from "../requests/commands.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 
 /**
@@ -54,7 +55,7 @@ export const grantedLocks = (
   })
 
 export class LockWait {
-  private readonly parts: TxnParts
+  private readonly parts: TxnRequests
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   private readonly backoff = new Backoff()
@@ -63,7 +64,7 @@ export class LockWait {
   /** False if the store has answered the last request at once, for example because its queue is full. */
   private hasQueued = false
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call) {
+  constructor(parts: TxnRequests, clearLocks: ClearLocks, call: Call) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call

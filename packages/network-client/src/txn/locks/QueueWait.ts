@@ -3,8 +3,8 @@
  * request's deadline.
  */
 
-import type { TxnParts } from "../attempt/TxnParts.ts"
-import type { RunningBody } from "../call/Watchdog.ts"
+import type { Watchdog, Watched } from "../call/Watchdog.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 import type { Claim, KeyQueue, QueuePosition } from "./KeyQueue.ts"
 
 /**
@@ -13,14 +13,19 @@ import type { Claim, KeyQueue, QueuePosition } from "./KeyQueue.ts"
  */
 const ownRequestMs = 2_000
 
-export class QueueWait implements RunningBody {
+/** The client's state that a wait uses. */
+export interface QueueParts extends TxnRequests {
+  readonly bodies: Watchdog
+}
+
+export class QueueWait implements Watched {
   readonly position: QueuePosition
   dueMs = 0
-  private readonly parts: TxnParts
+  private readonly parts: QueueParts
   private readonly queue: KeyQueue
   private send: (() => void) | undefined
 
-  constructor(parts: TxnParts, queue: KeyQueue, claim: Claim) {
+  constructor(parts: QueueParts, queue: KeyQueue, claim: Claim) {
     this.parts = parts
     this.queue = queue
     this.position = queue.enter(claim)

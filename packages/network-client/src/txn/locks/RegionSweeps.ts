@@ -5,9 +5,9 @@
 import { kvrpcpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit } from "effect"
 import { BATCH_CONCURRENCY } from "../../routing/runBatch.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import { timeForWrites } from "../call/TimeLimit.ts"
 import { resolveRegionCommand, unlockRegionCommand } from "../requests/commands.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 
 /**
  * The maximum number of concurrent sweep requests. A region that is skipped is swept when a call meets its locks again.
@@ -15,14 +15,14 @@ import { resolveRegionCommand, unlockRegionCommand } from "../requests/commands.
 const sweepsMax = BATCH_CONCURRENCY
 
 export class RegionSweeps {
-  private readonly parts: TxnParts
+  private readonly parts: TxnRequests
   /**
    * The sweeps in progress. A sweep returns true if it removed the transaction's locks from all keys of the region that
    * this client may write.
    */
   private readonly running = new Map<string, Deferred.Deferred<boolean>>()
 
-  constructor(parts: TxnParts) {
+  constructor(parts: TxnRequests) {
     this.parts = parts
   }
 

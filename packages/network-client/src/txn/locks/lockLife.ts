@@ -3,8 +3,8 @@
  */
 import { Effect, type Fiber } from "effect"
 import type { KeyItem } from "../../contract/keys.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import { heartBeatCommand, unlockCommand, type Writing } from "../requests/commands.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 
 /** The TTL of locks. Other transactions wait this long for the locks of a client that has crashed. */
 export const lockTtlMs = 3_000
@@ -21,7 +21,7 @@ const heartBeatMs = 1_000
 
 /** Sends heartbeats to the primary keys until the fiber is interrupted. */
 export const keepAlive = (
-  { routing }: TxnParts,
+  { routing }: TxnRequests,
   primaries: () => ReadonlyArray<Writing>,
   ttlMs: () => number = () => lockTtlMs
 ): Fiber.Fiber<void> => {
@@ -36,7 +36,7 @@ export const keepAlive = (
 
 /** Removes, in the background, the pessimistic locks that were taken up to `forUpdateTs`. */
 export const unlockLater = (
-  parts: TxnParts,
+  parts: TxnRequests,
   items: ReadonlyArray<KeyItem>,
   startTs: bigint,
   forUpdateTs: bigint

@@ -7,9 +7,9 @@ import type { kvrpcpb } from "@reefkv/wire"
 import { Effect, type Fiber } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import { isTimestamp } from "../history/checkGiven.ts"
 import { withoutYield } from "../requests/Timestamps.ts"
+import type { TxnRequests } from "../requests/TxnRequests.ts"
 
 /**
  * How long other calls wait for the first read to return a timestamp, before the scheduler is asked instead. The store
@@ -22,7 +22,7 @@ const nothing = (): void => {}
 export class ReadTimestamp {
   /** True if any new timestamp is acceptable, including one that a store obtains. */
   protected readonly acceptsAny: boolean = true
-  protected readonly parts: TxnParts
+  protected readonly parts: TxnRequests
   protected readonly deadlineMs: () => number
   private ts: bigint | undefined
   private setMs: number
@@ -31,7 +31,7 @@ export class ReadTimestamp {
   private waiting: Array<() => void> | undefined
   private patience: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, deadlineMs: () => number, known?: bigint, sinceMs = Number.NEGATIVE_INFINITY) {
+  constructor(parts: TxnRequests, deadlineMs: () => number, known?: bigint, sinceMs = Number.NEGATIVE_INFINITY) {
     this.parts = parts
     this.deadlineMs = deadlineMs
     this.ts = known
@@ -199,7 +199,7 @@ export class GivenTimestamp extends ReadTimestamp {
   private readonly given: bigint
   private readonly check: () => Effect.Effect<void, KvError>
 
-  constructor(parts: TxnParts, deadlineMs: () => number, given: bigint, check: () => Effect.Effect<void, KvError>) {
+  constructor(parts: TxnRequests, deadlineMs: () => number, given: bigint, check: () => Effect.Effect<void, KvError>) {
     super(parts, deadlineMs)
     this.given = given
     this.check = check

@@ -12,8 +12,8 @@ import type { Entry, FoundNow, TxnScanOptions } from "../../contract/options.ts"
 import { entriesIn, pageLimitOf, restOf, withEnd } from "../../scan/pages.ts"
 import { isKnownToHave, learnAbility } from "../../servers/abilities.ts"
 import { Backoff } from "../../time/backoff.ts"
-import { refusalOf, type TxnParts } from "../attempt/TxnParts.ts"
 import type { BufferView } from "../buffer/WriteBuffer.ts"
+import { refusalOf } from "../contract/txnErrors.ts"
 import { type Hold, someKey } from "../history/Holds.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import {
@@ -37,6 +37,7 @@ import {
   type ScanForm,
   type ScannedPage
 } from "./pagedScan.ts"
+import type { ReadParts } from "./ReadParts.ts"
 import type { Absence, CountRead } from "./ReadSet.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 
@@ -83,7 +84,7 @@ interface Attempt<A> {
 
 export class SnapshotReads {
   private readonly ts: ReadTimestamp
-  private readonly parts: TxnParts
+  private readonly parts: ReadParts
   private readonly clearLocks: ClearLocks
   /** Returns the deadline for a call that begins now. */
   private readonly deadlineMs: () => number
@@ -97,7 +98,7 @@ export class SnapshotReads {
   private scanned: Uint8Array = someKey
 
   constructor(
-    parts: TxnParts,
+    parts: ReadParts,
     clearLocks: ClearLocks,
     ts: ReadTimestamp,
     deadlineMs: () => number,

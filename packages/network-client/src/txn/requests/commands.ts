@@ -247,7 +247,7 @@ export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, 
 export interface Locking extends Writing {
   /**
    * The lowest commit timestamp that the lock allows. The prewrite keeps this minimum. Readers may raise it unless it
-   * is 0n; see `makeCheckedPrewriting`.
+   * is 0n; see `prewriteCommand`.
    */
   readonly minCommitTs: bigint
   /**

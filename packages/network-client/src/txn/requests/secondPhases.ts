@@ -19,7 +19,7 @@ export const KeepProcess = Context.Reference<((ms: number) => () => void) | unde
   defaultValue: () => undefined
 })
 
-/** Creates `TxnParts.finish`. The client's connections must stay open until the scope has closed. */
+/** Creates `TxnRequests.finish`. The client's connections must stay open until the scope has closed. */
 export const makeSecondPhases = Effect.fnUntraced(function* (): Effect.fn.Return<
   (work: Effect.Effect<void>) => void,
   never,

@@ -16,11 +16,10 @@ import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
 import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
-import type { RunningBody } from "../call/Watchdog.ts"
+import type { Watched } from "../call/Watchdog.ts"
 import { type Held, type Holder, holdEveryMs } from "../history/Holds.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import type { QueuePosition } from "../locks/KeyQueue.ts"
@@ -28,6 +27,7 @@ import { LockWait } from "../locks/LockWait.ts"
 import { lockTtlMs, lockTtlMsMax } from "../locks/lockLife.ts"
 import { type BatchedLocking, lockInBatches } from "./lockInBatches.ts"
 import { RerunStoreLocks } from "./RerunStoreLocks.ts"
+import type { RetryParts } from "./RetryParts.ts"
 
 /** A rerun lock with more keys than this is called large, and takes its locks in the stores in batches. */
 export const smallRerunKeysMax = 16
@@ -55,10 +55,10 @@ export interface RerunKeys {
   readonly all: ReadonlyArray<Uint8Array>
 }
 
-export class RerunLock implements Holder, RunningBody {
+export class RerunLock implements Holder, Watched {
   readonly keys: RerunKeys
   dueMs = Number.POSITIVE_INFINITY
-  private readonly parts: TxnParts
+  private readonly parts: RetryParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   private position: QueuePosition | undefined
@@ -69,7 +69,7 @@ export class RerunLock implements Holder, RunningBody {
   /** Which of its locks a rerun with repeated keys has released for other transactions, and must take again. */
   private givenUp: "none" | "some" | "all" = "none"
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: RerunKeys) {
+  constructor(parts: RetryParts, clearLocks: ClearLocks, call: Call, keys: RerunKeys) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
@@ -247,7 +247,7 @@ export class RerunLock implements Holder, RunningBody {
   }
 
   /**
-   * Returns the `forUpdateTs` of each rerun lock that protects a mutation (see `Prewriting.guards`). Returns undefined
+   * Returns the `forUpdateTs` of each rerun lock that protects a mutation (see `CommitPlan.guards`). Returns undefined
    * if the rerun has not requested locks from the stores.
    */
   guardsOf(mutations: ReadonlyArray<Mutation>, writes: WriteBuffer): Map<string, bigint> | undefined {

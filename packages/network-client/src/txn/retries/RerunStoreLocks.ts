@@ -11,11 +11,11 @@ import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, type Fiber } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
 import { answerDeadlineMs, type Call } from "../call/Call.ts"
 import type { GrantedLock, LockWait } from "../locks/LockWait.ts"
 import { keepAlive, unlockLater } from "../locks/lockLife.ts"
 import { pessimisticLockCommand, type Writing } from "../requests/commands.ts"
+import type { RetryParts } from "./RetryParts.ts"
 
 /**
  * After waiting this long in the store's queue, a rerun checks whether the blocking lock has expired. Plain writes use
@@ -46,14 +46,14 @@ export class RerunStoreLocks {
    * waits for it.
    */
   readonly held = new Map<string, RerunStoreLock>()
-  private readonly parts: TxnParts
+  private readonly parts: RetryParts
   private readonly call: Call
   private readonly ttlMs: number
   private primary: Uint8Array | undefined
   private heartBeats: Fiber.Fiber<void> | undefined
   private isReleased = false
 
-  constructor(parts: TxnParts, call: Call, lockTs: bigint, ttlMs: number) {
+  constructor(parts: RetryParts, call: Call, lockTs: bigint, ttlMs: number) {
     this.parts = parts
     this.call = call
     this.lockTs = lockTs

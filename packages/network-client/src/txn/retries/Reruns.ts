@@ -8,12 +8,13 @@ import { Deferred, Effect } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import { Backoff } from "../../time/backoff.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import type { TxnParts } from "../attempt/TxnParts.ts"
+import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
+import type { Run } from "../call/Nesting.ts"
 import { timeForWrites } from "../call/TimeLimit.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { type RerunKeys, RerunLock, smallRerunKeysMax } from "./RerunLock.ts"
+import type { RetryParts } from "./RetryParts.ts"
 
 /**
  * The number of conflicting keys that are remembered. It is limited because locking each key costs a request. The
@@ -37,9 +38,19 @@ export const holdMsMin = 200
  */
 const rollbackWaitMsMax = 1_000
 
+/** An attempt that has ended in a conflict. OpenTransaction.ts describes the members. */
+export interface LostAttempt extends Run {
+  readonly writes: WriteBuffer
+  readonly conflict: KvError | undefined
+  readonly contended: Uint8Array | undefined
+  readonly winnerTs: bigint | undefined
+  readonly lockTs: bigint | undefined
+  readonly runMs: number
+}
+
 export class Reruns {
   rerunLock: RerunLock | undefined
-  private readonly parts: TxnParts
+  private readonly parts: RetryParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   /**
@@ -55,23 +66,23 @@ export class Reruns {
   private needsLocks = false
   private longestRunMs = 0
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call) {
+  constructor(parts: RetryParts, clearLocks: ClearLocks, call: Call) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
   }
 
   /** Records a conflict. Call this for each attempt that ends in a conflict. */
-  onLost(open: OpenTransaction, { key }: KvError): void {
-    const { contended, runMs, winnerTs } = open
+  onLost(txn: LostAttempt, { key }: KvError): void {
+    const { contended, runMs, winnerTs } = txn
     const { call, parts, rerunLock } = this
     this.longestRunMs = Math.max(this.longestRunMs, runMs)
-    call.contention.readKey = key !== undefined && open.writes.find(key) === undefined ? key : undefined
+    call.contention.readKey = key !== undefined && txn.writes.find(key) === undefined ? key : undefined
     if (key === undefined) return
     call.nesting.releaseRerunLocksAt(key)
     call.contention.key = key
     this.countWait()
-    this.rememberRepeated(open, key)
+    this.rememberRepeated(txn, key)
     // A lock cannot prevent inserts into a range. So after a conflict in a range, all readers of the range queue for
     // its start key, whichever key each of them conflicted on.
     this.remember(contended ?? key)
@@ -81,7 +92,7 @@ export class Reruns {
   }
 
   /** Waits until the function can run again. Fails with `conflict` if the call times out first. */
-  next(open: OpenTransaction, conflict: KvError): Effect.Effect<void, KvError> {
+  next(txn: LostAttempt, conflict: KvError): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { call, parts } = this
       const { runner } = parts.routing
@@ -91,15 +102,15 @@ export class Reruns {
       }
       const isHelpless = conflict.keyHex === undefined || this.rerunLock?.lockTs !== undefined
       const keys = this.rerunKeys()
-      if (isHelpless || open.hasInner || !this.holdsExactly(keys.all)) this.end()
+      if (isHelpless || txn.hasInner || !this.holdsExactly(keys.all)) this.end()
       // Back off if the conflict has no key, or happened despite locks in the stores, because a rerun lock may not
       // prevent the next conflict. Also back off after an inner transaction, so that it can receive its response if the
       // function did not await it.
-      if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
-      const repeated = call.nesting.checkRerun(open)
+      if (isHelpless || txn.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
+      const repeated = call.nesting.checkRerun(txn)
       if (repeated !== undefined) return yield* repeated
       if (keys.all.length === 0) return
-      if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(open, keys)
+      if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(txn, keys)
       if (!this.holdsExactly(keys.all)) this.end()
       const rerunLock = this.rerunLock ?? new RerunLock(parts, this.clearLocks, call, keys)
       this.rerunLock = rerunLock
@@ -138,7 +149,7 @@ export class Reruns {
    * the index entries of a hot row. The next run can then conflict on any of its keys, even on a key that no other
    * writer has changed so far.
    */
-  private rememberRepeated({ conflict, writes }: OpenTransaction, lostKey: Uint8Array): void {
+  private rememberRepeated({ conflict, writes }: LostAttempt, lostKey: Uint8Array): void {
     const { attemptsMax, contention } = this.call
     const hasEndedEarly = conflict !== undefined
     if (hasEndedEarly && this.repeated.length > 0) return
@@ -162,7 +173,7 @@ export class Reruns {
    * Extends a default timeout by the time needed for the failed runs and for locking. Then waits for the rollback of
    * the last run.
    */
-  private prepareLargeLock({ lockTs }: OpenTransaction, keys: RerunKeys): Effect.Effect<unknown> {
+  private prepareLargeLock({ lockTs }: LostAttempt, keys: RerunKeys): Effect.Effect<unknown> {
     const { call, parts } = this
     call.time.allowFor(3 * (this.written?.length ?? 0) + keys.all.length, 0)
     const rollback = lockTs === undefined ? undefined : parts.finishing.get(lockTs)

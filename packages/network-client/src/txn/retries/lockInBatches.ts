@@ -19,8 +19,8 @@ import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { BYTES_MAX } from "../../routing/runBatch.ts"
-import { isExpired } from "../locks/clearLocks.ts"
 import type { LockWait } from "../locks/LockWait.ts"
+import { isExpired } from "../locks/TxnStatuses.ts"
 import type { RerunStoreLocks } from "./RerunStoreLocks.ts"
 
 const batchKeysMax = 512

@@ -11,10 +11,10 @@ import { Duration, Effect } from "effect"
 import { toBytes, toText } from "../../../contract/Bytes.ts"
 import { KvError } from "../../../contract/KvError.ts"
 import { callEtcdUntil } from "../../../pd/pdRecords.ts"
-import type { TxnParts } from "../../attempt/TxnParts.ts"
 import { keyspaceIdOf, trustedMs } from "../../history/safePoints.ts"
 import { type GcState, ownPrefix, PdGc } from "../../history/tikv/PdGc.ts"
 import { barrierMs } from "../../history/tikv/ReadBarriers.ts"
+import type { TxnRequests } from "../../requests/TxnRequests.ts"
 import { endTransactionsBefore } from "../collectGarbage.ts"
 
 const intervalMsMax = 600_000
@@ -44,7 +44,7 @@ interface Round {
 }
 
 /** Returns a client for all keys that share the safe points: the keys of one keyspace, or of the whole cluster. */
-type PartsOf = (hasOwnSafePoints: boolean) => TxnParts
+type PartsOf = (hasOwnSafePoints: boolean) => TxnRequests
 
 const earlier = (a: bigint, b: bigint): bigint => (a < b ? a : b)
 const before = (now: bigint, ms: number): bigint => composeTimestamp(Math.max(0, physicalMsOf(now) - ms), 0)
@@ -68,7 +68,7 @@ const hasTidb = Effect.fnUntraced(function* (gc: PdGc, { keyspaceScope }: GcStat
  * of other services.
  */
 export const collectNow = Effect.fnUntraced(function* (
-  parts: TxnParts,
+  parts: TxnRequests,
   partsOf: PartsOf,
   historyMs: number,
   deadlineMs: number
@@ -99,7 +99,7 @@ export const collectNow = Effect.fnUntraced(function* (
 
 /** Runs a round of garbage collection if one is due. Returns the milliseconds until the next check. */
 export const collectIfDue = Effect.fnUntraced(function* (
-  parts: TxnParts,
+  parts: TxnRequests,
   partsOf: PartsOf,
   historyMs: number
 ): Effect.fn.Return<number, KvError> {

@@ -8,10 +8,11 @@ import type { KvError } from "../../contract/KvError.ts"
 import { sizeOf } from "../../contract/keys.ts"
 import { holds } from "../../routing/RegionCache.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
-import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { type Prewriting, prewriteCommand } from "./commitCommands.ts"
-import { renewedLimit } from "./commitConditions.ts"
-import { type Begun, PrewriteRound } from "./fastPath.ts"
+import type { CommitPlan } from "./CommitPlan.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
+import { prewriteCommand } from "./commitCommands.ts"
+import { renewLimits } from "./commitConditions.ts"
+import { answered, type FirstRound } from "./PrewriteRound.ts"
 
 /**
  * The maximum number of keys. It is limited because the store processes all keys without yielding to its event loop.
@@ -27,11 +28,12 @@ export const onePhaseBytesMax = 2 * 2 ** 20
  * Returns true if a large transaction can try one-phase commit. Only ReefKV's stores get such a request, because TiKV's
  * own clients never send one.
  */
-export const fitsOnePhase = ({ parts: { routing } }: OpenTransaction, txn: Prewriting): boolean => {
-  const { checksReads, isSmall, mutations, onlyRead } = txn
+export const fitsOnePhase = ({ parts: { routing } }: CommittingTxn, plan: CommitPlan): boolean => {
+  const { checksReads, mayCommitInPrewrite, mutations, onlyRead } = plan
   const [first, last] = [mutations[0], mutations.at(-1)]
   if (first === undefined || last === undefined || mutations.length > onePhaseKeysMax) return false
-  if (isSmall || (checksReads && onlyRead === undefined) || !isKnownToHave(routing, "largeOnePhase")) return false
+  if (mayCommitInPrewrite || (checksReads && onlyRead === undefined) || !isKnownToHave(routing, "largeOnePhase"))
+    return false
   const region = routing.cache.locate(first.key)
   // The mutations are sorted, so all are in one region if the first and the last are.
   if (region === undefined || !holds(region, last.key)) return false
@@ -43,27 +45,28 @@ export const fitsOnePhase = ({ parts: { routing } }: OpenTransaction, txn: Prewr
  * `inTwoPhases` instead.
  */
 export const prewriteInOnePhase = Effect.fnUntraced(function* (
-  open: OpenTransaction,
-  inTwoPhases: Prewriting
-): Effect.fn.Return<Begun | undefined, KvError> {
-  const { deadlineMs, parts } = open
+  txn: CommittingTxn,
+  inTwoPhases: CommitPlan
+): Effect.fn.Return<FirstRound | undefined, KvError> {
+  const { deadlineMs, parts } = txn
   const { codec, runner } = parts.routing
   const minCommitTs = (yield* parts.timestamp(deadlineMs)) + 1n
   // Renew the commit limits first. The body of a large transaction often outlasts them, and the store would then
   // decline.
-  const maxCommitTs = yield* renewedLimit(open, minCommitTs)
+  const limits = yield* renewLimits(txn, minCommitTs)
   // If the renewal fails, fall back to two phases. The second phase checks the limits again, and reports the conflict.
-  if (typeof maxCommitTs !== "bigint") return undefined
-  const txn = { ...inTwoPhases, minCommitTs, maxCommitTs, isSmall: true, allowsAsyncCommit: false }
-  const { command, taken } = prewriteCommand(codec, txn.mutations, txn)
-  const sent = yield* Effect.result(runner.runUntil(command, open.answerDeadlineMs))
+  if (limits.type === "Conflict") return undefined
+  const maxCommitTs = limits.lowestTs ?? 0n
+  const plan = { ...inTwoPhases, minCommitTs, maxCommitTs, mayCommitInPrewrite: true, allowsAsyncCommit: false }
+  const { command, taken } = prewriteCommand(codec, plan.mutations, plan)
+  const sent = yield* Effect.result(runner.runUntil(command, txn.answerDeadlineMs))
   // After a lost response the transaction may have committed, so its outcome must be determined as for a small
-  // transaction (`settleSmall`).
-  const next = txn.hasLostAnswer ? txn : inTwoPhases
+  // transaction (settle.ts).
+  const next = plan.hasLostReply ? plan : inTwoPhases
   if (Result.isFailure(sent)) {
-    return next === inTwoPhases && sent.failure.code === "too-large" ? undefined : { txn: next, answer: sent.failure }
+    return next === inTwoPhases && sent.failure.code === "too-large"
+      ? undefined
+      : { type: "Unanswered", plan: next, error: sent.failure }
   }
-  const answer = new PrewriteRound()
-  answer.onReply(sent.success.reply.value, taken())
-  return { txn: next, answer }
+  return answered(next, sent.success.reply.value, taken())
 })

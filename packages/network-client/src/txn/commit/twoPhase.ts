@@ -1,0 +1,99 @@
+/**
+ * The second phase of a two-phase commit. Every key is locked, and committing the primary key commits the transaction.
+ */
+import type { kvrpcpb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { KvError } from "../../contract/KvError.ts"
+import { conflictAt, refusalOf } from "../contract/txnErrors.ts"
+import type { CommitPlan } from "./CommitPlan.ts"
+import type { CommittingTxn } from "./CommittingTxn.ts"
+import { checkReads } from "./checkReads.ts"
+import { commitCommand } from "./commitCommands.ts"
+import { renewLimits } from "./commitConditions.ts"
+import {
+  type CommitDecision,
+  type Conflict,
+  conflict,
+  type Decision,
+  notCommitted,
+  timeIsOver,
+  undetermined
+} from "./Outcome.ts"
+import { settleRefusedPrimary } from "./settle.ts"
+
+/**
+ * How often a commit validates its reads again because readers pushed its commit timestamp. TiKV does not limit such
+ * pushes. This concerns only a transaction with snapshot isolation that checks references between rows, and whose body
+ * has locked the primary key.
+ */
+const pushesMax = 2
+
+export const commitTwoPhase = (txn: CommittingTxn, plan: CommitPlan): Effect.Effect<Decision> =>
+  Effect.match(commitPrimary(txn, plan), {
+    onSuccess: (result): Decision =>
+      result.type === "Committed" ? result : { ...result, ending: "secondPhaseAborted" },
+    onFailure: (error): Decision =>
+      error.reason === "undetermined"
+        ? undetermined(error)
+        : { type: "Failed", ending: plan.hasLostReply ? "failedAfterLostReply" : "secondPhaseAborted", error }
+  })
+
+const commitPrimary = Effect.fnUntraced(function* (
+  txn: CommittingTxn,
+  plan: CommitPlan
+): Effect.fn.Return<CommitDecision | Conflict, KvError> {
+  const { deadlineMs, parts } = txn
+  const { codec, runner } = parts.routing
+  // Send heartbeats, because obtaining the timestamp, renewing a commit limit or validating the reads can each
+  // outlast the locks' TTL.
+  txn.startHeartBeats(plan.startTs, plan.primary)
+  yield* Effect.mapError(txn.checkKept(plan.startTs), notCommitted)
+  // Remember the renewed commit limit for later rounds. Renewing it in each round would give readers time to push the
+  // commit timestamp again.
+  let limitTs: bigint | undefined
+  for (let pushes = 1; ; pushes++) {
+    const commitTs = yield* parts.timestamp(deadlineMs)
+    if (limitTs === undefined || limitTs < commitTs) {
+      const limits = yield* renewLimits(txn, commitTs)
+      if (limits.type === "Conflict") return limits
+      limitTs = limits.lowestTs
+    }
+    const changed = plan.checksReads
+      ? yield* Effect.mapError(checkReads(txn, commitTs, { isPrewritten: true }), notCommitted)
+      : undefined
+    if (changed !== undefined) return changed
+    if (!plan.hasLostReply && runner.nowMs() >= deadlineMs) return yield* timeIsOver()
+    const { command } = commitCommand(codec, [{ key: plan.primary }], plan, commitTs)
+    const { error } = (yield* runner.runUntil(command, txn.answerDeadlineMs)).reply.value
+    if (error === undefined) {
+      return { type: "Committed", ending: plan.hasLostReply ? "committedAfterDoubt" : "primaryCommitted", commitTs }
+    }
+    if (error.commitTsExpired === undefined) return yield* onRefusedPrimary(txn, plan, error, deadlineMs)
+    // A reader has pushed the lock's minimum commit timestamp above `commitTs`, so try again with a new timestamp.
+    // ReefKV's stores allow only two such pushes.
+    if (plan.checksReads && pushes > pushesMax) {
+      txn.call.contention.wasOvertaken = true
+      return conflict(conflictAt(undefined, "was overtaken by readers while it checked its references"))
+    }
+  }
+})
+
+const onRefusedPrimary = Effect.fnUntraced(function* (
+  { parts }: CommittingTxn,
+  plan: CommitPlan,
+  error: kvrpcpb.KeyError,
+  deadlineMs: number
+): Effect.fn.Return<Conflict, KvError> {
+  const refusal = isLockNotFound(error) ? undefined : refusalOf(error)
+  if (plan.hasLostReply) yield* settleRefusedPrimary(parts, plan, refusal, deadlineMs)
+  if (refusal !== undefined) return yield* refusal
+  // The locks had expired, and another transaction has rolled this one back.
+  return conflict(conflictAt(plan.primary, "lost its lock before the commit"))
+})
+
+/**
+ * Recognizes the error TxnLockNotFound. TiKV 7.5 and 8.5 lack its field, and send only a text. Source: tikv
+ * `storage/errors.rs`, `extract_key_error`.
+ */
+const isLockNotFound = ({ retryable, txnLockNotFound }: kvrpcpb.KeyError): boolean =>
+  txnLockNotFound !== undefined || retryable.includes("(TxnLockNotFound {")

@@ -1,0 +1,48 @@
+/** Creates the errors of transactions, and converts the stores' errors. */
+import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
+import { explained, invalidArgument, KvError, reasonOfText } from "../../contract/KvError.ts"
+import { withVersionAdvice } from "../../keyForm/refusals.ts"
+
+/**
+ * Returns true if the store refused the request because of access rights or a size limit. If a transaction holds locks,
+ * any other abort error means that it has lost them.
+ */
+export const isAboutRequest = ({ abort }: kvrpcpb.KeyError): boolean =>
+  reasonOfText(abort) === "denied" || isOverLimit(abort)
+
+/** Converts a store's non-retryable KeyError to a KvError. */
+export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
+  new KvError({
+    reason: reasonOfText(error.abort),
+    code: codeOfText(error.abort),
+    message: `transaction: ${withVersionAdvice(explained(error.abort)) || error.retryable || shownError(error)}`
+  })
+
+const shownError = (error: kvrpcpb.KeyError): string =>
+  JSON.stringify(error, (_, part) => (typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part))
+
+export const hasEnded = (): KvError =>
+  invalidArgument(
+    "the transaction has ended; is an `await` missing in its body? This call came too late: the transaction went on without it, or has failed"
+  )
+
+export const existsAlready = (key: Uint8Array): KvError => {
+  const message = `transaction: ${printable(key)} already exists, so it cannot be inserted`
+  return new KvError({ reason: "exists", message, keyHex: hex(key) })
+}
+
+export const conflictAt = (key: Uint8Array | undefined, why: string): KvError => {
+  const where = key === undefined ? "" : ` ${printable(key)}`
+  return new KvError({
+    reason: "conflict",
+    message: `transaction:${where} ${why}; nothing was written`,
+    ...(key === undefined ? {} : { keyHex: hex(key) })
+  })
+}
+
+/**
+ * Creates the error that makes the function run again, after it inserted keys without first reading them
+ * (`presumeAbsenceIn`).
+ */
+export const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")
