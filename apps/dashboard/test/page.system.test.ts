@@ -101,9 +101,9 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
   })
 
   test.each([
-    [0, / 7\/s reads\.$/],
-    [0.2, / 7\/s reads, <1\/s writes\.$/],
-    [12, / 7\/s reads, 12\/s writes\.$/]
+    [0, / 7 reads\/s\.$/],
+    [0.2, / 7 reads\/s, <1 writes\/s\.$/],
+    [12, / 7 reads\/s, 12 writes\/s\.$/]
   ])("the first line does not deny commits if the regions report %d writes a second", async (writeKeysRate, text) => {
     const world = worldOf("small")
     for (const region of world.regions) Object.assign(region, { readKeysRate: 0, writeKeysRate: 0 })
@@ -166,7 +166,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await heading(`Region ${id}`).waitFor()
     expect(await page.evaluate(() => document.activeElement?.textContent)).toBe(`Region ${id}`)
     await page.keyboard.press("Escape")
-    await heading("How to read this").waitFor()
+    await heading("How to read the map").waitFor()
     expect(await map.evaluate((element) => element === document.activeElement)).toBe(true)
     expect(complaints).toEqual([])
   })
@@ -213,7 +213,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await page.getByRole("radio", { name: "get" }).click()
     await page.getByRole("button", { name: "Get" }).click()
     await says(page.locator(".pairs"), "14,000")
-    await says(page.getByRole("heading"), "By region 12 on store")
+    await says(page.getByRole("heading"), "Served by region 12 on store")
     expect(complaints).toEqual([])
   })
 
@@ -221,7 +221,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await start("small", "#keys")
     await page.getByRole("radio", { name: "put" }).click()
     await page.getByRole("checkbox", { name: "in a transaction" }).click()
-    await page.getByRole("button", { name: "Write another key too" }).click()
+    await page.getByRole("button", { name: "Add another key" }).click()
     for (const [i, key] of ["city/CN/a", "city/US/b"].entries()) {
       await page.getByRole("textbox", { name: "Key" }).nth(i).fill(key)
     }
@@ -230,7 +230,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     served.play()
     await says(page.getByRole("listitem"), /prewrite.*region 4.*region 16/)
     served.play(2)
-    await says(page.getByRole("listitem"), "From this moment the transaction has happened")
+    await says(page.getByRole("listitem"), "From this moment the transaction is committed")
     expect(complaints).toEqual([])
   })
 

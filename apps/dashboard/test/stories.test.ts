@@ -79,7 +79,7 @@ test("a transaction over two regions locks both, then its primary key decides", 
     ["commit", undefined, 0]
   ])
   const committed = storiesOf([step("prewrite", 1, 7), step("prewrite", 2, 8, "b"), step("commit", 3, 7)])
-  expect(committed[0]).toMatchObject({ outcome: "done", title: "transaction on a and 1 other region" })
+  expect(committed[0]).toMatchObject({ outcome: "done", title: "transaction on a, across 2 regions" })
 })
 
 test("a transaction in one region needs no second phase", () => {

@@ -67,7 +67,7 @@ test("a refused command says why, and is not repeated by links", () => {
     "there is no store 99",
     "expected keys, each with its value: put KEY VALUE …",
     "there is no command fly; `help` lists all",
-    "no store is the dead one now"
+    'no store matches "dead" now'
   ])
 })
 

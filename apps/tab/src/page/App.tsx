@@ -65,7 +65,7 @@ export const App = ({ player }: { readonly player: Player }) => {
           <Bar view={route.view} onTour={tour.begin} />
           <main>
             {moment?.cluster === undefined ? (
-              <p className="status waiting">The stores start …</p>
+              <p className="status waiting">Starting the stores …</p>
             ) : (
               <PointedContext value={pointed}>
                 <Status lost={!moment.stage.schedulerIsUp} />

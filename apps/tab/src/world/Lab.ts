@@ -79,7 +79,7 @@ export class Lab {
       this.violation = error instanceof Error ? error.message : String(error)
       this.observer.say(
         "error",
-        `A rule that must hold is broken, so the cluster stops here. The link of this page repeats it. ${this.violation}`
+        `An invariant is violated, so the cluster stops here. The link to this page reproduces the violation. ${this.violation}`
       )
     }
   }

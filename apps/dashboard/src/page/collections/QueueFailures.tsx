@@ -35,10 +35,11 @@ export const HeldGroups = ({ failures, name }: { readonly name: string; readonly
     <section aria-label="Held groups">
       <h3>Held groups: {countText(all)}</h3>
       <p className="hint">
-        Each group waits for one message. Fix the cause and run the message now, or cancel it.
-        {all.count > heldGroups.length && ` These ${heldGroups.length} have had the most attempts.`}
+        Each of these groups is blocked by one message. Fix the cause and run the message now, or cancel it.
+        {all.count > heldGroups.length &&
+          ` The table shows the ${heldGroups.length} groups whose messages have had the most attempts.`}
       </p>
-      <Table columns={["Group", "Message", "Cause", "Attempts", "Runs again", "Actions"]}>
+      <Table columns={["Group", "Message", "Cause", "Attempts", "Next attempt", "Actions"]}>
         {heldGroups.map(({ attempts, dueInMs, error = "postponed", group, id }) => (
           <tr key={group}>
             <th scope="row">
@@ -55,7 +56,7 @@ export const HeldGroups = ({ failures, name }: { readonly name: string; readonly
               </span>
             </td>
             <td>{attempts}</td>
-            <td>{dueInMs === 0 ? "is due" : `in ${age(dueInMs)}`}</td>
+            <td>{dueInMs === 0 ? "due now" : `in ${age(dueInMs)}`}</td>
             <td>
               <div className="changes">
                 {dueInMs > 0 && <ChangeButton change={{ action: "runNow", queue: name, id }}>Run now</ChangeButton>}

@@ -132,7 +132,7 @@ const Progress = ({ name, page }: { readonly name: string; readonly page: Messag
 const Holders = ({ holders = [] }: MessagesPage) =>
   holders.length > 0 && (
     <>
-      <h3>Handlers that hold up a group</h3>
+      <h3>Handlers that block a group</h3>
       <p className="hint">A handler keeps its slot until it returns or its process ends.</p>
       <Table columns={["Id", "Group", "Process", "Running for"]}>
         {holders.map(({ group, id, isHung, process, runningMs }) => (
@@ -203,7 +203,7 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
         <input name="id" aria-label="Id of a message" placeholder="id of a message" required autoComplete="off" />
         <button type="submit">Open</button>
         <a href={listLink(name, { state, reverse: isReversed ? undefined : "" })}>
-          {isReversed ? "Show the first ones first" : "Show the last ones first"}
+          {isReversed ? "Show in ascending order" : "Show in descending order"}
         </a>
       </form>
       <Pending {...answer} />

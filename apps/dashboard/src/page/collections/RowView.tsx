@@ -33,7 +33,7 @@ export const RowView = ({ collection, query }: CollectionProps) => {
             <dd>{versionText(row.version)}</dd>
             <dt>Size</dt>
             <dd>{bytes(row.bytes)}</dd>
-            {related.length > 0 && <dt>Rows like it</dt>}
+            {related.length > 0 && <dt>Related rows</dt>}
             {related.map(({ href, label, text }) => (
               <dd key={href}>
                 <a href={href}>

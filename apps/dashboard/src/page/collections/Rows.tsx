@@ -49,8 +49,8 @@ export const Rows = ({ collection, query }: CollectionProps) => {
       <SearchForm collection={collection} query={query} />
       {index?.isFilling && (
         <p className="notice">
-          This index is still being filled, so the search can miss older rows. A running program that defines the index
-          fills it.
+          This index is still being filled, so the search can miss older rows. The index is only filled while a program
+          that defines it is running.
         </p>
       )}
       <Pending {...answer} />

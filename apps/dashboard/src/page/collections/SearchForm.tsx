@@ -85,7 +85,7 @@ export const SearchForm = ({ collection, query }: CollectionProps) => {
             Type a text, a number, or a day or time in UTC (<code>2027-01-31</code>). In quotes, it is only a text.
           </>
         )}{" "}
-        A star finds texts by their beginning: <code>ad*</code>
+        End with * to search by prefix: <code>ad*</code>
       </small>
     </form>
   )

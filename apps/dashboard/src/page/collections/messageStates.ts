@@ -11,11 +11,12 @@ export const messageStates: Readonly<Record<MessageState, { title: string; time:
   running: {
     title: "Running",
     time: "Lease ends",
-    meaning: "A consumer has taken these messages. If it stops, they are due again when the lease ends."
+    meaning:
+      "A consumer has taken these messages. If the consumer stops, the messages are due again when their lease ends."
   },
   dead: {
     title: "Dead letters",
     time: "Failed",
-    meaning: "All attempts have failed. They stay until they are resent or discarded."
+    meaning: "All attempts at these messages have failed. The messages stay until they are resent or discarded."
   }
 }

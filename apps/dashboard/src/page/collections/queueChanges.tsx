@@ -24,7 +24,7 @@ const wordingOf = (change: QueueChange): Wording => {
       return {
         title: `Purge ${counted(change.count, `${change.state} message`)} of ${queue}?`,
         consequence:
-          "They are deleted, and never run. Running jobs and messages that are sent from now on stay. This cannot be undone.",
+          "The messages are deleted, and never run. Running jobs and messages that are sent from now on stay. This cannot be undone.",
         confirm: "Purge"
       }
     case "purgeGroup":
@@ -37,19 +37,20 @@ const wordingOf = (change: QueueChange): Wording => {
     case "cancel":
       return {
         title: `Cancel the message ${change.id}?`,
-        consequence: "It is deleted, and never runs. A group that it holds back continues. This cannot be undone.",
+        consequence:
+          "The message is deleted, and never runs. If it blocks a group, the group continues. This cannot be undone.",
         confirm: "Delete the message"
       }
     case "runNow":
       return {
         title: `Run ${change.id} now?`,
-        consequence: "Its delay ends, and it joins the waiting messages.",
+        consequence: "The message becomes due at once, and joins the waiting messages.",
         confirm: "Run now"
       }
     case "resend":
       return {
         title: `Resend ${change.id}?`,
-        consequence: "The message waits for a consumer again, and has all its attempts.",
+        consequence: "The message is queued again, and its count of attempts is reset.",
         confirm: "Resend"
       }
     case "discard":
@@ -61,13 +62,14 @@ const wordingOf = (change: QueueChange): Wording => {
     case "resendAll":
       return {
         title: `Resend all dead letters of ${queue}?`,
-        consequence: "Each message waits for a consumer again, and has all its attempts. One whose id is in use stays.",
+        consequence:
+          "Each message is queued again, and its count of attempts is reset. A dead letter is skipped if another message is using its id.",
         confirm: "Resend all"
       }
     case "discardAll":
       return {
         title: `Discard all dead letters of ${queue}?`,
-        consequence: "They are deleted, also those that this page does not show. This cannot be undone.",
+        consequence: "All dead letters are deleted, including those on other pages. This cannot be undone.",
         confirm: "Discard all"
       }
   }

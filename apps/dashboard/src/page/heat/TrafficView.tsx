@@ -55,8 +55,8 @@ export const TrafficView = () => {
           : heat && known
             ? describe(heat, known)
             : heat?.times.length === 0
-              ? `No ${of} in this time.`
-              : "A line that climbs is a load of new keys; a level one is a range that is always busy."}
+              ? `No ${of} in this period.`
+              : "A rising line means that keys are accessed in ascending order, as in a bulk load. A horizontal line is a hot range."}
       </p>
     </section>
   )

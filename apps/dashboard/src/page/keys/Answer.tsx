@@ -24,7 +24,7 @@ export const Answer = ({ request, reply }: { readonly request: KeyRequest; reado
         </dl>
       )}
       <h3>
-        By <a href={regionLink(reply.regionId)}>region {reply.regionId}</a> on{" "}
+        Served by <a href={regionLink(reply.regionId)}>region {reply.regionId}</a> on{" "}
         <StoreName stores={stores} id={reply.storeId} />
       </h3>
       <ol className="steps">
@@ -49,7 +49,7 @@ const TransactionSteps = ({ startTs }: { readonly startTs: string }) => {
   if (story === undefined) return null
   return (
     <>
-      <h3>Its two phases</h3>
+      <h3>Steps of the transaction</h3>
       <StepList steps={story.steps} running={story.outcome === "running"} />
     </>
   )

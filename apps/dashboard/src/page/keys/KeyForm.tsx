@@ -49,14 +49,14 @@ export const KeyForm = (props: {
         // biome-ignore lint/suspicious/noArrayIndexKey: entries have no other identity while they are typed.
         <div className="entry" key={i}>
           <Field
-            label={op === "scan" ? "From key" : "Key"}
+            label={op === "scan" ? "Start key" : "Key"}
             value={entry.key}
             required={op !== "scan"}
             onChange={(key) => change(i, { key })}
           />
           {(op === "put" || op === "scan") && (
             <Field
-              label={op === "put" ? "Value" : "Up to key (empty: the last)"}
+              label={op === "put" ? "Value" : "End key (optional)"}
               value={entry.value}
               onChange={(value) => change(i, { value })}
             />
@@ -72,7 +72,7 @@ export const KeyForm = (props: {
           />{" "}
           in a transaction
         </label>
-        <Term name="transaction">What is that?</Term>
+        <Term name="transaction">What is a transaction?</Term>
       </div>
       <div className="buttons">
         <button type="submit" className="main" disabled={busy}>
@@ -80,7 +80,7 @@ export const KeyForm = (props: {
         </button>
         {several && entries.length < ENTRIES_MAX && (
           <button type="button" onClick={() => onChange({ ...draft, entries: [...entries, blank] })}>
-            Write another key too
+            Add another key
           </button>
         )}
       </div>

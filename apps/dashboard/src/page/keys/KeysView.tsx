@@ -40,7 +40,9 @@ export const KeysView = () => {
         {error !== "" && <p className="refusal">{error}</p>}
         {answer && <Answer {...answer} />}
         {!answer && error === "" && (
-          <p className="empty">The answer will be here, with the region and the store that gave it, step by step.</p>
+          <p className="empty">
+            The result appears here, with the steps of the request and the region and store that served it.
+          </p>
         )}
       </section>
     </div>

@@ -3,21 +3,21 @@ import { Term } from "../parts/Term.tsx"
 /** For a map that shows more regions than there are pixels. */
 export const DenseLegend = () => (
   <p className="caption legend">
-    Each row is a store, each column a piece of the key space. A cell is stronger where the store holds more than its
-    share, and red where it does not answer. Click to look closer.
+    Each row is a store, and each column is a range of keys. A cell has a stronger colour where the store holds more
+    than its share, and is red where the store does not answer. Click to zoom in.
   </p>
 )
 
 export const Legend = () => (
   <p className="caption legend">
     <span>
-      <i className="mark leads" /> <Term name="leader">leads</Term>
+      <i className="mark leads" /> <Term name="leader">leader</Term>
     </span>
     <span>
-      <i className="mark follows" /> <Term name="follower">follows</Term>
+      <i className="mark follows" /> <Term name="follower">follower</Term>
     </span>
     <span>
-      <i className="mark learns" /> <Term name="learner">receives a copy</Term>
+      <i className="mark learns" /> <Term name="learner">learner</Term>
     </span>
     <span>
       <i className="mark silent" /> does not answer

@@ -33,7 +33,7 @@ export const MapTools = (props: {
       <form className="find" onSubmit={find}>
         <input
           type="search"
-          placeholder="Find a key or region id"
+          placeholder="Key or region id"
           aria-label="Find a key or region id"
           value={wanted}
           onChange={(event) => setWanted(event.target.value)}

@@ -16,16 +16,19 @@ export const whole = (value: number): string => Math.round(value).toLocaleString
 export const short = (value: number): string =>
   value < 10_000 ? whole(value) : value < 1e6 ? `${Math.round(value / 1000)}k` : `${(value / 1e6).toFixed(1)}M`
 
-export const rate = (value: number): string => `${value > 0 && value < 1 ? "<1" : short(value)}/s`
+const rateNumber = (value: number): string => (value > 0 && value < 1 ? "<1" : short(value))
+
+export const rate = (value: number): string => `${rateNumber(value)}/s`
+
+/** A rate with the name of what is counted, such as `12 reads/s`. */
+export const rateOf = (value: number, noun: string): string => `${rateNumber(value)} ${noun}/s`
 
 /**
  * Rates arrive with the regions' heartbeats, seconds after the commits that the page lists. A zero would contradict
  * that list, so it is left out.
  */
 export const traffic = (reads: number, writes: number): string => {
-  const parts = Object.entries({ reads, writes }).flatMap(([name, value]) =>
-    value > 0 ? `${rate(value)} ${name}` : []
-  )
+  const parts = Object.entries({ reads, writes }).flatMap(([name, value]) => (value > 0 ? rateOf(value, name) : []))
   return parts.length === 0 ? "" : `${parts.join(", ")}.`
 }
 

@@ -1,25 +1,29 @@
 /** The words of multi-Raft stores, each in two sentences at most. Their full meaning is in docs/glossary.md. */
 export const terms = {
   region:
-    "A piece of the key space: all keys from its start up to its end. It is cut in two when it grows too large, and merges with a neighbour when both are small.",
-  peer: "The copy of one region on one store.",
+    "A contiguous range of keys. A region splits when it grows too large, and merges with an adjacent region when both are small.",
+  peer: "A replica: the copy of one region on one store.",
   store: "A server with its own data files. It holds peers of many regions.",
   leader:
-    "The peer that takes the region's reads and writes and sends each write to the others. If it falls silent, they elect another.",
-  follower: "A peer that keeps what its leader sends, and votes. It can take over at any time.",
-  learner: "A peer that receives the data but does not vote yet. New copies begin like this.",
-  quorum: "More than half of a region's voting peers. A write counts when they have it; without them the region waits.",
+    "The peer that serves the region's reads and writes, and replicates each write to the other peers. If the leader stops responding, the other peers elect a new one.",
+  follower:
+    "A peer that stores the writes that the leader replicates, and votes in elections. A follower can be elected leader.",
+  learner: "A peer that receives the data but does not vote yet. Every added replica starts as a learner.",
+  quorum:
+    "More than half of a region's voting peers. A write is committed once a quorum has stored it. Without a quorum, the region is unavailable.",
   epoch:
-    "Two counters: version grows when the region's range changes, conf_ver when its peers change. Requests with an old epoch are refused and sent again to the right place.",
-  term: "The number of an election. A leader of an older term is no longer obeyed.",
-  split: "A region that grew too large is cut in two at a key. No data is copied: each store cuts its own peer.",
+    "Two counters: version grows when the region's range changes, conf_ver when its peers change. Requests with an old epoch are refused, and the client retries them with the current region.",
+  term: "A counter that increases with each election. Peers reject the messages of a leader from an older term.",
+  split: "Divides a region into smaller regions. No data is copied: each store splits its own peer.",
   transaction:
-    "Changes several keys at once, or none. First every key is locked with its new value (prewrite), then one of them decides (commit).",
-  operator: "A change of one region that the scheduler has planned, such as moving a copy. It is made of steps.",
-  scheduler: "The part that knows all stores and regions. It gives out ids and timestamps and moves copies.",
-  heartbeat: "The report of a leader about its region, or of a store about itself, to the scheduler.",
-  lock: "The mark of a running transaction on a key. Others wait for it, or remove it when it has expired.",
-  lag: "Entries of the leader's log that this peer does not have yet."
+    "Changes several keys atomically. First every key is locked and gets its new value (prewrite). Then one key, the primary key, is committed, which commits the whole transaction.",
+  operator:
+    "A change of one region that the scheduler has planned, such as moving a replica. An operator is carried out in steps.",
+  scheduler:
+    "The service that tracks all stores and regions, allocates ids and timestamps, and moves replicas. TiKV calls it PD.",
+  heartbeat: "A periodic report to the scheduler, from a leader about its region or from a store about itself.",
+  lock: "Marks a key that a running transaction is changing. Other writers wait for the lock, or resolve it once it has expired.",
+  lag: "The number of entries in the leader's Raft log that this peer does not have yet."
 } as const
 
 export type TermName = keyof typeof terms

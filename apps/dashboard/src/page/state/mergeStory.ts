@@ -9,27 +9,30 @@ const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray
       name: "plan",
       types: ["OperatorStarted", "SnapshotSent", "ConfChangeApplied", "MergeRefused"],
       meaning:
-        "The scheduler reserves both regions. If their peers are on different stores, it moves those of the first."
+        "The scheduler reserves both regions. If their peers are on different stores, it moves the source region's peers to the target region's stores."
     },
     {
       name: "prepare",
       types: ["MergePrepared"],
-      meaning: "The leader of the first region writes the merge into its Raft log."
+      meaning: "The leader of the source region writes the merge into its Raft log."
     },
     {
       name: "freeze",
       types: ["MergeFrozen"],
-      meaning: "Each store freezes its peer of that region: reads and writes wait, so all peers have the same data."
+      meaning:
+        "Each store freezes its peer of the source region: reads and writes wait, so all peers have the same data."
     },
     {
       name: "commit",
       types: ["MergeCommitted", "MergeAborted", "MergeRolledBack"],
-      meaning: "The log of the neighbour decides. Each store joins its two peers into one; no data is copied."
+      meaning:
+        "An entry in the target region's Raft log commits the merge. Each store joins its two peers into one; no data is copied."
     },
     {
       name: "heartbeat",
       types: ["OperatorEnded"],
-      meaning: "The scheduler hears of the larger region and forgets the other one. Clients find the keys there."
+      meaning:
+        "The merged region reports to the scheduler, which removes the source region. Clients are routed to the merged region."
     }
   ]
 

@@ -5,17 +5,29 @@ import type { Story } from "./Story.ts"
 
 const steps: { readonly [type: string]: { readonly name: string; readonly meaning: string } } = {
   OperatorStarted: { name: "plan", meaning: "The scheduler decides to change the region, in these steps." },
-  OperatorStepSent: { name: "send", meaning: "The next step goes to the leader, in the answer to its heartbeat." },
-  LeaderTransferStarted: { name: "transfer", meaning: "The leader lets another peer catch up, and tells it to lead." },
-  LeaderElected: { name: "election", meaning: "That peer has won the votes of a majority and leads now." },
+  OperatorStepSent: {
+    name: "send",
+    meaning: "The scheduler sends the next step to the leader, in a heartbeat response."
+  },
+  LeaderTransferStarted: {
+    name: "transfer",
+    meaning: "The leader brings the target peer up to date, and tells that peer to start an election."
+  },
+  LeaderElected: {
+    name: "election",
+    meaning: "The target peer has won a majority of the votes, and is now the leader."
+  },
   SnapshotSent: { name: "copy", meaning: "A new peer receives the data of the region as a snapshot." },
   ConfChangeApplied: {
     name: "members",
-    meaning: "The region's log says who its peers are. Each store carries that out."
+    meaning: "The membership change is committed in the region's Raft log, and each store applies it."
   },
-  RegionDestroyed: { name: "delete", meaning: "A store deletes its copy, which is no longer one of the peers." },
+  RegionDestroyed: { name: "delete", meaning: "A store deletes the data of the peer that was removed." },
   OperatorStepDone: { name: "heartbeat", meaning: "A heartbeat of the region shows that the step has happened." },
-  OperatorEnded: { name: "end", meaning: "The region is as planned, or the scheduler has given up." }
+  OperatorEnded: {
+    name: "end",
+    meaning: "The operator has completed all its steps, or the scheduler has abandoned it."
+  }
 }
 
 /** After the end of an operator, events of its region may still belong to it for this long. */

@@ -7,7 +7,7 @@ const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray
     {
       name: "check",
       types: ["SplitChecked"],
-      meaning: "The store measures the region and finds the keys at which to cut it."
+      meaning: "The store measures the region and finds the keys at which to split it."
     },
     {
       name: "ask",
@@ -23,12 +23,12 @@ const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray
       name: "apply",
       types: ["SplitApplied"],
       meaning:
-        "A majority has the entry, so each store cuts its replica in two. No data is copied; the epoch's version grows."
+        "A majority has the entry, so each store splits its replica. No data is copied; the epoch's version grows."
     },
     {
       name: "heartbeat",
       types: ["SplitReported"],
-      meaning: "The scheduler hears of both regions, and clients find them."
+      meaning: "The leader reports the resulting regions to the scheduler, which routes clients to them."
     }
   ]
 

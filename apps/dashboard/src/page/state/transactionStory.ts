@@ -6,14 +6,17 @@ import type { Story } from "./Story.ts"
 type Transaction = NonNullable<EventRow["transaction"]>
 
 const onePhase =
-  "All keys are in one region, so the prewrite has committed too: no other region has to agree, and there is no second phase."
+  "All keys are in one region, so the prewrite also commits the transaction (one-phase commit). There is no second phase."
 
 const meanings: { readonly [step in Transaction["step"]]: string } = {
-  lock: "The client locks the keys that it wants to change, so that it will not conflict later.",
+  lock: "The client locks the keys that it wants to change, so that no other transaction can write them before the commit.",
   prewrite: "First phase: every key gets a lock with its new value. Other readers still see the old values.",
-  commit: "Second phase: the lock of the primary key becomes a version. From this moment the transaction has happened.",
-  resolve: "The other locks follow what the primary key says. If the client died, any reader does this for it.",
-  check: "Another transaction found a lock and asks the primary key what became of its owner.",
+  commit:
+    "Second phase: the lock on the primary key is replaced by a committed version. From this moment the transaction is committed.",
+  resolve:
+    "The remaining locks are committed or rolled back to match the primary key. If the client has died, any reader that finds a lock resolves it.",
+  check:
+    "Another transaction found a lock of this transaction, and checks at the primary key whether this transaction has committed.",
   rollback: "The transaction did not commit. Its locks are removed, and nothing has changed."
 }
 
@@ -50,12 +53,11 @@ export const addTransactionStep = (
   const ahead = decided ? [] : (["commit"] as const)
   const subject = story?.subject ?? (transaction.primary || keys[0] || "unknown keys")
   const regionIds = [...new Set([...(story?.regionIds ?? []), event.regionId])].filter((id) => id !== 0)
-  const others = regionIds.length - 1
   return {
     key,
     kind: "transaction",
     subject,
-    title: `transaction on ${subject}${others > 0 ? ` and ${others} other region${others === 1 ? "" : "s"}` : ""}`,
+    title: `transaction on ${subject}${regionIds.length > 1 ? `, across ${regionIds.length} regions` : ""}`,
     atMs: story?.atMs ?? event.atMs,
     outcome: rolledBack || error !== "" ? "failed" : decided ? "done" : "running",
     steps: [...steps, ...ahead.map((one) => ({ name: one, meaning: meanings[one], atMs: undefined, details: [] }))],

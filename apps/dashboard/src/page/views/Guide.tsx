@@ -12,36 +12,40 @@ export const Guide = () => {
   const led = regions.find((region) => transferQuestion(region).storeIds.length > 0)
   return (
     <section className="panel guide" aria-labelledby="guide">
-      <h2 id="guide">How to read this</h2>
+      <h2 id="guide">How to read the map</h2>
       <dl>
         <dt>Regions</dt>
         <dd>
-          All keys lie on one line, cut into {counted(regions.length, "piece")}. Each tile on the strip is one{" "}
-          <Term name="region" />. Open one to see its keys.
+          The sorted keys are divided into {counted(regions.length, "range")}. Each range is a <Term name="region" />,
+          drawn as a tile in the top strip. Click a tile to see the region's details.
         </dd>
         <dt>Peers and leaders</dt>
         <dd>
-          Every region is kept {replicas} times. Below its tile, each bar is a copy, a <Term name="peer" />, in the lane
-          of its <Term name="store" />. The thick one is the <Term name="leader" />: it takes all writes.{" "}
+          Each region should have {counted(replicas, "replica")}. A replica is also called a <Term name="peer" />, and
+          is drawn as a bar in the row of its <Term name="store" />. The thick bar is the <Term name="leader" />, which
+          handles all writes.{" "}
           {led && (
             <button type="button" className="link" onClick={() => ask(transferQuestion(led))}>
-              Let another lead region {led.id}
+              Transfer the leader of region {led.id}
             </button>
           )}
         </dd>
         <dt>Splits and epochs</dt>
         <dd>
-          A region that grows too large is cut in two, and its <Term name="epoch" /> goes up. The highest is now v
-          {Math.max(...versions)}. Open a tile to see its epoch.{" "}
+          A region that grows too large is split, which increases the version in its <Term name="epoch" />. The highest
+          version is now {Math.max(...versions)}.{" "}
           <button type="button" className="link" onClick={() => ask(splitQuestion(largest))}>
             Split region {largest.id} and watch
           </button>
         </dd>
         <dt>Transactions</dt>
         <dd>
-          A <Term name="transaction" /> changes keys of several regions at once. The line below the strip ties them:
-          rings are locks, and when the first is filled, it has happened.{" "}
-          {events.some((event) => event.transaction) ? "Open one in the list to follow it." : "None has run lately."}
+          A <Term name="transaction" /> can change keys in several regions atomically. A line below the strip connects
+          those regions, and each ring on it stands for locks. The transaction is committed once its first ring is
+          filled.{" "}
+          {events.some((event) => event.transaction)
+            ? "Open a transaction in the list of events to see its steps."
+            : "No transaction has run recently."}
         </dd>
       </dl>
     </section>

@@ -24,7 +24,7 @@ export const Header = (props: { readonly view: ViewName; readonly held: boolean;
     <button
       type="button"
       className={props.held ? "hold held" : "hold"}
-      title="Holds the page still while you read. The cluster goes on."
+      title="Pauses the updates of this page. The cluster keeps running."
       onClick={props.onHold}
     >
       {props.held ? "Resume" : "Pause"}

@@ -5,15 +5,15 @@ import { Term } from "../parts/Term.tsx"
 export const Locks = ({ locks }: { readonly locks: RegionDetail["locks"] }) => (
   <>
     <h3>
-      <Term name="lock">Locks</Term> now
+      Current <Term name="lock">locks</Term>
     </h3>
     {locks.length === 0 ? (
-      <p className="empty">None. No transaction is between its two phases here.</p>
+      <p className="empty">No transaction holds a lock in this region.</p>
     ) : (
       <ul className="plain">
         {locks.map((lock) => (
           <li key={lock.key}>
-            <code>{lock.key}</code> {lock.type}, of transaction {lock.startTs}, expires after {duration(lock.ttlMs)}
+            <code>{lock.key}</code> {lock.type} lock of transaction {lock.startTs}, expires after {duration(lock.ttlMs)}
             {lock.waiting > 0 && `, ${counted(lock.waiting, "request")} waiting`}
           </li>
         ))}

@@ -6,15 +6,15 @@ import { useCluster } from "../state/useLive.ts"
 
 const roleOf = (peer: PeerRow, leaderStoreId: number): string => {
   if (peer.storeId === leaderStoreId) return "leader"
-  return { voter: "follower", learner: "learner", incoming: "becomes a voter", demoting: "becomes a learner" }[
+  return { voter: "follower", learner: "learner", incoming: "becoming a voter", demoting: "becoming a learner" }[
     peer.role
   ]
 }
 
 /** How Raft sends to a peer, in words. */
 const states: { readonly [state: string]: string } = {
-  probe: "leader looks for its last entry",
-  snapshot: "receives a snapshot",
+  probe: "the leader is probing its log",
+  snapshot: "receiving a snapshot",
   replicate: "",
   leader: ""
 }
@@ -36,7 +36,7 @@ export const Peers = ({
           </th>
           <th scope="col">Role</th>
           <th scope="col" className="number">
-            <Term name="lag">Behind</Term>
+            <Term name="lag">Lag</Term>
           </th>
         </tr>
       </thead>
@@ -59,7 +59,7 @@ export const Peers = ({
                 {behind === undefined
                   ? "–"
                   : behind === 0
-                    ? "nothing"
+                    ? "none"
                     : behind === 1
                       ? "1 entry"
                       : `${whole(behind)} entries`}

@@ -9,7 +9,7 @@ import {
   transferQuestion,
   useAsk
 } from "../parts/ask.ts"
-import { bytes, clock, rate, whole } from "../parts/format.ts"
+import { bytes, clock, rateOf, whole } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"
 import { Term } from "../parts/Term.tsx"
 import { api } from "../state/api.ts"
@@ -62,7 +62,7 @@ const Facts = ({ region }: { readonly region: RegionRow }) => (
     </dd>
     <dt>Traffic</dt>
     <dd>
-      {rate(region.readKeysRate)} reads, {rate(region.writeKeysRate)} writes
+      {rateOf(region.readKeysRate, "reads")}, {rateOf(region.writeKeysRate, "writes")}
     </dd>
     <dt>
       <Term name="epoch">Epoch</Term>
@@ -91,7 +91,7 @@ const Actions = ({ region }: { readonly region: RegionRow }) => {
     ["Merge", mergeQuestion(region, neighbour ?? region), led && neighbour !== undefined],
     ...(
       [
-        ["Move leader", transferQuestion(region)],
+        ["Transfer leader", transferQuestion(region)],
         ["Add peer", addQuestion(region, stores)],
         ["Remove peer", removeQuestion(region)]
       ] as const
@@ -113,7 +113,7 @@ const Leaders = ({ detail }: { readonly detail: RegionDetail }) => {
   if (detail.leaders.length === 0) return null
   return (
     <>
-      <h3>Leaders until now</h3>
+      <h3>Recent leaders</h3>
       <ol className="plain">
         {detail.leaders.slice(0, LEADERS_MAX).map((leader) => (
           <li key={leader.term}>
@@ -134,7 +134,7 @@ const History = ({ id }: { readonly id: number }) => {
   if (stories.length === 0) return null
   return (
     <div className="stories">
-      <h3>What happened to it</h3>
+      <h3>Recent events of this region</h3>
       <ol>
         {stories.map((story) => (
           <StoryLine key={story.key} story={story} />

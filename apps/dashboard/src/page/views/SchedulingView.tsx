@@ -12,7 +12,7 @@ const DONE_MAX = 30
 const Operator = ({ operator, nowMs }: { readonly operator: OperatorRow; readonly nowMs: number }) => (
   <li>
     <p>
-      <b>{operator.name}</b> of <a href={regionLink(operator.regionId)}>region {operator.regionId}</a>, since{" "}
+      <b>{operator.name}</b> of <a href={regionLink(operator.regionId)}>region {operator.regionId}</a>, running for{" "}
       {duration(Math.max(0, nowMs - operator.startedMs))}
     </p>
     <ol className="track">
@@ -31,10 +31,10 @@ export const SchedulingView = () => {
   return (
     <div className="columns">
       <section aria-labelledby="running">
-        <h2 id="running">Running now</h2>
+        <h2 id="running">Running operators</h2>
         {operators.length === 0 && (
           <p className="empty">
-            No <Term name="operator" /> runs.
+            No <Term name="operator" /> is running.
           </p>
         )}
         <ul className="operators">
@@ -42,7 +42,7 @@ export const SchedulingView = () => {
             <Operator key={operator.id} operator={operator} nowMs={nowMs} />
           ))}
         </ul>
-        <h2 className="next">Done</h2>
+        <h2 className="next">Finished operators</h2>
         {done.length === 0 && <p className="empty">None yet.</p>}
         <ol className="stories">
           {done.slice(0, DONE_MAX).map((story) => (
@@ -51,12 +51,12 @@ export const SchedulingView = () => {
         </ol>
       </section>
       <section aria-labelledby="schedulers">
-        <h2 id="schedulers">Schedulers, and why they rest</h2>
+        <h2 id="schedulers">Balancers, and why they are idle</h2>
         <dl className="facts reasons">
           {schedulers.map((scheduler) => (
             <div key={scheduler.name}>
               <dt>{scheduler.name}</dt>
-              <dd>{scheduler.paused ? "paused" : scheduler.idleBecause === "" ? "has work" : scheduler.idleBecause}</dd>
+              <dd>{scheduler.paused ? "paused" : scheduler.idleBecause === "" ? "active" : scheduler.idleBecause}</dd>
             </div>
           ))}
         </dl>

@@ -74,10 +74,10 @@ export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; re
           <li className="critical">
             <strong>The scheduler does not answer.</strong>{" "}
             <span>
-              Below is what it said at {new Date(nowMs).toLocaleTimeString("en-GB")}.{" "}
+              This page shows the state at {new Date(nowMs).toLocaleTimeString("en-GB")}.{" "}
               {members.length > 1
                 ? `Each scheduler serves this page: ${members.map(({ address }) => address).join(", ")}.`
-                : "Look at its process first; this page goes on by itself."}
+                : "Check that the scheduler is running. This page reconnects automatically."}
             </span>
           </li>
         )}
@@ -102,7 +102,7 @@ export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; re
               {keepsText(membersOf(stores).length, regions.length, replicas)}{" "}
               {traffic(sum("readKeysRate"), sum("writeKeysRate"))}
               {members.length > 1 &&
-                ` ${members.find(({ role }) => role === "leader")?.name} leads ${members.length} schedulers.`}
+                ` ${members.find(({ role }) => role === "leader")?.name} is the leader of the ${members.length} schedulers.`}
             </span>
           </li>
         )}

@@ -26,11 +26,12 @@ export const StorePanel = ({ id }: { readonly id: number }) => {
         <dt>State</dt>
         <dd className={isInTrouble(store) ? "bad" : ""}>
           {store.state === "offline" ? "being drained, " : ""}
-          {faultText(store) ?? store.liveness}, heard {duration(Math.max(0, nowMs - store.lastHeartbeatMs))} ago
+          {faultText(store) ?? store.liveness}, last heartbeat {duration(Math.max(0, nowMs - store.lastHeartbeatMs))}{" "}
+          ago
         </dd>
         <dt>Regions</dt>
         <dd>
-          {whole(store.peers)}, leads {whole(store.leaders)}
+          {whole(store.peers)}, leader of {whole(store.leaders)}
         </dd>
         <dt>Engine</dt>
         <dd>{store.engine ?? "unknown"}</dd>
@@ -56,7 +57,7 @@ export const StorePanel = ({ id }: { readonly id: number }) => {
       {store.state !== "tombstone" && (
         <div className="buttons">
           <button type="button" onClick={() => ask(drainQuestion(store))}>
-            {store.state === "up" ? "Drain" : "Keep"}
+            {store.state === "up" ? "Drain" : "Stop draining"}
           </button>
         </div>
       )}

@@ -13,7 +13,7 @@ const columns = [
   "Store",
   { title: "Address", className: "address" },
   "State",
-  { title: "Leads", className: "number" },
+  { title: "Leaders", className: "number" },
   { title: "Peers", className: "number" },
   "Engine",
   "Disk",
@@ -41,7 +41,7 @@ export const StoresView = () => {
             <td className={isInTrouble(store) ? "bad" : ""}>
               {store.liveness === "alive"
                 ? (faultText(store) ?? (store.state === "offline" ? "draining" : store.state))
-                : `${store.liveness}, silent ${duration(Math.max(0, nowMs - store.lastHeartbeatMs))}`}
+                : `${store.liveness}, no heartbeat for ${duration(Math.max(0, nowMs - store.lastHeartbeatMs))}`}
             </td>
             <td className="number">{whole(store.leaders)}</td>
             <td className="number">{whole(store.peers)}</td>
@@ -65,7 +65,7 @@ export const StoresView = () => {
             <td>
               {store.state !== "tombstone" && (
                 <button type="button" onClick={() => ask(drainQuestion(store))}>
-                  {store.state === "up" ? "Drain" : "Keep"}
+                  {store.state === "up" ? "Drain" : "Stop draining"}
                 </button>
               )}
             </td>

@@ -21,9 +21,10 @@ type Kind = keyof typeof kinds
 
 const empty: { readonly [kind in Kind]: string } = {
   all: "Nothing yet.",
-  split: "No split yet. Regions split when they grow too large; you can also open one and split it.",
-  merge: "No merge yet. Small, quiet neighbours merge; you can also open a region and merge it.",
-  transaction: "No transaction yet. Every API version but v1ttl has them.",
+  split: "No split yet. Regions split when they grow too large; you can also open a region and split it.",
+  merge:
+    "No merge yet. Adjacent regions merge when they are small and have little traffic; you can also open a region and merge it.",
+  transaction: "No transaction yet. All API versions except v1ttl support transactions.",
   leader: "No election yet.",
   operator: "The scheduler has moved nothing yet."
 }
@@ -90,7 +91,7 @@ export const Stories = () => {
   return (
     <section className="stories" aria-labelledby="stories">
       <div className="tools">
-        <h2 id="stories">What happens</h2>
+        <h2 id="stories">Recent events</h2>
         <Choice label="Show" value={kind} options={kinds} onChange={change} />
       </div>
       {shown.length === 0 ? <p className="empty">{empty[kind]}</p> : null}

@@ -33,7 +33,7 @@ export const Console = ({ onTour }: { readonly onTour: (name: string) => void })
     <section className="console" aria-labelledby="console">
       <h2 id="console">Ask the cluster</h2>
       <p className="tours">
-        A whole cluster runs in this tab. New to it? See{" "}
+        A whole cluster runs in this tab. Take a guided tour of{" "}
         {tours.map(({ name, title }, i) => (
           <span key={name}>
             {i === 0 ? "" : i === tours.length - 1 ? " or " : ", "}

@@ -9,7 +9,7 @@ export const RunTrace = () => {
   if (ran?.failure === undefined) return null
   return (
     <details className="trace" open>
-      <summary>The end of its trace, and the state of all stores</summary>
+      <summary>The end of the run's trace, and the state of all stores</summary>
       <pre>{[...ran.trace.slice(-linesShown), "", ran.dump].join("\n")}</pre>
     </details>
   )
@@ -29,14 +29,14 @@ export const RunReport = () => {
         </code>
       </h2>
       {ran === undefined ? (
-        <p>The run is being computed. You can look at what it has done until now.</p>
+        <p>The simulation is still running. You can already inspect the part that has finished.</p>
       ) : (
         <>
           <p className={ran.failure === undefined ? "" : "refusal"}>
             {ran.failure === undefined ? "Passed" : `Failed: ${ran.failure}`}
           </p>
           <p>
-            {seconds(ran.virtualMs)} virtual, in {(ran.tookMs / 1_000).toFixed(1)} s
+            {seconds(ran.virtualMs)} of virtual time, simulated in {(ran.tookMs / 1_000).toFixed(1)} s
           </p>
           <p>
             hash <code className="hash">{ran.hash}</code>

@@ -20,7 +20,7 @@ const nextEvents = [
 ]
 
 const speedName = (speed: number): string =>
-  speed < 1 ? `1/${Math.round(1 / speed)} speed` : speed === 1 ? "real time" : `${speed} times`
+  speed < 1 ? `1/${Math.round(1 / speed)} speed` : speed === 1 ? "real time" : `${speed}× speed`
 
 /** A moment that is over can be left in two directions. */
 const PastButtons = () => {
@@ -30,10 +30,10 @@ const PastButtons = () => {
       <button
         type="button"
         className="main"
-        title="Starts again from the seed and repeats everything until this moment"
+        title="Replays the run from its seed up to this moment, and continues from there"
         onClick={() => player.play()}
       >
-        Go on from here
+        Continue from here
       </button>
       <button type="button" onClick={() => player.look(undefined)}>
         Back to the end
@@ -70,7 +70,7 @@ const PlayButtons = ({ isOwn }: { readonly isOwn: boolean }) => {
           <button
             type="button"
             disabled={isPlaying || isOver}
-            title="An election, a split, a merge, a transaction, a store that falls silent"
+            title="Runs until the next event, such as an election, a split, a merge, a transaction or a store failure"
             onClick={() => player.play(Math.max(1, speed), { events: nextEvents, forMs: eventMaxMs })}
           >
             Next event
@@ -124,7 +124,7 @@ export const TimeBar = () => {
         />
       </div>
       <output title={`hash ${hash}`} data-hash={hash}>
-        {repeatsToMs === undefined ? seconds(atMs) : `repeating ${seconds(repeatsToMs)}`}
+        {repeatsToMs === undefined ? seconds(atMs) : `replaying ${seconds(repeatsToMs)}`}
         {isPast && <small> of {seconds(endMs)}</small>}
       </output>
     </section>

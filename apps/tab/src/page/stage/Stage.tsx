@@ -25,7 +25,7 @@ const Harm = ({ store }: { readonly store: StageStore }) => {
     store.isCut ? ["Connect", "join", true] : ["Cut off", "cut", true],
     store.isSlow ? ["Make fast", "fast", true] : ["Make slow", "slow", true],
     store.isPaused ? ["Thaw", "thaw", isUp] : ["Freeze", "freeze", isUp],
-    ["Change a byte on its disk", "rot", isUp]
+    ["Corrupt a byte on its disk", "rot", isUp]
   ]
   return (
     <>
@@ -43,14 +43,14 @@ const Machines = ({ count, isUp }: { readonly count: number; readonly isUp: bool
   const player = usePlayer()
   return (
     <>
-      <span className="hint">Drag a store away to cut it off. Choose one to do worse.</span>
+      <span className="hint">Drag a store away to cut it off. Click a store to inject other faults.</span>
       <button type="button" disabled={count >= storesMax} onClick={() => player.do("add")}>
         Add a store
       </button>
       <button type="button" onClick={() => player.do(isUp ? "scheduler off" : "scheduler on")}>
         {isUp ? "Kill the scheduler" : "Start the scheduler"}
       </button>
-      <button type="button" title="With another seed" onClick={startAnother}>
+      <button type="button" title="Starts a new cluster with another random seed" onClick={startAnother}>
         New cluster
       </button>
     </>
@@ -94,7 +94,7 @@ export const Stage = ({ isGuided }: { readonly isGuided: boolean }) => {
         {run === undefined && (
           <>
             <span className="host you">you</span>
-            <span className="host others">others</span>
+            <span className="host others">other clients</span>
           </>
         )}
         <span className={stage.schedulerIsUp ? "host scheduler" : "host scheduler down"}>scheduler</span>

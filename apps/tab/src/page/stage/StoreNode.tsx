@@ -77,7 +77,7 @@ export const StoreNode = (props: {
     >
       <i className={colourClass(stores, store.id)} aria-hidden="true" />
       <b>store {store.id}</b>
-      <span>{distance >= awayPx ? (store.isCut ? "" : "let go: cut off") : stateOf(store)}</span>
+      <span>{distance >= awayPx ? (store.isCut ? "" : "drop to cut off") : stateOf(store)}</span>
     </button>
   )
 }

@@ -34,7 +34,7 @@ export const serveInPage = (player: Player): void => {
     if (what !== "actions") return refuse(`this page has no ${what}`)
     if (run !== undefined) return refuse("This run is over. Start a cluster of your own to change it.")
     player.act(body as Action)
-    return json({ text: "Done. The console says what comes of it." })
+    return json({ text: "The command was sent. The console shows its result." })
   }
   const fetchFromNetwork = globalThis.fetch
   const fetchHere = (input: RequestInfo | URL, init?: RequestInit): Promise<Response> =>

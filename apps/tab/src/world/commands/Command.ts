@@ -39,7 +39,7 @@ const firstRegion = (cluster: Lab["cluster"]) => cluster.knownRegions().find(({ 
 
 export const storeOf = (lab: Lab, word: string | undefined): SimStore => {
   const find = byState[word ?? ""]
-  if (find !== undefined) return find(lab) ?? refuse(`no store is the ${word} one now`)
+  if (find !== undefined) return find(lab) ?? refuse(`no store matches "${word}" now`)
   const id = wholeOf(word, `the id of a store, or one of ${Object.keys(byState).join(", ")}`, Number.MAX_SAFE_INTEGER)
   return lab.cluster.storeOf(id) ?? refuse(`there is no store ${id}`)
 }

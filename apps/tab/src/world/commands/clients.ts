@@ -39,14 +39,14 @@ export const clientCommands: ReadonlyArray<Command> = [
       const entries = entriesOf(args)
       people.ask(
         (client) => client.transaction((txn) => putAll(txn, entries)),
-        () => (entries.length === 1 ? "written" : `${entries.length} keys written, all or none`)
+        () => (entries.length === 1 ? "written" : `${entries.length} keys written in one transaction`)
       )
     }
   },
   {
     name: "get",
     usage: "get KEY [at STORE]",
-    what: "reads a key; with a store, only that one is asked",
+    what: "reads a key; `at STORE` asks only that store",
     until: answer,
     run: (lab, [key = refuse("expected a key"), at, store]) => {
       if (at === "at") return lab.people.readAt(storeOf(lab, store), new TextEncoder().encode(key))
@@ -127,7 +127,7 @@ export const clientCommands: ReadonlyArray<Command> = [
   {
     name: "traffic",
     usage: "traffic PER_SECOND",
-    what: "lets other people write all the time; 0 ends it",
+    what: "starts background writes from other clients; 0 stops them",
     run: ({ people }, [text]) => people.setTraffic(wholeOf(text, `a number up to ${trafficMax}`, trafficMax))
   }
 ]

@@ -31,7 +31,7 @@ export const regionCommands: ReadonlyArray<Command> = [
   {
     name: "split",
     usage: "split REGION",
-    what: "cuts a region in its middle",
+    what: "splits a region at its middle key",
     until: operated,
     run: (lab, [id]) => {
       operator(lab, `the leader of region ${regionId(lab, id)} looks for the middle of its keys`, {
@@ -45,7 +45,7 @@ export const regionCommands: ReadonlyArray<Command> = [
   {
     name: "merge",
     usage: "merge REGION NEIGHBOUR",
-    what: "gives the keys of a region to its neighbour",
+    what: "merges a region into an adjacent region",
     until: operated,
     run: (lab, [id, into]) =>
       operator(lab, `region ${regionId(lab, id)} merges into region ${regionId(lab, into)}`, {
@@ -57,10 +57,10 @@ export const regionCommands: ReadonlyArray<Command> = [
   {
     name: "lead",
     usage: "lead REGION STORE",
-    what: "moves the leadership of a region to a store",
+    what: "transfers the leader of a region to a store",
     until: operated,
     run: (lab, [id, to]) =>
-      operator(lab, `region ${id} moves its leadership`, {
+      operator(lab, `region ${id} transfers its leadership`, {
         kind: "transfer-leader",
         regionId: regionId(lab, id),
         toStoreId: storeId(lab, to)

@@ -18,24 +18,26 @@ export const storeCommands: ReadonlyArray<Command> = [
     if (!store.host.isUp) refuse(`store ${store.storeId} is down`)
     store.kill(true)
   }),
-  toStore("start", "starts it again, with the data on its disk", (lab, store) => lab.startStore(store)),
-  toStore("cut", "cuts it off from the other stores and the scheduler; clients still reach it", (lab, store) =>
+  toStore("start", "restarts the store with the data on its disk", (lab, store) => lab.startStore(store)),
+  toStore("cut", "cuts the store off from the other stores and the scheduler; clients still reach it", (lab, store) =>
     lab.setCut(store, true)
   ),
-  toStore("join", "connects it again", (lab, store) => lab.setCut(store, false)),
-  toStore("slow", "makes its network and its disk slow", (lab, store) => lab.setSlow(store, true)),
-  toStore("fast", "makes them as fast as before", (lab, store) => lab.setSlow(store, false)),
-  toStore("freeze", "stops its process without ending it, as a long pause of the machine does", (_lab, { host }) =>
+  toStore("join", "reconnects a store that was cut off", (lab, store) => lab.setCut(store, false)),
+  toStore("slow", "slows down the store's network and disk", (lab, store) => lab.setSlow(store, true)),
+  toStore("fast", "restores the normal speed of the store's network and disk", (lab, store) =>
+    lab.setSlow(store, false)
+  ),
+  toStore("freeze", "suspends the store's process, as a long pause of the machine does", (_lab, { host }) =>
     host.pause()
   ),
-  toStore("thaw", "lets it go on", (_lab, { host }) => host.resume()),
-  toStore("rot", "changes a byte on its disk, and says nothing", (lab, store) => {
+  toStore("thaw", "resumes a frozen store", (_lab, { host }) => host.resume()),
+  toStore("rot", "silently corrupts a byte on the store's disk", (lab, store) => {
     const { running } = store
     if (running === undefined) return refuse(`store ${store.storeId} is down`)
     const rng = lab.cluster.world.rng(`rot ${lab.nowMs}`)
     const keys = contentOf(running).keys.get("write") ?? []
     if (keys.length === 0) refuse(`store ${store.storeId} has no data yet`)
-    if (!store.disk.rotValue("write", rng.pick(keys))) refuse("this byte has changed before")
+    if (!store.disk.rotValue("write", rng.pick(keys))) refuse("this value is already corrupted")
   }),
   {
     name: "add",
@@ -43,7 +45,8 @@ export const storeCommands: ReadonlyArray<Command> = [
     what: "starts a new, empty store, which joins the cluster",
     run: (lab) => {
       const next =
-        lab.cluster.stores.find(({ wanted }) => !wanted) ?? refuse(`${lab.cluster.stores.length} stores are the most`)
+        lab.cluster.stores.find(({ wanted }) => !wanted) ??
+        refuse(`the cluster can have at most ${lab.cluster.stores.length} stores`)
       lab.startStore(next)
     }
   },
@@ -57,11 +60,11 @@ export const storeCommands: ReadonlyArray<Command> = [
       else refuse("expected `off` or `on`")
     }
   },
-  toStore("drain", "moves all replicas to other stores, then removes it", ({ cluster }, store) => {
+  toStore("drain", "moves the store's replicas to other stores, then removes the store", ({ cluster }, store) => {
     cluster.scheduler.ask((service) => service.removeStore(store.storeId, { force: false }))
     store.leaving = true
   }),
-  toStore("keep", "ends a drain", ({ cluster }, store) => {
+  toStore("keep", "stops draining the store", ({ cluster }, store) => {
     cluster.scheduler.ask((service) => service.cancelRemoveStore(store.storeId))
     store.leaving = false
   })
