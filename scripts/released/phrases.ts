@@ -83,6 +83,18 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
   [/(?<=["/]|backup to \S+ )stands still/g, "is stalled"],
   [/\b(ada|backoff|check|onClockWarning|onEvent|onProgress) has thrown/g, "$1 threw"],
 
+  // Notes in the log and in the output of commands.
+  ["ms, the most that it can be", "ms, the highest value that is allowed"],
+  [
+    "not its default, to fit the keys that are set",
+    "adjusted from its default to be compatible with the configured settings"
+  ],
+  [
+    "no versions: each is as it was when it was read",
+    "no versions, so each has the value that it had when the backup read it"
+  ],
+  ["\\d+ that changed earlier", "\\d+ more, changed less recently"],
+
   // Paths of source files, from which pairs/thresholds.ts reads constants.
   [/database\/common\/(?=read\.|PageSize\.)/g, "database/store/"],
   ["database/common/TimeSlices.", "database/time/TimeSlices."]

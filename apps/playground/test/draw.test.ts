@@ -77,7 +77,7 @@ test("of many regions those are shown that changed last", () => {
   cluster.receive(JSON.stringify({ type: "change", change: { regions: [changed] } }))
   const lines = draw(cluster, { columns: 80, rows: 24, footer: [] }).map(plain)
   expect(lines.some((line) => line.trimStart().startsWith("30  city/0030"))).toBe(true)
-  expect(lines.some((line) => / and \d+ that changed earlier$/.test(line))).toBe(true)
+  expect(lines.some((line) => / and \d+ more, changed less recently$/.test(line))).toBe(true)
 })
 
 test("a live terminal prints lines above the picture, and overwrites the old one", () => {

@@ -146,13 +146,15 @@ const adjust = (
 ): ReadonlyArray<Adjustment> => {
   const given = all[section] ?? {}
   const isInContainer = !all.storage?.memory && planOfKeys(all).batchShare < 1
-  const fitted = isInContainer ? "the container's memory and the keys that are set" : "the keys that are set"
+  const constraints = `${isInContainer ? "the container's memory limit and " : ""}the configured settings`
   return Object.entries(keys).flatMap(([key, { resolve }]) => {
     const value = resolve?.(given, all) ?? values[key]
     if (String(value) === String(values[key])) return []
     values[key] = value
     const isWarning = key in given
-    const why = isWarning ? "the most that it can be" : `not its default, to fit ${fitted}`
+    const why = isWarning
+      ? "the highest value that is allowed"
+      : `adjusted from its default to be compatible with ${constraints}`
     return [{ isWarning, text: `${keyName(section, key)} is ${value}${key.endsWith("Ms") ? "ms" : ""}, ${why}` }]
   })
 }

@@ -94,13 +94,16 @@ test("what the first release accepted is accepted: pairs of its Raft timings, an
   const { adjustments, values } = decode(schedulerKeys, "schedule", { tsoSaveIntervalMs: 300_000 })
   expect(validateSchedulerConfig(values.schedule as never)).toEqual([])
   expect(adjustments).toEqual([
-    { isWarning: true, text: "schedule.tso-save-interval is 60000ms, the most that it can be" }
+    { isWarning: true, text: "schedule.tso-save-interval is 60000ms, the highest value that is allowed" }
   ])
 })
 
 test("each key that follows is named for the log", () => {
   expect(decode(storeKeys, "raftstore", { leaseMs: 1_300 }).adjustments).toEqual([
-    { isWarning: false, text: "raftstore.election-ticks is 15, not its default, to fit the keys that are set" }
+    {
+      isWarning: false,
+      text: "raftstore.election-ticks is 15, adjusted from its default to be compatible with the configured settings"
+    }
   ])
 })
 

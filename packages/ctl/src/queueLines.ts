@@ -55,7 +55,7 @@ const heldLines = ({ heldGroupCount: all, heldGroups = [], name }: Failures): Re
       return `held      group ${JSON.stringify(group)} of ${shown(name)} waits for message ${JSON.stringify(id)}, which ${next}; ${cause}`
     }),
     ...(rest.count > 0 || rest.isPartial ? [`          and ${countText(rest)} more`] : []),
-    "          Fix the cause and use `reefkv ctl queue run-now QUEUE ID`, or give the message up with `reefkv ctl queue cancel QUEUE ID`."
+    "          Fix the cause and use `reefkv ctl queue run-now QUEUE ID`, or delete the message with `reefkv ctl queue cancel QUEUE ID`."
   ]
 }
 

@@ -16,7 +16,7 @@ export const root = Command.make("ctl").pipe(
   Command.withSharedFlags({
     pd: Flag.String("pd").pipe(
       Flag.withDescription(
-        "The address of a scheduler (PD) as host:port, or several with commas. The variable REEFKV_PD replaces the default"
+        "The address of a scheduler (PD) as host:port, or several separated by commas. The variable REEFKV_PD overrides the default"
       ),
       Flag.withFallbackConfig(Config.NonEmptyString("REEFKV_PD")),
       Flag.withDefault(usualAddress)

@@ -16,7 +16,7 @@ export interface Frame {
 type Peer = Region["peers"][number]
 
 const marks = { leader: "●", voter: "○", learner: "◌", down: "✕" } as const
-const legend = `${marks.leader} leads   ${marks.voter} votes   ${marks.learner} learns, does not vote yet   ${marks.down} does not answer`
+const legend = `${marks.leader} leader   ${marks.voter} follower   ${marks.learner} learner (does not vote yet)   ${marks.down} does not answer`
 
 const columnGap = 3
 const besideWidthMin = 96
@@ -99,7 +99,7 @@ const storeLines = (
       cell(used, -8),
       cell(written, -9)
     ].join("  ")
-  const head = columns("store", "address", "leads", "regions", "disk", "writes/s")
+  const head = columns("store", "address", "leaders", "regions", "disk", "writes/s")
   const room = width - head.length - columnGap
   // Regions that do not fit are left out evenly, so that the row still spans all keys.
   const shown =
@@ -174,7 +174,7 @@ const regionLines = (
     ...lines,
     ...(fits
       ? []
-      : [styled("dim", `${" ".repeat(idWidth)}  and ${regions.length - entries.length} that changed earlier`)])
+      : [styled("dim", `${" ".repeat(idWidth)}  and ${regions.length - entries.length} more, changed less recently`)])
   ]
 }
 

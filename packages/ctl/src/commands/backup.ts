@@ -22,7 +22,7 @@ export const backup = Command.make(
   "backup",
   {
     folder: Argument.String("folder").pipe(
-      Argument.withDescription("A new folder or s3://bucket/prefix, or the place of an interrupted backup")
+      Argument.withDescription("A new folder or s3://bucket/prefix, or the location of an interrupted backup")
     ),
     // `verify` is parsed as an argument instead of a subcommand, because `ctl backup verify` alone writes a backup into
     // a folder named "verify".
@@ -31,7 +31,7 @@ export const backup = Command.make(
       Argument.optional
     ),
     since: Flag.String("since").pipe(
-      Flag.withDescription("The place of the previous backup. The new backup stores only the changes since then"),
+      Flag.withDescription("The location of the previous backup. The new backup stores only the changes since then"),
       Flag.optional
     ),
     keepHours: countFlag("keep-hours", 0, keepHoursMax).pipe(
@@ -76,7 +76,10 @@ export const backup = Command.make(
       yield* print(done, () => {
         const what =
           done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
-        const raw = done.raw_items > 0 ? "\nRaw keys have no versions: each is as it was when it was read." : ""
+        const raw =
+          done.raw_items > 0
+            ? "\nRaw keys have no versions, so each has the value that it had when the backup read it."
+            : ""
         const etcd = done.etcd_items > 0 ? `\nThe backup includes ${plural(done.etcd_items, "key")} of etcd's API.` : ""
         return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${done.folder}${raw}${etcd}${leftOutLines(done.left_out)}`
       })

@@ -58,7 +58,10 @@ export const convert = Command.make(
     source: directory("source", "The directory of a stopped store, scheduler, node or embedded database"),
     target: directory("target", "A new or empty directory for the copy"),
     engine: Flag.optional(engineFlag(". The target gets this engine")),
-    undo: switchFlag("undo", "Make the source usable again instead of the target. Refused if the target has changed")
+    undo: switchFlag(
+      "undo",
+      "Undo a conversion: make the source usable again, and retire the target. Refused if the target has changed"
+    )
   },
   Effect.fnUntraced(function* (input) {
     const engine = Option.getOrUndefined(input.engine)
@@ -88,6 +91,9 @@ export const convert = Command.make(
   ),
   Command.withExamples([
     { command: "ctl convert data/s1 data/s1-rocksdb --engine rocksdb", description: "Convert a store to RocksDB" },
-    { command: "ctl convert data/s1 data/s1-rocksdb --undo", description: "Go back, before the copy is started" }
+    {
+      command: "ctl convert data/s1 data/s1-rocksdb --undo",
+      description: "Undo the conversion, before the copy is used"
+    }
   ])
 )

@@ -36,10 +36,12 @@ const keepMsDefault = 30 * 86_400_000
 export const followFlags = {
   follow: switchFlag(
     "follow",
-    "Keep running, and send every change to the archive: a continuous backup. Ctrl-C sends the rest and ends it"
+    "Keep running, and send every change to the archive: a continuous backup. Ctrl-C uploads the remaining changes and stops"
   ),
   keep: Flag.String("keep").pipe(
-    Flag.withDescription("With --follow: every moment of this period can be restored. The default is 30d"),
+    Flag.withDescription(
+      "With --follow: the retention period. Any moment within it can be restored. The default is 30d"
+    ),
     Flag.optional
   ),
   interval: Flag.String("interval").pipe(
@@ -50,7 +52,7 @@ export const followFlags = {
   // a new container.
   machine: Flag.String("machine").pipe(
     Flag.withDescription(
-      "With --follow: a permanent name for this machine, if others have their own folders under the same path"
+      "With --follow: a permanent name for this machine. Use it if several machines back up to local folders with the same path"
     ),
     Flag.optional
   ),

@@ -13,7 +13,7 @@ export const gc = Command.make(
   {
     keepMinutes: countFlag("keep-minutes", 0).pipe(
       Flag.withDescription(
-        "Keep the versions of this many minutes. Older versions are deleted, and older transactions are ended"
+        "Keep this many minutes of history. Older versions are deleted, and older transactions are aborted"
       ),
       Flag.withDefault(historyMinutes)
     )
@@ -30,7 +30,8 @@ export const gc = Command.make(
     const more = isAutomatic ? ". The cluster also does this by itself, after its gc-life-time" : ""
     yield* print(
       { safe_point: String(safePoint) },
-      () => `the safe point is ${safePoint}; the stores delete what only older reads can see${more}`
+      () =>
+        `the safe point is ${safePoint}; the stores delete the versions that only reads before that timestamp can see${more}`
     )
   }, Effect.scoped)
 ).pipe(

@@ -34,7 +34,9 @@ const remove = Command.make(
     yield* api.removeMember(name)
     const isThird =
       before.length === 3 && (yield* Effect.isSuccess(api.needsReefKv)) && before.some((one) => one.name === name)
-    const note = isThird ? "\nOf the other two one votes, and the cluster needs that one until a third joins." : ""
+    const note = isThird
+      ? "\nOnly one of the two remaining schedulers votes. The cluster depends on that scheduler until a third one joins."
+      : ""
     yield* print({ name, removed: true }, () => `${name} is removed${note}`)
   })
 ).pipe(

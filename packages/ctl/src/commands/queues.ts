@@ -143,7 +143,7 @@ const dead = Command.make(
       Flag.withDescription("Print at most this many dead letters"),
       Flag.withDefault(listLimit)
     ),
-    reverse: switchFlag("reverse", "Begin with the one that was sent last")
+    reverse: switchFlag("reverse", "Begin with the dead letter that was sent last")
   },
   Effect.fnUntraced(function* ({ id, limit, name, reverse }) {
     const { json } = yield* root
@@ -192,15 +192,15 @@ const purge = Command.make(
   "purge",
   {
     name,
-    delayed: switchFlag("delayed", "Delete the delayed messages instead, also those that wait for a retry"),
+    delayed: switchFlag("delayed", "Delete the delayed messages instead, including those that wait for a retry"),
     group: Flag.String("group").pipe(
       Flag.withDescription(
-        "Delete only the messages of this group: the waiting and the delayed ones, or with --delayed only the latter"
+        "Delete only the messages of this group: both waiting and delayed messages, or only delayed messages with --delayed"
       ),
       Flag.optional
     ),
     count: countFlag("count", 0).pipe(
-      Flag.withDescription("Do not ask, but delete nothing if there are more messages than this"),
+      Flag.withDescription("Skip the confirmation. Nothing is deleted if there are more messages than this"),
       Flag.optional
     )
   },
@@ -224,7 +224,7 @@ const purge = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Count the waiting messages or those of one group, ask, and delete them. Running jobs and later messages stay"
+    "Delete the waiting messages, or the messages of one group, after a confirmation. Running jobs and messages that are sent later are kept"
   )
 )
 
@@ -232,25 +232,31 @@ const runNow = Command.make(
   "run-now",
   { name, id: Argument.String("id").pipe(Argument.withDescription("The id of a delayed message")) },
   ({ id, name }) => change({ action: "runNow", queue: name, id })
-).pipe(Command.withDescription("Make a delayed message due now, also one that waits for its retry"))
+).pipe(Command.withDescription("Make a delayed message due now, even if it is waiting for a retry"))
 
 const cancel = Command.make(
   "cancel",
   { name, id: Argument.String("id").pipe(Argument.withDescription("The id of a waiting or delayed message")) },
   ({ id, name }) => change({ action: "cancel", queue: name, id })
-).pipe(Command.withDescription("Delete one message that is not running. A group that it has held back continues"))
+).pipe(
+  Command.withDescription("Delete one message that is not running. If the message blocks a group, the group continues")
+)
 
 const ofLetters = <Action extends "resend" | "discard">(action: Action, description: string) =>
   Command.make(
     action,
-    { name, id, all: switchFlag("all", "Take all dead letters of the queue") },
+    { name, id, all: switchFlag("all", "Apply the command to all dead letters of the queue") },
     Effect.fnUntraced(function* ({ all, id, name: queue }) {
       if (all === Option.isSome(id)) {
         return yield* new CtlError({ message: "give either the id of a dead letter or --all", exitCode: 2 })
       }
       yield* change(Option.isSome(id) ? { action, queue, id: id.value } : { action: `${action}All`, queue })
     })
-  ).pipe(Command.withDescription(`${description}. Of several with the same id, it takes the one that was sent first`))
+  ).pipe(
+    Command.withDescription(
+      `${description}. If several dead letters have the same id, the one that was sent first is chosen`
+    )
+  )
 
 export const queue = Command.make("queue").pipe(
   Command.withDescription("Pause, resume or purge a queue, and print or change its messages and dead letters"),
@@ -268,7 +274,7 @@ export const queue = Command.make("queue").pipe(
     purge,
     runNow,
     cancel,
-    ofLetters("resend", "Send a dead letter again, with new attempts"),
+    ofLetters("resend", "Send a dead letter again, and reset its count of attempts"),
     ofLetters("discard", "Delete a dead letter")
   ])
 )

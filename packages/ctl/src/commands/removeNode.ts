@@ -41,7 +41,7 @@ const stepOf = ({ has_seat, replicas }: NodeRemoval): string =>
   replicas > 0
     ? `${plural(replicas, "replica")} to move`
     : has_seat
-      ? "its seat among the schedulers moves"
+      ? "its scheduler is leaving the group"
       : "its stores delete their replicas"
 
 /** Waits until the node has no store left and is no longer a member of the scheduler group. */

@@ -37,7 +37,7 @@ export const restore = Command.make(
     ),
     progressDir: Flag.String("progress-dir").pipe(
       Flag.withDescription(
-        "A directory in which the restore of a manual backup also records its progress. Only a target that cannot record it needs one, and then the default is the folder of the backup"
+        "A directory in which the restore of a manual backup also records its progress. It is only needed if the target cannot record the progress itself. The default is then the folder of the backup"
       ),
       Flag.optional
     ),

@@ -21,7 +21,7 @@ export const sql = Command.make(
     ),
     definition: Flag.String("definition").pipe(
       Flag.withDescription(
-        "A module of your program that exports collections, for their defaults and migrations. It is run"
+        "A module of your program that exports collections, for their defaults and migrations. ctl imports the module, which runs its code"
       ),
       Flag.optional
     ),

@@ -73,7 +73,7 @@ const headline = (
   if (!is_well) return []
   return [
     is_fragile === true
-      ? "Nothing has failed, but the cluster does not outlive every machine."
+      ? "Nothing has failed, but the cluster has a single point of failure."
       : wellText("cluster", queues)
   ]
 }
@@ -167,7 +167,7 @@ export const status = Command.make(
   {
     forRestart: switchFlag(
       "for-restart",
-      "Exit with 0 also if the only problems are warnings that need not delay the restart of a process, such as those about disk space, backups or clocks"
+      "Also exit with 0 if the only problems are warnings that are safe to ignore during a rolling restart, such as warnings about disk space, backups or clocks"
     )
   },
   Effect.fnUntraced(function* ({ forRestart }) {

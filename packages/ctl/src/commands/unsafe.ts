@@ -118,9 +118,11 @@ const removeFailedStores = Command.make(
       [
         `${plural(done.kept.length, "region")} recovered${done.created.length === 0 ? "" : `, ${done.created.length} recreated without data`}.`,
         ...(done.lost.length === 0
-          ? ["All keys can be read and written again. `ctl status` shows whether stores are missing for more replicas."]
+          ? [
+              "All keys can be read and written again. `ctl status` shows whether more stores are needed to replace the lost replicas."
+            ]
           : [
-              "No replica is left of these keys. Repeat the command with --create-empty to write them again:",
+              "No replica is left of these keys. Repeat the command with --create-empty to make them writable again:",
               lostText(done.lost)
             ])
       ].join("\n")

@@ -27,7 +27,7 @@ export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept
     "",
     "What may be lost:",
     "- Writes that only these stores had, even if they were acknowledged to clients.",
-    "- Parts of transactions: one region can have its part, and another one not.",
+    "- Parts of transactions: a transaction's writes may survive in one region and be lost in another.",
     "",
     `${plural(healthyCount, "region")} ${healthyCount === 1 ? "has its" : "have their"} quorum and ${healthyCount === 1 ? "stays" : "stay"} as ${healthyCount === 1 ? "it is" : "they are"}.`,
     ...(kept.length === 0

@@ -27,7 +27,7 @@ export const collectionFlags = {
   ),
   definition: Flag.String("definition").pipe(
     Flag.withDescription(
-      "A module of your program that exports the collection, for its schema and migrations. It is run"
+      "A module of your program that exports the collection, for its schema and migrations. ctl imports the module, which runs its code"
     ),
     Flag.optional
   )

@@ -22,7 +22,7 @@ export const rowFlags = {
     Flag.optional
   ),
   keyFields: Flag.String("key-fields").pipe(
-    Flag.withDescription("The fields or columns that form the key of a row, with commas"),
+    Flag.withDescription("The fields or columns that form the key of a row, separated by commas"),
     Flag.optional
   ),
   type: Flag.String("type").pipe(
@@ -46,7 +46,7 @@ export const rowFlags = {
     Flag.optional
   ),
   timeZone: Flag.String("time-zone").pipe(
-    Flag.withDescription("The zone of dates and times that have none, such as UTC or Europe/Oslo"),
+    Flag.withDescription("The time zone for dates and times that do not specify one, such as UTC or Europe/Oslo"),
     Flag.optional
   )
 }

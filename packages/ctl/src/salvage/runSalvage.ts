@@ -34,7 +34,9 @@ export const runSalvage = Effect.fnUntraced(function* (
   const lost = losses.filter(({ type }) => type === "lost").length
   const message = [
     `${target} has all that was readable. Lost keys: ${lost}, doubtful ranges: ${losses.length - lost}`,
-    ...(losses.length > lost ? ["In a doubtful range, keys may be missing, older, or back after their deletion"] : []),
+    ...(losses.length > lost
+      ? ["In a doubtful range, keys may be missing or have older values, and deleted keys may reappear"]
+      : []),
     ...(unverified.length > 0 ? ["In an unverified range, a write that the disk has lost would not be noticed"] : [])
   ].join(". ")
   return yield* new CtlError({ message, exitCode: exitCodeOfLoss })

@@ -63,7 +63,7 @@ export const dashboardCommand = (files: DashboardOptions["files"]) =>
       const writeKey = randomBytes(writeKeyBytes).toString("hex")
       const url = yield* serveDirectoryDashboard({ port, files, collections, writeKey })
       yield* Console.log(`The collections of ${terminalLine(directory)} are at ${url}`)
-      yield* Console.log("Every user of this machine can read them there. Ctrl-C ends it.")
+      yield* Console.log("Every user of this machine can read them there. Ctrl-C stops the dashboard.")
       yield* Console.log(`To change queues and their messages, open ${url}?key=${writeKey}`)
       return yield* Effect.never
     }, Effect.scoped)

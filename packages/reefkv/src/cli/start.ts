@@ -87,7 +87,9 @@ const flags = {
     Flag.optional
   ),
   backupKeep: Flag.String("backup.keep").pipe(
-    Flag.withDescription("Every moment of this period can be restored. The default is 30d"),
+    Flag.withDescription(
+      "The retention period of the backup. Any moment within it can be restored. The default is 30d"
+    ),
     Flag.optional
   ),
   backupKeyFile: Flag.String("backup.key-file").pipe(
@@ -101,7 +103,9 @@ const flags = {
     Flag.withDefault(false)
   ),
   verbose: Flag.Boolean("verbose").pipe(
-    Flag.withDescription("Print the events of the cluster, from the log.level of --config on"),
+    Flag.withDescription(
+      "Print the events of the cluster. log.level in --config sets the lowest level that is printed"
+    ),
     Flag.withDefault(false)
   )
 }
