@@ -44,7 +44,7 @@ export const TrafficView = () => {
     <section className="heat" aria-labelledby="heat">
       <div className="tools">
         <h2 id="heat">Traffic by key</h2>
-        <Choice label="Of" value={of} options={sides} onChange={setOf} />
+        <Choice label="Show" value={of} options={sides} onChange={setOf} />
         <Choice label="Last" value={range} options={ranges} onChange={setRange} />
         <ZoomButtons span={span} onZoom={zoom} onWhole={() => setSpan(whole)} />
       </div>

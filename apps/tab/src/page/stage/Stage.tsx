@@ -43,7 +43,7 @@ const Machines = ({ count, isUp }: { readonly count: number; readonly isUp: bool
   const player = usePlayer()
   return (
     <>
-      <span className="hint">Drag a store away to cut it off. Click a store to inject other faults.</span>
+      <span className="hint">Drag a store away to cut it off, or click it for more faults.</span>
       <button type="button" disabled={count >= storesMax} onClick={() => player.do("add")}>
         Add a store
       </button>
