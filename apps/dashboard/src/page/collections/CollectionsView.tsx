@@ -49,7 +49,7 @@ const Open = ({ collection, noun, query }: CollectionsRoute & { readonly collect
   const { name, queue } = collection
   if (noun === "row") return <RowView collection={collection} query={query} />
   if (noun === "message") return <MessageView name={name} query={query} />
-  if (noun !== "") return <Pending error={`expected "row" or "message" in the URL, got "${noun}"`} />
+  if (noun !== "") return <Pending error={`the address has "${noun}" where "row" or "message" belongs`} />
   return queue === undefined ? <Rows collection={collection} query={query} /> : <QueueView name={name} query={query} />
 }
 
