@@ -72,7 +72,7 @@ export const makeWorld = async (servers: Servers, { takesTimestamps = false }) =
     return { case: request.case, value: await tikv.front.call({ ...request.value }, call) }
   }
 
-  const clientOver = async (network: Network, isSchedulerDown: () => boolean) => {
+  const clientOver = async (network: Network, isSchedulerDown: () => boolean, pdChanges = {}) => {
     const lane: Lane = {
       features: tikv ? 0 : StoreFeature.read | (takesTimestamps ? StoreFeature.commitTimestamp : 0),
       send: (ticket) =>
@@ -99,6 +99,7 @@ export const makeWorld = async (servers: Servers, { takesTimestamps = false }) =
       )
     const pd = {
       ...real,
+      ...pdChanges,
       timestamp: (deadlineMs: number) =>
         Effect.suspend(() => (isSchedulerDown() ? noTimestamp(deadlineMs) : real.timestamp(deadlineMs))),
       timestampAtOnce: (onTimestamp, onFail) =>
@@ -143,11 +144,12 @@ export const makeWorld = async (servers: Servers, { takesTimestamps = false }) =
       },
       () => false
     ),
-    /** Creates the client under test. `watch` wraps the network. */
-    connect: (watch: (request: BatchedRequest, network: Network) => ReturnType<Network>) =>
+    /** Creates the client under test. `watch` wraps the network. `pdChanges` replace members of its scheduler client. */
+    connect: (watch: (request: BatchedRequest, network: Network) => ReturnType<Network>, pdChanges?: object) =>
       clientOver(
         (request) => watch(request, world.network),
-        () => world.isSchedulerDown
+        () => world.isSchedulerDown,
+        pdChanges
       ),
     [Symbol.asyncDispose]: async () => {
       await virtual.close()
