@@ -16,6 +16,7 @@ import { mapKey, type RegionId, TIMESTAMP_BYTES, TIMESTAMP_MAX, timestampOf } fr
 import { copyBytes } from "@reefkv/wire/internal"
 import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
+import { isRollback } from "../mvcc/WriteRecord.ts"
 
 /** The memory of all lists of a store. It holds about 600,000 keys of 40 bytes. */
 const dueKeysBytesMax = 32 * 1024 * 1024
@@ -51,6 +52,8 @@ class Chunk {
 export class KeyList {
   entries = 0
   bytes = 0
+  /** Every record that becomes garbage above this timestamp does so through a write that has its own entry. */
+  unlistedUntilTs = TIMESTAMP_MAX
   private chunks: Array<Chunk> = []
   private isDropped = false
   private readonly onResize: (bytes: number) => void
@@ -74,6 +77,14 @@ export class KeyList {
     if (hasRoom) return
     this.chunks.push(chunk)
     this.resize(chunk.bytes.length)
+  }
+
+  /**
+   * Lists a searched key again, unless a later write has listed it for `ts`. Otherwise no entry of a key that is written
+   * again and again would ever leave the list.
+   */
+  keep(key: Uint8Array, ts: bigint): void {
+    if (ts <= this.unlistedUntilTs) this.add(key, key.length, ts)
   }
 
   /** Counts the entries that are due. The count stops soon after `enough`. */
@@ -200,6 +211,7 @@ const addVersions = (list: KeyList, writes: ReadonlyArray<WriteCommand>): void =
       previous = write.key
       ts = timestampOf(previous)
     }
-    list.add(write.key, write.key.length - TIMESTAMP_BYTES, ts)
+    // A rollback is kept while the safe point is at its timestamp.
+    list.add(write.key, write.key.length - TIMESTAMP_BYTES, isRollback(write.value) ? ts + 1n : ts)
   }
 }

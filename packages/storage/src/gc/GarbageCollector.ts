@@ -213,7 +213,7 @@ export class GarbageCollector {
   private readonly searchKeys = Effect.fnUntraced({ self: this }, function* (region: metapb.Region, list: KeyList) {
     const { points } = this
     for (let keys = list.takeDue(points, keysAtOnce); keys.length > 0; keys = list.takeDue(points, keysAtOnce)) {
-      const walk = GarbageWalk.ofKeys(keys, points, (key, ts) => list.add(key, key.length, ts))
+      const walk = GarbageWalk.ofKeys(keys, points, (key, ts) => list.keep(key, ts))
       while (!walk.over) {
         const beganMs = this.nowMs()
         if ((yield* this.step(region, walk)) === undefined) return false
@@ -249,6 +249,7 @@ export class GarbageCollector {
         if (endMs === undefined && !isLast) yield* this.pause(lane, beganMs, Math.max(0, wasted))
       }
       if (list === undefined) return true
+      list.unlistedUntilTs = walk.newestTs + 1n
       const { version } = epochOf(region)
       const next = allWasted < 0 ? "busy" : "quiet"
       const found = { due: walk.due, records, endedMs: this.nowMs() }

@@ -49,6 +49,9 @@ export const rollbackRecord = (startTs: bigint, isProtected: boolean): WriteReco
 export const isProtectedRollback = ({ shortValue, type }: WriteRecord): boolean =>
   type === "rollback" && shortValue?.length === 1 && shortValue[0] === protectedMark[0]
 
+/** Tells the type of an encoded record without decoding it. */
+export const isRollback = (record: Uint8Array): boolean => record[0] === letters.rollback.charCodeAt(0)
+
 /** Puts and deletes change what a read finds; locks and rollbacks do not. */
 export const isChange = ({ type }: WriteRecord): boolean => type === "put" || type === "delete"
 

@@ -98,6 +98,8 @@ export class GarbageWalk {
    * (`SafePoints.scopeOf`).
    */
   readonly due = new Map<number, bigint>()
+  /** The highest timestamp of the records that were read, except for puts that are the only record of their key. */
+  newestTs = 0n
   private readonly points: SafePoints
   private readonly onDue: OnDue | undefined
   /** The keys to search after the current range, in descending order. */
@@ -204,6 +206,7 @@ export class GarbageWalk {
       return undefined
     }
     const commitTs = timestampOf(versioned)
+    if (commitTs > this.newestTs) this.newestTs = commitTs
     const verdict = key.sieve.judge(commitTs, write)
     if (verdict === "last") key.last = versioned
     else if (verdict === "garbage") this.delete(batch, key, versioned, write)

@@ -102,6 +102,30 @@ test("versions from before the start are collected when they are due, without an
     expect(keysIn(store.engine).length).toBe(499)
   }))
 
+test("keys that are written again and again have one entry for each write, so their cost does not grow", () =>
+  run(function* () {
+    const keys = 300
+    const store = yield* startStore(loaded(40 * keys))
+    const seen = []
+    for (let round = 1; round <= 6; round++) {
+      for (let id = 0; id < keys; id++) store.write(version(id, 10 * round))
+      if (round > 2) seen.push([yield* store.collect(10 * (round - 2)), store.storage.pendingCleanup().gcKeys])
+    }
+    expect(seen).toEqual(Array(4).fill([4 * keys, 2 * keys]))
+  }))
+
+test.each(["before", "after"])("a rollback from %s the start goes once the safe point has passed it", (when) =>
+  run(function* () {
+    const older = when === "before" ? [version(7, 20, "lock"), version(7, 30, "rollback")] : []
+    const store = yield* startStore([...loaded(500), ...older])
+    if (when === "after") store.write(version(7, 30, "rollback"))
+    yield* store.collect(30)
+    expect(keysIn(store.engine).length).toBe(501)
+    yield* store.collect(31)
+    expect(keysIn(store.engine).length).toBe(500)
+  })
+)
+
 test("the keys of a failed search are searched again", () =>
   run(function* () {
     const store = yield* startStore(loaded(500))
