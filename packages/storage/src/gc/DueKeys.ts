@@ -21,6 +21,8 @@ import { isRollback } from "../mvcc/WriteRecord.ts"
 /** The memory of all lists of a store. It holds about 600,000 keys of 40 bytes. */
 const dueKeysBytesMax = 32 * 1024 * 1024
 const chunkBytes = 2_048
+/** Bounds the time for which one step holds the event loop if a few keys have very many entries. */
+const takenEntriesMax = 4_096
 /** An entry is its timestamp (8 bytes), the length of its key (4 bytes), and the key in stored form. */
 const headBytes = 12
 
@@ -98,9 +100,13 @@ export class KeyList {
     return count
   }
 
-  /** Removes due entries and returns their keys, each once. It ends with the chunk in which it has `enough` keys. */
+  /**
+   * Removes due entries and returns their keys, each once. It ends with the chunk in which it has `enough` keys, or
+   * `takenEntriesMax` entries.
+   */
   takeDue(points: SafePoints, enough: number): Array<Uint8Array> {
     const keys = new Map<string, Uint8Array>()
+    const entriesLeft = this.entries - takenEntriesMax
     let freed = 0
     for (const chunk of this.chunks) {
       if (chunk.lowestTs > points.highest) continue
@@ -121,7 +127,7 @@ export class KeyList {
         chunk.used += end - at
       }
       if (chunk.used === 0) freed += chunk.bytes.length
-      if (keys.size >= enough) break
+      if (keys.size >= enough || this.entries <= entriesLeft) break
     }
     if (freed > 0) {
       this.chunks = this.chunks.filter(({ used }) => used > 0)

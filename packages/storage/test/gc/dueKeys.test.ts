@@ -206,6 +206,14 @@ test("without room, the region with the most writes loses its list, and taken ke
   expect([due.of(1)?.entries, due.of(2), busy.bytes]).toEqual([200, undefined, 0])
 })
 
+test("the entries of one hot key are taken in several steps", () => {
+  const list = new DueKeys().begin(1)
+  for (let left = 10_000; left > 0; left--) list.add(storedKey(1), storedKey(1).length, 10n)
+  let steps = 0
+  while (list.takeDue(pointsAt(10), 256).length > 0) steps++
+  expect([steps, list.entries]).toEqual([3, 0])
+})
+
 test("a raw key that lies between the versions of a key does not expose an older version", () => {
   const engine = engineWith([version(1, 0x201, "delete"), version(1, 0x101)])
   const between = concatBytes(storedKey(1), version(1, 0x201).key.slice(-8, -1))
