@@ -44,6 +44,8 @@ export interface StorageConfig {
    * that may run only briefly: they also collect garbage at their start, and save their progress on disk.
    */
   readonly cleanAtCloseMs: number
+  /** The memory in which GC lists the written keys. Default 32 MiB. */
+  readonly dueKeysBytesMax?: number
   /** How often the store looks for expired raw values and deletes them. 0 disables this. */
   readonly ttlCheckPollIntervalMs: number
   /** How long after its expiry a value is deleted. The clocks of the stores must differ by less than this. */

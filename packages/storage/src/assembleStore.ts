@@ -22,9 +22,11 @@ import {
 import { CleanupMeter } from "@reefkv/core/internal"
 import { Engine, RaftLog } from "@reefkv/engine"
 import type { ApiVersion, metapb } from "@reefkv/wire"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import type { DeadlockDetector } from "./command/LockWaits.ts"
 import type { TransactionStepSink } from "./command/TransactionSteps.ts"
+import { usualDueKeysBytes } from "./gc/DueKeys.ts"
 import type { OtherStores } from "./gc/OtherStores.ts"
 import { makeStorage, type Storage } from "./Storage.ts"
 import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"
@@ -98,8 +100,9 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
   )
   const clocks = parts.clocks ?? clocksOf(yield* Clock.Clock, parts.time && (yield* parts.time))
   const { keyMaxBytes, valueMaxBytes } = config
+  const dueKeysBytesMax = batchSize(yield* Memory, usualDueKeysBytes)
   const storage = yield* makeStorage({
-    config: { ...defaultStorageConfig, ...parts.storage, apiVersion, keyMaxBytes, valueMaxBytes },
+    config: { ...defaultStorageConfig, dueKeysBytesMax, ...parts.storage, apiVersion, keyMaxBytes, valueMaxBytes },
     clocks,
     router,
     timestampNow: parts.timestampNow,

@@ -3,6 +3,8 @@ import { afterAll, expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { Effect } from "effect"
 import { collection, type OpenOptions, open, unchecked } from "../../src/index.ts"
 
 const parent = mkdtempSync(join(tmpdir(), "reefkv-memory-"))
@@ -24,6 +26,15 @@ test("the batches of a load follow the option, and without it the container", as
   expect([await firstBatchOf({}), await firstBatchOf({ memory: "256MiB" })]).toEqual([2_048, 128])
   limit.mockReturnValue(256 * 2 ** 20)
   expect([await firstBatchOf({}), await firstBatchOf({ memory: 2 ** 30 })]).toEqual([128, 2_048])
+})
+
+test.each([
+  ["256MiB", 4],
+  ["1GiB", 32]
+])("with the memory %s, GC lists the written keys in %d MiB", async (memory, mib) => {
+  const client = makeEmbeddedClient({ directory: newDirectory(), memory })
+  const { embedded } = await Effect.runPromise(Effect.scoped(client))
+  expect(embedded.parts.map(({ storage }) => storage?.config.dueKeysBytesMax)).toEqual([mib * 2 ** 20])
 })
 
 test.each([

@@ -9,7 +9,7 @@
  *
  * A list only says where to look. The stored versions alone decide what is deleted (mvcc/garbage.ts).
  *
- * Cost: one copy of the key for each written version, and at most `dueKeysBytesMax` of memory. Nothing is stored on disk.
+ * Cost: one copy of the key for each written version, and at most `bytesMax` of memory. Nothing is stored on disk.
  */
 import type { RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import { mapKey, type RegionId, TIMESTAMP_BYTES, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
@@ -18,8 +18,8 @@ import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { isRollback } from "../mvcc/WriteRecord.ts"
 
-/** The memory of all lists of a store. It holds about 600,000 keys of 40 bytes. */
-const dueKeysBytesMax = 32 * 1024 * 1024
+/** The memory of all lists of a store, unless the setting `memory` is low. It holds about 600,000 keys of 40 bytes. */
+export const usualDueKeysBytes = 32 * 1024 * 1024
 const chunkBytes = 2_048
 /** Bounds the time for which one step holds the event loop if a few keys have very many entries. */
 const takenEntriesMax = 4_096
@@ -156,7 +156,7 @@ export class DueKeys implements WriteObserver, RegionObserver {
   /** Writes that readers do not see yet. If they were listed now, a search could take their keys and miss them. */
   private readonly applying: Array<{ readonly regionId: RegionId; readonly writes: ReadonlyArray<WriteCommand> }> = []
 
-  constructor(bytesMax = dueKeysBytesMax) {
+  constructor(bytesMax = usualDueKeysBytes) {
     this.bytesMax = bytesMax
   }
 

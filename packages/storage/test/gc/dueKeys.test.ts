@@ -206,6 +206,15 @@ test("without room, the region with the most writes loses its list, and taken ke
   expect([due.of(1)?.entries, due.of(2), busy.bytes]).toEqual([200, undefined, 0])
 })
 
+test("a region whose writes do not fit into the memory is searched as a whole", () =>
+  run(function* () {
+    const store = yield* startStore(loaded(5_000), { dueKeysBytesMax: 2_048 })
+    for (let id = 0; id < 200; id++) store.write(version(id, 10))
+    expect(store.storage.pendingCleanup()).toMatchObject({ gcKeys: 0, gcRegions: 1 })
+    yield* store.collect(10)
+    expect(keysIn(store.engine).length).toBe(5_000)
+  }))
+
 test("the entries of one hot key are taken in several steps", () => {
   const list = new DueKeys().begin(1)
   for (let left = 10_000; left > 0; left--) list.add(storedKey(1), storedKey(1).length, 10n)
