@@ -8,6 +8,7 @@
  */
 
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { writtenCount } from "@reefkv/client/internal"
 import { msOf, type Range, restOf } from "@reefkv/format"
 import { isOutsideRights, KvError } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
@@ -19,6 +20,11 @@ import { isRestoring } from "./isRestoring.ts"
  */
 const pageEntriesMin = 64
 const pageEntriesMax = 512
+/**
+ * A page that has more than its smallest size ends at this many written keys. A row can have many index entries, and
+ * the commit holds the event loop and the keys' locks for a time that grows with their number.
+ */
+const pageKeysMax = 2_048
 /** A run ends after it has had to skip the entries of this many owners. */
 const skippedOwnersMax = 256
 
@@ -85,7 +91,7 @@ export const deleteDue = async (
         owner = next
       }
       bytes += entry.length + (await list.remove(txn, entry, value))
-      if (bytes >= pageBytesMax) return entry
+      if (bytes >= pageBytesMax || (at + 1 >= pageEntriesMin && writtenCount(txn) >= pageKeysMax)) return entry
     }
     return page.length < pageEntries ? undefined : page.at(-1)?.[0]
   }

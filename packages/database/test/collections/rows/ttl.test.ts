@@ -139,6 +139,26 @@ test("the transactions of a deletion grow, and are small again after a conflict"
   expect([[...sizes.values()], await expiries()]).toEqual([[64, 128, 64, 128, 256, 512, 176], 0])
 })
 
+test.each([
+  [16, [64, 128, 128, 80]],
+  [40, [64, 64, 64, 64, 64, 64, 16]]
+])("a deletion of rows with %d keys each stays small", async (keysOfRow, expected) => {
+  const keys = Array.from({ length: 400 }, (_, id) => expiryKey(1, "other", Uint8Array.of(id >> 8, id & 255)))
+  await store.transaction((txn) => {
+    for (const key of keys) txn.put(key, key)
+  })
+  const sizes = new Map<object, number>()
+  const remove: ExpiryList["remove"] = (txn, entry) => {
+    const at = sizes.get(txn) ?? 0
+    sizes.set(txn, at + 1)
+    txn.delete(entry)
+    for (let index = 1; index < keysOfRow; index++) txn.delete(`index/${at}/${index}`)
+    return 0
+  }
+  await deleteDue(store, { between: expiriesBetween, ownerOf: () => "other", remove }, 0, () => false)
+  expect([[...sizes.values()], await expiries()]).toEqual([expected, 0])
+})
+
 test("expired rows are deleted in the background", async () => {
   await db.in(plain).put([1], "a", { ttl: "1s" })
   expect(await expiries()).toBe(1)
