@@ -88,6 +88,16 @@ test("a running cluster serves all metrics and labels of the board", () => {
   }
 })
 
+test("the cleanup figures of the stores reach their metrics and the cluster's status", async () => {
+  const gauges = ["gc_pending_keys", "gc_pending_regions", "expiry_pending_regions", "engine_reclaimable_bytes"]
+  expect(gauges.filter((name) => !served.has(`reefkv_${name}`))).toEqual([])
+  const read = async () => (await (await fetch(`http://${cluster.scheduler.address}/status`)).json()).cleanup
+  let cleanup = await read()
+  // The first heartbeats of a store have no report.
+  for (; cleanup === undefined; cleanup = await read()) await Bun.sleep(100)
+  expect(cleanup.file_bytes).toBeGreaterThan(cleanup.reclaimable_bytes)
+}, 60_000)
+
 test("the check finds a metric, a label and a value that are not served", () => {
   const query = 'sum by (colour) (rate(tikv_nothing[5m])) + pd_regions_status{type="purple"}'
   expect(unknownIn(query)).toEqual(["tikv_nothing", 'pd_regions_status{type="purple"}', "colour"])

@@ -11,6 +11,7 @@ export const makeExpiryMetrics = (count: Effect.Effect<number, unknown>) =>
     gauge(
       "reefkv_expiry_pending_rows",
       "Expired rows and counters that no program has deleted yet, at the last successful count. The count ends at 100,000.",
-      rows ?? 0
+      // Before the first successful count, a 0 would hide a backlog that is too large to count in time.
+      rows ?? []
     )
   ])
