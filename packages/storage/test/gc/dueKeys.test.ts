@@ -75,10 +75,10 @@ const startStore = Effect.fnUntraced(function* (versions, config = {}) {
       router.write({ header, commands: [command] }, ({ _tag }) => expect(_tag).toBe("Written"))
     },
     /** Moves the safe point, and returns the number of records that GC has read for it. */
-    collect: Effect.fnUntraced(function* (ts) {
+    collect: Effect.fnUntraced(function* (ts, secondsMax = 4) {
       const before = storage.cleaned().searchedRecords
       safePoint = BigInt(ts)
-      for (let seconds = 0; seconds < 4; seconds++) yield* TestClock.adjust("1 second")
+      for (let seconds = 0; seconds < secondsMax; seconds++) yield* TestClock.adjust("1 second")
       return storage.cleaned().searchedRecords - before
     })
   }
@@ -181,6 +181,49 @@ test.each([1, 2, 3, 4, 5, 6])("GC leaves what a search of everything leaves, wit
     }
   })
 )
+
+test("one scan replaces the seeks once an eighth of a region is due", () =>
+  run(function* () {
+    const store = yield* startStore(loaded(500))
+    for (let id = 0; id < 100; id++) store.write(version(id, 10))
+    expect(yield* store.collect(10)).toBe(600)
+  }))
+
+test("keys that become due during the search of their region are searched after it", () =>
+  run(function* () {
+    // With such small steps, a search of the region takes more than a second.
+    const store = yield* startStore(loaded(2_400), { scanSliceEntries: 2 })
+    store.router.loseLeadership(1)
+    store.write(version(0, 20))
+    yield* store.collect(11, 1)
+    yield* store.collect(20)
+    expect(keysIn(store.engine).length).toBe(2_400)
+  }))
+
+test("each write of a batch is due at its own timestamp, and at the safe point of its own keyspace", () => {
+  const keyIn = (keyspace) => encodeMemcomparable(Uint8Array.of("x".charCodeAt(0), 0, 0, keyspace, 1))
+  const write = (keyspace, ts) => ({ ...version(0, ts), key: appendTimestamp(keyIn(keyspace), BigInt(ts)) })
+  const points = new SafePoints(true).raised([
+    { keyspaceId: KEYSPACE_ID_NONE, ts: 20n },
+    { keyspaceId: 2, ts: 5n }
+  ])
+  const due = new DueKeys()
+  const list = due.begin(1)
+  due.onApply(1, [write(1, 10), write(2, 10), write(3, 30)])
+  due.onWritten()
+  expect(list.takeDue(points, 9)).toEqual([keyIn(1)])
+  expect(list.takeDue(points.raised([{ keyspaceId: 2, ts: 10n }]), 9)).toEqual([keyIn(2)])
+})
+
+test("a change of a region's data drops its list, and a change of its members does not", () => {
+  const due = new DueKeys()
+  const hasListAfter = (type) => {
+    due.begin(1)
+    due.onChange({ regionId: 1, type })
+    return due.of(1) !== undefined
+  }
+  expect(["members", "replaced", "grown"].map(hasListAfter)).toEqual([true, false, false])
+})
 
 test("a write is listed only when readers can see it", () => {
   const due = new DueKeys()
