@@ -1,7 +1,7 @@
 /** A large snapshot is spooled only when holding its engine snapshot has become more expensive than the copy. */
 import { expect, test } from "bun:test"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { cheapSpoolBytes, firstSpoolId, Spool, unspooledMsMax } from "../../../src/raftstore/workers/snapshot/spool.ts"
 import { slowTransferMs } from "../../../src/raftstore/workers/snapshot/Transfer.ts"
@@ -14,7 +14,7 @@ const diskReserveBytes = 1_000
 const slowTransfer = Effect.gen(function* () {
   const engine = makeMemoryEngine()
   const disk = { sizeBytes: 50 * estimatedBytes, availableBytes: 50 * estimatedBytes }
-  const chunks = [new Uint8Array(100)]
+  const chunks = [new Uint8Array(estimatedBytes), new Uint8Array(100)]
   let isReleased = false
   const release = Effect.sync(() => {
     isReleased = true
@@ -27,7 +27,7 @@ const slowTransfer = Effect.gen(function* () {
   yield* Effect.forkChild(spool.fill, { startImmediately: true })
   const isSpooledAfter = (ms: number) => Effect.map(TestClock.adjust(ms), () => isReleased)
   expect(yield* isSpooledAfter(2 * slowTransferMs)).toBe(false)
-  return { disk, isSpooledAfter }
+  return { disk, spool, isSpooledAfter }
 })
 
 test("a store without writes spools only after the maximum time", () =>
@@ -56,5 +56,14 @@ test("a store whose disk is filling up spools while it still has room", () =>
       const { disk, isSpooledAfter } = yield* slowTransfer
       disk.availableBytes = diskReserveBytes + 3 * estimatedBytes
       expect(yield* isSpooledAfter(2_000)).toBe(true)
+    })
+  ))
+
+test("a snapshot that has outrun its estimated size does not count as nearly finished", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { isSpooledAfter, spool } = yield* slowTransfer
+      yield* Stream.runHead(spool.chunks)
+      expect(yield* isSpooledAfter(2_000)).toBe(false)
     })
   ))

@@ -4,8 +4,8 @@
  * and the engine snapshot is released. The transfer continues meanwhile.
  *
  * The copy also enlarges the write-ahead log, and on a store with few writes it costs far more than it saves. So a
- * large copy is made only when the engine's files have grown by its size since the transfer began, when the disk may
- * soon have no room for it, or after `unspooledMsMax`.
+ * large snapshot is copied only when the engine's files have grown by its size since the transfer began, when the disk
+ * may soon have no room for the copy, or after `unspooledMsMax`.
  *
  * The chunks are stored under the staging keys of a region id that is never allocated. Every release deletes such keys when it
  * starts, so a crash leaves nothing behind.
@@ -26,7 +26,7 @@ export const firstSpoolId = 9_000_000_000_000_000
 export const unspooledMsMax = 5 * 60_000
 /** A spooled byte can be on the disk twice: in the write-ahead log and in the data file. */
 const copies = 2
-/** A copy of at most this size is made as soon as the transfer is slow. It fits into a memtable. */
+/** A snapshot of at most this size is copied as soon as the transfer is slow. It fits into a memtable. */
 export const cheapSpoolBytes = 4 * 1024 * 1024
 /** The interval at which a slow transfer looks at the disk. */
 const checkIntervalMs = 1_000
@@ -130,7 +130,9 @@ export class Spool {
 
   private isWorthCopying(stats: EngineStats, startBytes: number): boolean {
     const grownBytes = stats.sizeBytes - startBytes
-    return this.restBytes <= Math.max(cheapSpoolBytes, grownBytes) || !this.hasRoom(stats, 2 * copies)
+    // Compare the whole snapshot. `restBytes` is 0 long before the end if the estimate is too low, as it often is.
+    const wholeBytes = Math.max(this.source.estimatedBytes, this.scannedBytes)
+    return wholeBytes <= Math.max(cheapSpoolBytes, grownBytes) || !this.hasRoom(stats, 2 * copies)
   }
 
   /** True if the rest of the snapshot fits on the disk `times` times without using the reserve. */
