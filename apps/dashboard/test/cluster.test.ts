@@ -25,6 +25,16 @@ test("after hundreds of changes the page knows what the server knows", () => {
   expect(state.stores).toEqual(world.state().stores)
 })
 
+test("the progress of a growth stays until a change removes it", () => {
+  const replication = { regions: 4, completeRegions: 1, text: "1 of 4 regions are complete." }
+  let { state } = started()
+  const shown = [{ replication }, {}, { replication: null }].map((change) => {
+    state = applyMessage(state, { type: "change", change: { nowMs: 1, ...change } })!
+    return state.replication
+  })
+  expect(shown).toEqual([replication, replication, null])
+})
+
 test("lists without a change keep their identity", () => {
   const { state } = started()
   const next = applyMessage(state, { type: "change", change: { nowMs: state.nowMs + 250 } })!

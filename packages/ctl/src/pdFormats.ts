@@ -157,7 +157,18 @@ export const ClusterHealth = Schema.Struct({
     bytes: Schema.Number,
     keys: Schema.Number,
     operators: Schema.Number
-  })
+  }),
+  /** Releases before 0.12 have no such field. */
+  replication: Schema.optional(
+    Schema.Struct({
+      replicas: Schema.Number,
+      complete_regions: Schema.Number,
+      regions_lacking_voters: Schema.Number,
+      single_copy_regions: Schema.Number,
+      remaining_bytes: Schema.Number,
+      text: Schema.String
+    })
+  )
 })
 export type ClusterHealth = typeof ClusterHealth.Type
 

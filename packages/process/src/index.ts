@@ -14,6 +14,7 @@ export {
   startNode,
   startNodeWith
 } from "./node/startNode.ts"
+export { type ReplicationReport, watchReplication } from "./node/watchReplication.ts"
 export { furtherStoreCommand, nodeCommand, schedulerCommand, storeCommand } from "./programs.ts"
 export { layerLogTo, layerProcessLog } from "./runtime/processLog.ts"
 export { progressBar } from "./runtime/progressBar.ts"

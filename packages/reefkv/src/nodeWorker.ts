@@ -5,7 +5,7 @@
 import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
-import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
+import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith, watchReplication } from "@reefkv/process"
 import { BackupSecrets, explainingVanished, OnBackupIncomplete, type Watch } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
@@ -57,6 +57,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
       Effect.forever(Effect.delay(explain, explainEveryMs))
     )
     yield* watch
+    yield* watchReplication(values, node.address, send)
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
         const { failure, lacks, serves, waitsFor: ofCluster } = yield* status

@@ -25,6 +25,7 @@ import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
 import { StepStreams } from "./operators/StepStreams.ts"
 import { findProblems } from "./problems/findProblems.ts"
+import { measureReplication } from "./problems/measureReplication.ts"
 import { makeIdAllocator } from "./records/IdAllocator.ts"
 import { checkIdentity, identify, takeOver } from "./records/identity.ts"
 import { type CommandLog, makeCommandLog, peekRecords } from "./records/persist.ts"
@@ -375,6 +376,11 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
       })
+    }),
+    replication: Effect.sync(() => {
+      const view = withoutRandomness(parts.view())
+      const { livenessOf } = view
+      return measureReplication({ config, livenessOf, stores: presentStores(view), regions: cluster.regions.all() })
     }),
 
     splitRegions: requests.splitRegions,

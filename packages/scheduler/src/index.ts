@@ -14,6 +14,7 @@ export {
 export type { CollectionStatus } from "./contract/CollectionStatus.ts"
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./contract/localClient.ts"
 export { type Problem, problemSeverities } from "./contract/Problem.ts"
+export type { Replication } from "./contract/Replication.ts"
 export { type SchedulerEvent, type SchedulerEventSink, SchedulerEvents } from "./contract/SchedulerEvent.ts"
 export type { Liveness } from "./contract/SchedulerService.ts"
 export {

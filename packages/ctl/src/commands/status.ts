@@ -46,6 +46,11 @@ const memberLines = (members: NonNullable<ClusterHealth["schedulers"]>): Readonl
   return [`members   ${terminalLine(texts.join(", "))}`]
 }
 
+const replicationLines = ({ regions, replication }: ClusterHealth): ReadonlyArray<string> =>
+  replication === undefined || replication.complete_regions === regions.count
+    ? []
+    : [`progress  ${terminalLine(replication.text)}`]
+
 const backupLines = (reports: ReadonlyArray<unknown>): ReadonlyArray<string> =>
   reports
     .flatMap((one) => parseBackupReport(one) ?? [])
@@ -102,6 +107,7 @@ const show = (health: ClusterHealth, { cleanup, queues }: Stored): string => {
     "",
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
     `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
+    ...replicationLines(health),
     ...memberLines(schedulers),
     ...(paused.length === 0 ? [] : [`paused    ${terminalLine(paused.join(", "))}, until \`ctl resume NAME\``]),
     ...backupLines(health.backups ?? []),

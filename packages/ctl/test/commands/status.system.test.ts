@@ -7,6 +7,19 @@ const main = join(import.meta.dir, "../../../../apps/ctl/src/main.ts")
 
 const schedulerFlags = { "schedule.store-disconnected": "1500ms" }
 
+test("status shows the progress while regions lack replicas", async () => {
+  const halted = { "schedule.halt-scheduling": "true" }
+  await using cluster = await startCluster({ stores: 1, engine: "memory", schedulerFlags: halted })
+  await cluster.addStore()
+  const env = { REEFKV_PD: cluster.scheduler.address }
+  const ctl = (...args: ReadonlyArray<string>) => spawnProcess({ name: "ctl", main, args, env }).awaitEnd()
+  const { code, lines } = await ctl("status")
+  expect(code).toBe(1)
+  expect(lines).toContainEqual(expect.stringMatching(/^progress {2}0 of 1 region is complete.* has only one copy\.$/))
+  const { replication } = JSON.parse((await ctl("--json", "status")).lines.join("\n"))
+  expect(replication).toMatchObject({ replicas: 2, complete_regions: 0, single_copy_regions: 1 })
+}, 120_000)
+
 test("status: 0 if all is well, 1 with what is wrong first, 3 without an answer", async () => {
   await using cluster = await startCluster({ stores: 3, engine: "memory", schedulerFlags })
   const ctl = async (...args: ReadonlyArray<string>) => {

@@ -14,6 +14,17 @@ interface JobFailure {
   readonly error: unknown
 }
 
+interface ReplicationFigures {
+  readonly message: string
+  readonly regions: number
+  /** The regions that have all their replicas. */
+  readonly completeRegions: number
+  /** The incomplete regions whose data is on only one store. */
+  readonly singleCopyRegions: number
+  /** An estimate of the bytes that must still be copied. */
+  readonly remainingBytes: number
+}
+
 export type DatabaseEvent =
   /** The new indexes of a collection are filled, and searches use them. */
   | { readonly type: "indexes-filled"; readonly collection: string }
@@ -100,6 +111,13 @@ export type DatabaseEvent =
    * restarts the node.
    */
   | { readonly type: "node-stopped"; readonly error: KvError }
+  /**
+   * The cluster of the node in this process is growing, or is replacing lost replicas. The event is sent at most every
+   * ten seconds, and every ten minutes while there is no progress.
+   */
+  | ({ readonly type: "replication-progress" } & ReplicationFigures)
+  /** All regions have their replicas. The event is sent once after the last `replication-progress`. */
+  | ({ readonly type: "replication-complete" } & ReplicationFigures)
   /**
    * An attempt has failed: the handler or a migration threw, the job timed out, or the process died while the job ran
    * alone.
@@ -254,6 +272,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "sql-type-mismatch" || event.type === "sql-invalid-date") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls continue if enough other nodes run`)
+  if (event.type === "replication-progress" || event.type === "replication-complete") print(event.message)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be retried`)
 }
 

@@ -94,17 +94,17 @@ export class NodeThread {
       else if (message.type === "replicated") replicated.resolve(message.lacks)
       else if (message.type === "log") {
         for (const { onEvent } of listeners) onEvent({ ...message, type: "node-log" })
-      } else if (message.type === "backup-incomplete") {
-        for (const { onEvent } of listeners) onEvent(message)
       } else if (message.type === "credentials") {
         void answerFor(start, message.call).then(
           (answer) => hasExited || this.worker.postMessage(answer satisfies ToNode)
         )
-      } else {
+      } else if (message.type === "ended") {
         hasReported = true
         failure =
           message.failure && errorIn(where, message.failure.message, message.failure.reason, message.failure.code)
         end()
+      } else {
+        for (const { onEvent } of listeners) onEvent(message)
       }
     })
     this.worker.on("error", (cause) => {

@@ -1,6 +1,7 @@
 /** What the application's thread and the node's thread send to each other. */
 
 import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database/internal/api"
+import type { ReplicationReport } from "@reefkv/process"
 import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 
@@ -39,8 +40,9 @@ export type FromNode =
    * replicas that are still missing.
    */
   | { readonly type: "replicated"; readonly lacks: string | undefined }
-  /** An event that is passed to the application unchanged. */
+  /** The next two are events that are passed to the application unchanged. */
   | { readonly type: "backup-incomplete"; readonly message: string }
+  | ReplicationReport
   | { readonly type: "credentials"; readonly call: number }
   /** The last message: files and ports are closed. */
   | {

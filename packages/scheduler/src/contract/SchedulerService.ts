@@ -20,6 +20,7 @@ import type { Timestamp } from "../time/Tso.ts"
 import type { BackupReports } from "./BackupReports.ts"
 import type { CollectionStatus } from "./CollectionStatus.ts"
 import type { Problem } from "./Problem.ts"
+import type { Replication } from "./Replication.ts"
 
 /**
  * A store's state by the time since its last heartbeat. As that time grows, the store goes from `alive` to
@@ -332,6 +333,8 @@ export interface SchedulerServiceShape extends Records {
   observeRegions(observer: (region: RegionStatus, replaced: ReadonlyArray<RegionId>) => void): () => void
   /** What is wrong now, most urgent first; empty if all is well. It looks at every region. */
   readonly problems: Effect.Effect<ReadonlyArray<Problem>>
+  /** The progress of a growth or a repair. It looks at every region. */
+  readonly replication: Effect.Effect<Replication>
   readonly backups?: BackupReports
 
   // Requests of control tools and clients.

@@ -22,6 +22,8 @@ export interface ClusterState {
   readonly replicas: number
   /** Most urgent first. Empty means that all is well. */
   readonly problems: ReadonlyArray<Problem>
+  /** The progress of a growth or a repair. Null or absent while all regions are complete. */
+  readonly replication?: ReplicationRow | null
   readonly stores: ReadonlyArray<StoreRow>
   /** The scheduler processes, by name. */
   readonly members?: ReadonlyArray<MemberRow>
@@ -42,6 +44,7 @@ export interface ClusterState {
 export interface ClusterChange {
   readonly nowMs: number
   readonly problems?: ReadonlyArray<Problem>
+  readonly replication?: ReplicationRow | null
   readonly stores?: ReadonlyArray<StoreRow>
   readonly members?: ReadonlyArray<MemberRow>
   readonly backups?: ReadonlyArray<BackupRow>
@@ -52,6 +55,12 @@ export interface ClusterChange {
   readonly schedulers?: ReadonlyArray<SchedulerRow>
   /** New events, to be appended to the events that the page already has. */
   readonly events?: ReadonlyArray<EventRow>
+}
+
+export interface ReplicationRow {
+  readonly regions: number
+  readonly completeRegions: number
+  readonly text: string
 }
 
 export interface Problem {

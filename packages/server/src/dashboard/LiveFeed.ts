@@ -21,7 +21,7 @@ import type { HttpRequest, HttpResponse, HttpStream } from "../port/HttpServer.t
 import { type HttpRefusal, refuse } from "../port/Routes.ts"
 import { type Change, ChangeLog } from "./ChangeLog.ts"
 import { ClusterEvents } from "./ClusterEvents.ts"
-import { backupRow, operatorRow, schedulerRow, storeRow } from "./rows.ts"
+import { backupRow, operatorRow, replicationRow, schedulerRow, storeRow } from "./rows.ts"
 import { Snapshot } from "./Snapshot.ts"
 import { makeStoreStreams } from "./StoreStreams.ts"
 
@@ -79,6 +79,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
     if (iteration++ % problemsEvery !== 0) return lists
     return {
       problems: yield* problemsWithRisks(scheduler),
+      replication: replicationRow(yield* scheduler.replication),
       backups: (scheduler.backups?.all() ?? []).map(backupRow),
       ...lists
     }

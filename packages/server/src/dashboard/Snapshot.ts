@@ -10,7 +10,7 @@ import type { ClusterChange, ClusterState, EventRow } from "../contract/dashboar
 import { regionRow } from "./rows.ts"
 
 /** Lists that are sent as a whole when one of their rows has changed. */
-type ListName = "problems" | "stores" | "members" | "backups" | "operators" | "schedulers"
+type ListName = "problems" | "replication" | "stores" | "members" | "backups" | "operators" | "schedulers"
 export type Lists = { readonly [Name in ListName]: ClusterState[Name] }
 
 export class Snapshot {

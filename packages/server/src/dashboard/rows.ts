@@ -1,9 +1,18 @@
 /** The scheduler's stores, regions and operators as rows of the dashboard. */
-import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
+import type { OperatorStatus, RegionStatus, Replication, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
 import { type BackupReport, writerNote } from "@reefkv/wire/internal/backupReport"
-import type { BackupRow, OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
+import type {
+  BackupRow,
+  OperatorRow,
+  PeerRow,
+  RegionRow,
+  ReplicationRow,
+  SchedulerRow,
+  StoreRow
+} from "../contract/dashboard.ts"
 import { diskOf } from "../monitoring/diskOf.ts"
+import { replicationText } from "../monitoring/replicationText.ts"
 
 const { PeerRole, StoreState } = metapb
 
@@ -87,6 +96,11 @@ export const schedulerRow = ({ diagnostic, enabled, isBusy, name }: SchedulerSta
   paused: !enabled,
   idleBecause: isBusy ? "" : diagnostic
 })
+
+export const replicationRow = (replication: Replication): ReplicationRow | null => {
+  const { completeRegions, regions } = replication
+  return completeRegions === regions ? null : { regions, completeRegions, text: replicationText(replication) }
+}
 
 export const backupRow = (report: BackupReport): BackupRow => ({
   to: report.to + writerNote(report),

@@ -204,6 +204,14 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
     region: (id) => Effect.sync(() => memory.regions.map(statusOf).find(({ region: one }) => one?.id === id)),
     observeRegions: () => () => {},
     problems: Effect.succeed([]),
+    replication: Effect.sync(() => ({
+      replicas: 1,
+      regions: memory.regions.length,
+      completeRegions: memory.regions.length,
+      regionsLackingVoters: 0,
+      singleCopyRegions: 0,
+      remainingBytes: 0
+    })),
     bootstrap: (first, whole) =>
       Effect.suspend(() => {
         if (bootstrapped) return Effect.fail(schedulerError("alreadyBootstrapped", "cluster is already bootstrapped"))

@@ -19,6 +19,7 @@ const applyChange = (state: ClusterState, change: ClusterChange): ClusterState =
   ...state,
   nowMs: change.nowMs,
   problems: change.problems ?? state.problems,
+  replication: change.replication === undefined ? (state.replication ?? null) : change.replication,
   stores: change.stores ?? state.stores,
   members: change.members ?? state.members ?? [],
   backups: change.backups ?? state.backups ?? [],

@@ -57,7 +57,7 @@ const headlineOf = ({ error, value }: Queues): string => {
 
 export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; readonly queues?: Queues }) => {
   const troubled = queues.value?.filter(needsLook) ?? []
-  const { problems, regions, stores, replicas, nowMs, members = [], backups = [] } = useCluster()
+  const { problems, regions, stores, replicas, replication, nowMs, members = [], backups = [] } = useCluster()
   const sum = (of: "readKeysRate" | "writeKeysRate"): number => regions.reduce((total, region) => total + region[of], 0)
   // Only another problem is spoken, not each second of its age.
   const first = lost ? "The scheduler does not answer" : (problems[0]?.text ?? headlineOf(queues))
@@ -116,6 +116,12 @@ export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; re
             ))}
           </ul>
         </details>
+      )}
+      {replication && (
+        <p className="replication">
+          <progress aria-label="Complete regions" value={replication.completeRegions} max={replication.regions} />{" "}
+          {replication.text}
+        </p>
       )}
       {backups.map((backup) => (
         <BackupLine key={backup.to} backup={backup} />

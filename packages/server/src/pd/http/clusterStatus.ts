@@ -7,6 +7,7 @@ import {
   isRisk,
   type Problem,
   type RegionStatus,
+  type Replication,
   type SchedulerConfig,
   type SchedulerServiceShape,
   type StoreStatus,
@@ -19,6 +20,7 @@ import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { diskOf } from "../../monitoring/diskOf.ts"
 import { memberRows, problemsWithRisks } from "../../monitoring/memberRows.ts"
+import { replicationText } from "../../monitoring/replicationText.ts"
 
 export interface ClusterFacts {
   readonly backups: ReadonlyArray<BackupReport>
@@ -28,6 +30,7 @@ export interface ClusterFacts {
   readonly schedulers: ReadonlyArray<MemberRow>
   readonly stores: ReadonlyArray<StoreStatus>
   readonly regions: ReadonlyArray<RegionStatus>
+  readonly replication: Replication
 }
 
 export const clusterFacts = (scheduler: SchedulerServiceShape): Effect.Effect<ClusterFacts> => {
@@ -38,6 +41,7 @@ export const clusterFacts = (scheduler: SchedulerServiceShape): Effect.Effect<Cl
     config,
     problems: problemsWithRisks(scheduler),
     regions,
+    replication: scheduler.replication,
     schedulers: memberRows(scheduler),
     stores
   })
@@ -49,6 +53,7 @@ export const clusterStatusJson = ({
   config,
   problems,
   regions,
+  replication,
   schedulers,
   stores
 }: ClusterFacts) => {
@@ -104,6 +109,14 @@ export const clusterStatusJson = ({
       bytes: regions.reduce((total, { approximateBytes }) => total + approximateBytes, 0),
       keys: regions.reduce((total, { approximateKeys }) => total + approximateKeys, 0),
       operators: cluster.operatorsRunning
+    },
+    replication: {
+      replicas: replication.replicas,
+      complete_regions: replication.completeRegions,
+      regions_lacking_voters: replication.regionsLackingVoters,
+      single_copy_regions: replication.singleCopyRegions,
+      remaining_bytes: replication.remainingBytes,
+      text: replicationText(replication)
     }
   }
 }
