@@ -9,7 +9,7 @@
  *
  * A fault during the probation doubles the hold time, so a machine with an intermittent fault stays faulty.
  */
-import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
+import { type Fault, type Floors, isShared, type Subject, takesNoWrites } from "./Fault.ts"
 import { hasWorkingLinks, judge, slowProcessMs } from "./judge.ts"
 
 /**
@@ -48,6 +48,10 @@ const recoveryMs = 120_000
  * new period begins for the same time.
  */
 const recoveryMsMax = 600_000
+/** A gap of this length between two updates means that the scheduler's own thread has stalled. */
+const ownPauseMs = 2_000
+/** After its own pause, the scheduler needs at most this long to read a heartbeat of each running subject. */
+const heartbeatsReadMs = 2_500
 
 interface State {
   fault: Fault | undefined
@@ -60,6 +64,10 @@ interface State {
   /** True if the last confirmed fault was a mildly slow process, which the work of leading regions may have caused. */
   wasBusy?: boolean
   longestPause?: { readonly ms: number; readonly atMs: number }
+  /** What `judge` found in the last update, without hysteresis. */
+  seen?: Fault | undefined
+  /** Until this time, the subject's silence may be an effect of the scheduler's own pause. */
+  silenceInDoubtUntilMs?: number
 }
 
 const probationMsOf = (fault: Fault): number => {
@@ -74,6 +82,7 @@ export class Verdict {
   private avoided: ReadonlyArray<number> = []
   private recoveryBeganMs = Number.NEGATIVE_INFINITY
   private changedMs = Number.NEGATIVE_INFINITY
+  private updatedMs = Number.NEGATIVE_INFINITY
 
   faultOf(id: number): Fault | undefined {
     return this.states.get(id)?.fault
@@ -94,6 +103,19 @@ export class Verdict {
     const state = this.states.get(id)
     if (state?.fault !== undefined) return state.fault.kind === "silent"
     return state !== undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
+  }
+  /**
+   * True if the subject probably takes part in its quorums, although it has a fault. That is so in three cases:
+   *
+   * - Only the scheduler is cut off from the subject.
+   * - The subject takes writes again, and its fault only remains for the hold time.
+   * - The subject fell silent while the scheduler's own thread stalled, so its heartbeats may still be unread.
+   */
+  servesDespiteFault(id: number): boolean {
+    const { fault, seen, silenceInDoubtUntilMs = Number.NEGATIVE_INFINITY } = this.states.get(id) ?? {}
+    if (fault?.kind === "unreachable" && fault.direction === "scheduler") return true
+    if (fault?.kind === "silent") return this.updatedMs < silenceInDoubtUntilMs
+    return takesNoWrites(fault) && !takesNoWrites(seen)
   }
   /** The highest `pauseMs` of the subject's recent reports. */
   recentPauseMs(id: number): number {
@@ -125,10 +147,16 @@ export class Verdict {
   /** Judges the subjects and updates their states. Call it a few times per second, with all subjects. */
   update(subjects: ReadonlyArray<Subject>, floors: Floors, nowMs: number): void {
     const seen = judge(subjects, floors)
+    const isServing = ({ seen }: State) => seen?.kind !== "silent" && !takesNoWrites(seen)
+    const wasServing = new Set([...this.states].flatMap(([id, state]) => (isServing(state) ? id : [])))
     this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), floors, nowMs)]))
+    const hasPaused = nowMs - this.updatedMs >= ownPauseMs
+    this.updatedMs = nowMs
     const sound = subjects.filter(({ id }) => this.faultOf(id) === undefined)
     for (const subject of subjects) {
       const state = this.states.get(subject.id)!
+      if (hasPaused && wasServing.has(subject.id)) state.silenceInDoubtUntilMs = nowMs + heartbeatsReadMs
+      state.seen = seen.get(subject.id)
       const ms = subject.isSilent ? 0 : (subject.report?.pauseMs ?? 0)
       const { isMeasured, longestPause } = state
       if (longestPause === undefined || ms >= longestPause.ms || nowMs >= longestPause.atMs + pauseMemoryMs) {

@@ -67,12 +67,9 @@ export const surveyOf = (now: ClusterNow, members: ReadonlyArray<StoreInfo>): Su
   const allRegions = [...now.regions]
   const isOutOfService = (id: StoreId): boolean => takesNoWrites(now.verdict?.faultOf(id))
   const serviceOf = (store: StoreInfo): Liveness => (isOutOfService(store.meta.id) ? "disconnected" : livenessOf(store))
-  const isHeardByPeers = (id: StoreId): boolean => {
-    const fault = now.verdict?.faultOf(id)
-    return fault?.kind === "unreachable" && fault.direction === "scheduler"
-  }
+  const servesDespiteFault = (id: StoreId): boolean => now.verdict?.servesDespiteFault(id) === true
   const wanted = { replicas: replicasWanted, voters: votersAmong(replicasWanted) }
-  const regions = findRegionProblems(allRegions, now.stores, serviceOf, wanted, isHeardByPeers)
+  const regions = findRegionProblems(allRegions, now.stores, serviceOf, wanted, servesDespiteFault)
   const stalls = stallsBesideLosses(now.stalls ?? [], regions.beyondRepair)
   const unlessHeldUp = (change: Change, advice: string, storeId?: StoreId): string =>
     config.haltScheduling

@@ -60,11 +60,8 @@ export const findRegionProblems = (
   stores: ReadonlyArray<StoreInfo>,
   livenessOf: (store: StoreInfo) => Liveness,
   wanted: { readonly replicas: number; readonly voters: number },
-  /**
-   * True for a store whose heartbeats do not reach the scheduler, but whose messages still reach its peers. Such a
-   * store counts for a quorum.
-   */
-  isHeardByPeers: (storeId: StoreId) => boolean = () => false
+  /** True for a store that counts for a quorum although it is not alive, as in `Verdict.servesDespiteFault`. */
+  servesDespiteFault: (storeId: StoreId) => boolean = () => false
 ) => {
   const noQuorum = new Affected()
   /**
@@ -122,12 +119,12 @@ export const findRegionProblems = (
       else if (peerId !== onlyVoter?.id && isDamagedPeer(suspect.store, id, peerId)) {
         corrupt.push(storeId)
         const voter = suspect.store.damage.get(id)?.voter
-        if (voter !== undefined && (!suspect.isSilent || isHeardByPeers(storeId))) voting.set(storeId, voter)
+        if (voter !== undefined && (!suspect.isSilent || servesDespiteFault(storeId))) voting.set(storeId, voter)
       } else if (suspect.isSilent) silent.push(storeId)
     }
     if (reported.length > 0) damaged.add(id, reported)
     if (older.length > 0) forgotten.add(id, older)
-    const lost = [...silent.filter((storeId) => !isHeardByPeers(storeId)), ...corrupt, ...older]
+    const lost = [...silent.filter((storeId) => !servesDespiteFault(storeId)), ...corrupt, ...older]
     const hasIntactQuorum = hasQuorum(peers, lost)
     if (!hasIntactQuorum) noIntactQuorum.add(id, lost)
     const isServing = hasIntactQuorum || servesWithDamagedVoters(peers, lost, voting)

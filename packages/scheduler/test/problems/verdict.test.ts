@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { metapb, pdpb } from "@reefkv/wire"
 import { judge, ownFaults } from "../../src/health/judge.ts"
 import { Verdict } from "../../src/health/Verdict.ts"
+import { findProblems } from "../../src/problems/findProblems.ts"
 import { foldProblems, unfoldProblems } from "../../src/problems/foldProblems.ts"
 import { findStoreFaults } from "../../src/problems/storeFaults.ts"
 import { DecisionWorld } from "../decisions.ts"
@@ -301,5 +302,59 @@ describe("the lines of the status", () => {
     ])
     expect(unfoldProblems(lines)).toHaveLength(5)
     expect(foldProblems(lines)).toEqual(lines)
+  })
+})
+
+describe("a lost quorum", () => {
+  /** `run` updates the verdict for `ms`, and returns the severities that the worst problem had in that time. */
+  const start = () => {
+    const verdict = new Verdict()
+    const world = new DecisionWorld().stores(1, 2, 3)
+    world.region({ stores: [1, 2, 3] })
+    const run = (ms, subjects) => {
+      const severities = new Set()
+      const livenessOf = ({ meta }) => (subjects[meta.id - 1].isSilent ? "disconnected" : "alive")
+      for (const endMs = world.nowMs + ms; world.nowMs < endMs; world.nowMs += 500) {
+        const { cluster, config, nowMs } = world
+        verdict.update(subjects, floors, nowMs)
+        const known = { bootstrapped: true, stores: cluster.stores, regions: cluster.regions.all() }
+        severities.add(findProblems({ ...known, config, livenessOf, nowMs, verdict })[0]?.severity ?? "well")
+      }
+      return [...severities]
+    }
+    const pause = (ms) => {
+      world.nowMs += ms
+    }
+    run(1_000, subjectsOf(3))
+    return { pause, run }
+  }
+  const hung = { diskWaitMs: 4_000 }
+  const silent = { isSilent: true }
+  const allSilent = subjectsOf(3, { 1: silent, 2: silent, 3: silent })
+
+  test("is not reported if two disks hang one after the other", () => {
+    const { run } = start()
+    expect(run(3_000, subjectsOf(3, { 2: hung }))).toEqual(["well", "warning"])
+    expect(run(3_000, subjectsOf(3, { 3: hung }))).toEqual(["warning"])
+  })
+
+  test("is reported while two disks hang, and becomes a warning as soon as they work", () => {
+    const { run } = start()
+    expect(run(3_000, subjectsOf(3, { 2: hung, 3: hung }))).toEqual(["well", "critical"])
+    expect(run(1_000, subjectsOf(3))).toEqual(["warning"])
+  })
+
+  test("is not reported because the scheduler has stalled, unless the stores stay silent", () => {
+    const { pause, run } = start()
+    pause(5_000)
+    expect(run(2_500, allSilent)).toEqual(["warning"])
+    expect(run(1_000, allSilent)).toEqual(["critical"])
+  })
+
+  test("stays reported after a stall if the stores were silent before", () => {
+    const { pause, run } = start()
+    expect(run(1_000, allSilent)).toEqual(["critical"])
+    pause(5_000)
+    expect(run(1_000, allSilent)).toEqual(["critical"])
   })
 })
