@@ -81,8 +81,12 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     // without a leader or a long transaction.
     if (isCurrent) catchUp = new CatchUp()
     else if (hasAdvanced && wasFull) catchUp.onPiece(physicalMsOf(untilTs) - physicalMsOf(log.untilTs), readMs)
+    // A new feed sends nothing until the stores have scanned all versions, which takes minutes in a large database.
+    // That delays nothing while the first base is still being copied, because the log is useless without a base.
+    const copiesFirstBase = !schedule.hasBase && log.runningBaseTs !== undefined && finished === undefined
+    const mayBeSilent = copiesFirstBase && feed.isRegistered()
     if (hasAdvanced) state.onSuccess("feed")
-    else if (readMs > stalledMs) state.onFailure("feed", stalled)
+    else if (readMs > stalledMs && !mayBeSilent) state.onFailure("feed", stalled)
     if (changes[0] !== undefined) {
       state.behindSinceMs = physicalMsOf(changes[0].commitTs)
       sentMs = state.monotonicMs()
