@@ -3,6 +3,8 @@ import { describe, expect, test } from "bun:test"
 import { kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { flush, readFlushed } from "../../src/mvcc/flush.ts"
 import { farDistance } from "../../src/mvcc/HighestTimestamp.ts"
+import { MvccReader } from "../../src/mvcc/MvccReader.ts"
+import { MvccTxn } from "../../src/mvcc/MvccTxn.ts"
 import { type PrewriteOptions, prewrite } from "../../src/mvcc/prewrite.ts"
 import { keyNamed, type MvccRegion, nameOfError, region } from "../support/MvccRegion.ts"
 import { bytes } from "../support/world.ts"
@@ -296,4 +298,14 @@ describe("flush", () => {
     const found = regions.map((on) => on().run((txn) => readFlushed(txn, keyNamed("a"))).result)
     expect(found).toEqual([bytes("locked"), bytes(""), undefined, undefined, undefined])
   })
+})
+
+test("many inserts are checked one by one if the engine cannot seek several keys at once", () => {
+  const { view } = region().version(40n).reader
+  const plain = { get: view.get.bind(view), getMany: view.getMany.bind(view), scan: view.scan.bind(view) }
+  const mutations = [..."bcdefghijklmnopqrsta"].map((key) => mutation(Op.Insert, { key: bytes(key) }))
+  const request = kvrpcpb.PrewriteRequest.create({ mutations, startVersion: 50n })
+  const options = { memory: region().memory, commitTsMax: 0n }
+  const { errors } = prewrite(new MvccTxn(new MvccReader(plain), 50n), request, options)
+  expect(errors.map(nameOfError)).toEqual(["alreadyExist"])
 })
