@@ -89,10 +89,6 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
     "not its default, to fit the keys that are set",
     "adjusted from its default to be compatible with the configured settings"
   ],
-  [
-    "no versions: each is as it was when it was read",
-    "no versions, so each has the value that it had when the backup read it"
-  ],
   ["\\d+ that changed earlier", "\\d+ more, changed less recently"],
 
   // Paths of source files, from which pairs/thresholds.ts reads constants.

@@ -306,7 +306,7 @@ const liveHints = (schedulerAddress: string, url: string): ReadonlyArray<string>
 
 const usageLines = (schedulerAddress: string, url: string, isUp: boolean): Array<string> => [
   "",
-  `${isUp ? "The cluster is up." : "The cluster serves requests, but some replicas are still being moved."} Any TiKV client can connect to ${schedulerAddress}; try`,
+  `${isUp ? "The cluster is up." : "The cluster serves; replicas are still on their way."} Any TiKV client can connect to ${schedulerAddress}; try`,
   `  bun run ctl --pd ${schedulerAddress} regions`,
   ...(schedulerAddress.includes(",") ? [`  bun run ctl --pd ${schedulerAddress} member list`] : []),
   `  bun run ctl --pd ${schedulerAddress} scan --prefix city/NZ/ --limit 5`,

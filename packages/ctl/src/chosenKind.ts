@@ -27,8 +27,8 @@ export const flaggedKind = ({ raw, txn }: KindFlags): Effect.Effect<Kind | undef
     : Effect.succeed(raw ? "raw" : txn ? "txn" : undefined)
 
 const guesses = {
-  raw: "raw keys; add --txn for transactional keys",
-  txn: "transactional keys; add --raw for raw keys"
+  raw: "raw keys; --txn means those of transactions",
+  txn: "keys of transactions; --raw means raw keys"
 }
 
 const kindInDual = Effect.gen(function* () {

@@ -105,7 +105,7 @@ describe("keys and values", () => {
     expect(await runAt(address, "export", "--prefix", "a")).toEqual(['{"key":"a","value":"1"}'])
     expect(await runAt(address, "backup", join(directory, "raw"))).toEqual([
       expect.stringMatching(
-        /^3 keys, .*\nRaw keys have no versions, so each has the value that it had when the backup read it.\nLeft out: the cluster's settings, .*$/
+        /^3 keys, .*\nRaw keys have no versions: each is as it was when it was read.\nLeft out: the cluster's settings, .*$/
       )
     ])
 

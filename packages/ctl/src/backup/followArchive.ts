@@ -15,7 +15,8 @@ export const followArchive = Effect.fnUntraced(function* (archive: Archive, jobs
   let shown = { atMs: Number.NEGATIVE_INFINITY, text: "" }
   const show = ({ dateMs, gap, lagMs, timestamp }: Followed) => {
     const time = new Date(dateMs).toISOString()
-    const state = lagMs === 0 ? "caught up with the archive" : `${lagText(lagMs)} behind the archive`
+    // Scripts wait for this line before they switch to the copy, so its wording must not change.
+    const state = lagMs === 0 ? "has all of the archive" : `${lagText(lagMs)} behind the archive`
     const text = `following: ${state}, as of ${time}${gap === undefined ? "" : `. The archive has a gap until its next base, because ${gap}`}`
     const atMs = performance.now()
     if (text === shown.text || atMs - shown.atMs < lineEveryMs) return Effect.void

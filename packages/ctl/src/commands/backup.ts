@@ -76,10 +76,7 @@ export const backup = Command.make(
       yield* print(done, () => {
         const what =
           done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
-        const raw =
-          done.raw_items > 0
-            ? "\nRaw keys have no versions, so each has the value that it had when the backup read it."
-            : ""
+        const raw = done.raw_items > 0 ? "\nRaw keys have no versions: each is as it was when it was read." : ""
         const etcd = done.etcd_items > 0 ? `\nThe backup includes ${plural(done.etcd_items, "key")} of etcd's API.` : ""
         return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${done.folder}${raw}${etcd}${leftOutLines(done.left_out)}`
       })

@@ -29,9 +29,9 @@ const listFlag = (name: string, description: string, defaultText: string) =>
   )
 
 const purposes: Readonly<Record<string, string>> = {
-  ca: "the CA: all processes and clients need its certificate, but no process needs its private key",
+  ca: "the authority: all processes and clients need its certificate, and no process its key",
   server: "for stores and schedulers",
-  token: "for tokens: processes need the first file, and `ctl token` needs the second"
+  token: "for tokens: processes need the first file, and `ctl token` the second"
 }
 
 const hostsIn = (folder: string) =>

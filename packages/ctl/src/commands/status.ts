@@ -71,6 +71,7 @@ const showDirectory = ({ backups, problems }: DirectoryHealth, { cleanup, queues
   ].join("\n")
 }
 
+/** Scripts match these headlines, so their wording must not change. */
 const headline = (
   { is_fragile, is_well }: ClusterHealth,
   queues: ReadonlyArray<QueueOverview>
@@ -78,7 +79,7 @@ const headline = (
   if (!is_well) return []
   return [
     is_fragile === true
-      ? "Nothing has failed, but the cluster has a single point of failure."
+      ? "Nothing has failed, but the cluster does not outlive every machine."
       : wellText("cluster", queues)
   ]
 }
