@@ -21,7 +21,7 @@ export const ownFields: Readonly<Record<string, ReadonlyArray<string>>> = {
   "pdpb.ReportMinResolvedTsRequest": ["gc"],
   "pdpb.ReportMinResolvedTsResponse": ["gc"],
   "pdpb.StoreHeartbeatResponse": ["token_time_ms"],
-  "pdpb.StoreStats": ["run", "health", "cpu", "reclaimable_size", "is_in_memory", "damaged_voters"],
+  "pdpb.StoreStats": ["run", "health", "cpu", "reclaimable_size", "is_in_memory", "damaged_voters", "cleanup"],
   "pdpb.TsoResponse": ["lead_ms"],
   "tikvpb.BatchCommandsResponse": ["features"],
   "tikvpb.BatchCommandsRequest.Request": ["Read"],
