@@ -2,10 +2,8 @@
  * A rerun is the retry of a transaction after a conflict. A rerun lock protects it from another conflict. It covers the
  * keys on which earlier attempts conflicted, or all keys that those attempts have in common (decision 43):
  *
- *   waits in this client (RerunQueue.ts) ─▶ locks the keys, if other clients write them ─▶ the function runs ─▶ commit
- *   ─▶ released
- *                                                                                              └─▶ it takes too long ─▶
- *                                                                                              released
+ *   waits in this client ─▶ locks the keys, if other ─▶ the function runs ─▶ commit ─▶ released
+ *   (RerunQueue.ts)         clients write them            └─▶ it takes too long ─▶ released
  *
  * A rerun that takes locks in the stores has two timestamps. `lockTs` identifies the transaction in the stores, and
  * determines its position in their wait queues. The snapshot gets a later timestamp, after the locks are taken. The
