@@ -32,7 +32,9 @@ export const renewLimits = Effect.fnUntraced(function* (
     const renewed = timestamp >= ts ? undefined : yield* Effect.result(inTime())
     if (renewed !== undefined && Result.isFailure(renewed)) return conflict(renewed.failure)
     const limitTs = renewed?.success ?? timestamp
-    if (limitTs < ts) return conflict(conflictAt(undefined, "relies on something that has changed before the commit"))
+    // Check the type too, because the program's renewal can return anything, and `<` is false for most other values.
+    if (typeof limitTs !== "bigint" || limitTs < ts)
+      return conflict(conflictAt(undefined, "relies on something that has changed before the commit"))
     if (lowestTs === undefined || limitTs < lowestTs) lowestTs = limitTs
   }
   return { type: "WithinLimits", lowestTs }
