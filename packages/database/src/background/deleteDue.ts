@@ -8,23 +8,13 @@
  */
 
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
-import { writtenCount } from "@reefkv/client/internal"
 import { msOf, type Range, restOf } from "@reefkv/format"
 import { isOutsideRights, KvError } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
 import { isRestoring } from "./isRestoring.ts"
 
-/**
- * The entries in one transaction. A page doubles after each commit, because a commit costs as much as many entries. It
- * begins small, and is small again after a conflict or an error, so that it can commit beside a program's writes.
- */
-const pageEntriesMin = 64
-const pageEntriesMax = 512
-/**
- * A page that has more than its smallest size ends at this many written keys. A row can have many index entries, and
- * the commit holds the event loop and the keys' locks for a time that grows with their number.
- */
-const pageKeysMax = 2_048
+/** The most entries in one transaction. */
+const pageEntries = 64
 /** A run ends after it has had to skip the entries of this many owners. */
 const skippedOwnersMax = 256
 
@@ -74,13 +64,9 @@ export const deleteDue = async (
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined
   let owner: string | undefined
-  let nextEntries = pageEntriesMin
-  let pageEntries = nextEntries
   /** Deletes one page of entries. Returns the last processed entry, or undefined at the end of the range. */
   const deletePage = async (txn: KvTransaction): Promise<Uint8Array | undefined> => {
     owner = undefined
-    pageEntries = nextEntries
-    nextEntries = pageEntriesMin
     const page = await txn.scan({ ...range, limit: pageEntries }).toArray()
     let bytes = 0
     for (const [at, [entry, value]] of page.entries()) {
@@ -91,7 +77,7 @@ export const deleteDue = async (
         owner = next
       }
       bytes += entry.length + (await list.remove(txn, entry, value))
-      if (bytes >= pageBytesMax || (at + 1 >= pageEntriesMin && writtenCount(txn) >= pageKeysMax)) return entry
+      if (bytes >= pageBytesMax) return entry
     }
     return page.length < pageEntries ? undefined : page.at(-1)?.[0]
   }
@@ -99,8 +85,6 @@ export const deleteDue = async (
   do {
     try {
       const last = await store.transaction(deletePage)
-      // While owners are skipped, a transaction may use only the beginning of its page.
-      if (skipped === undefined) nextEntries = Math.min(2 * pageEntries, pageEntriesMax)
       if (last === undefined) isDone = true
       else range = restOf(range, last)
     } catch (error) {

@@ -1,12 +1,10 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { outsideTransaction } from "@reefkv/client/internal"
 import { expiriesBetween, expiryKey, later } from "@reefkv/format"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
 import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { deleteDue, type ExpiryList } from "../../../src/background/deleteDue.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 
@@ -119,44 +117,6 @@ test("an entry that cannot be read fails the deletion, but keeps no other collec
   await expired()
   await expect(sweep()).rejects.toThrow("Invalid tuple data")
   expect(await expiries()).toBe(1)
-})
-
-test("the transactions of a deletion grow, and are small again after a conflict", async () => {
-  const keys = Array.from({ length: 1_200 }, (_, id) => expiryKey(1, "other", Uint8Array.of(id >> 8, id & 255)))
-  await store.transaction((txn) => {
-    for (const key of keys) txn.put(key, key)
-  })
-  const sizes = new Map<object, number>()
-  const remove: ExpiryList["remove"] = async (txn, entry) => {
-    const isFirst = !sizes.has(txn)
-    sizes.set(txn, (sizes.get(txn) ?? 0) + 1)
-    if (isFirst && sizes.size === 2)
-      await outsideTransaction(() => store.transaction((other) => other.put(entry, entry)))
-    txn.delete(entry)
-    return 0
-  }
-  await deleteDue(store, { between: expiriesBetween, ownerOf: () => "other", remove }, 0, () => false)
-  expect([[...sizes.values()], await expiries()]).toEqual([[64, 128, 64, 128, 256, 512, 176], 0])
-})
-
-test.each([
-  [16, [64, 128, 128, 80]],
-  [40, [64, 64, 64, 64, 64, 64, 16]]
-])("a deletion of rows with %d keys each stays small", async (keysOfRow, expected) => {
-  const keys = Array.from({ length: 400 }, (_, id) => expiryKey(1, "other", Uint8Array.of(id >> 8, id & 255)))
-  await store.transaction((txn) => {
-    for (const key of keys) txn.put(key, key)
-  })
-  const sizes = new Map<object, number>()
-  const remove: ExpiryList["remove"] = (txn, entry) => {
-    const at = sizes.get(txn) ?? 0
-    sizes.set(txn, at + 1)
-    txn.delete(entry)
-    for (let index = 1; index < keysOfRow; index++) txn.delete(`index/${at}/${index}`)
-    return 0
-  }
-  await deleteDue(store, { between: expiriesBetween, ownerOf: () => "other", remove }, 0, () => false)
-  expect([[...sizes.values()], await expiries()]).toEqual([expected, 0])
 })
 
 test("expired rows are deleted in the background", async () => {

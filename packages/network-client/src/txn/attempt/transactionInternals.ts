@@ -29,9 +29,6 @@ export const presumeAbsenceIn = (txn: Transaction): boolean => {
 export const writtenIn = (txn: Transaction, key: Uint8Array): Uint8Array | undefined =>
   (txn as OpenTransaction).writes.find(key)?.value
 
-/** Returns the number of keys that the transaction has written so far. */
-export const writtenCountIn = (txn: Transaction): number => (txn as OpenTransaction).writes.mark().written
-
 /** Works like `getNow`, without a copy. The caller must not change the value. */
 export const viewNowIn = (txn: Transaction, key: Uint8Array): ReturnType<Snapshot["getNow"]> => {
   const open = txn as OpenTransaction
