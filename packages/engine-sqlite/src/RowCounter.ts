@@ -1,21 +1,27 @@
 /** Counts rows and bytes of the latest state, a few rows at a time, for estimates. Does not read the values, and checks nothing. */
 
-import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
+import type { ColumnFamily, KeyRange, Measured, RangeEstimate, SizeSource, Skipped } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
 import { mergeScan, RowCursor } from "@reefkv/engine/internal"
 import type { TableState } from "@reefkv/engine/table"
 import { deleted, Overlay } from "@reefkv/engine/table"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { keyAfter, rowSizes, rowSums } from "./generated/statements.ts"
+import { isCorruptPage } from "./corruption.ts"
+import { afterFamily } from "./digest/DigestTable.ts"
+import { positionOf } from "./digest/RangeDigest.ts"
+import { digestSums, keyAfter, rowSizes, rowSums } from "./generated/statements.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
 import { scanInPieces } from "./RowScans.ts"
 
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
+type DigestSums = readonly [keys: number, bytes: number, leastKeys: number]
 type SizeRow = readonly [key: Uint8Array, bytes: number]
 
 /** `skip` gives up if a memtable has more than this many keys for each skipped row of the file. */
 const writtenPerRowMax = 2
+/** `totals` takes the mean size of a memtable's rows from this many rows. */
+const sampledRows = 32
 
 export class RowCounter implements SizeSource {
   private readonly db: Database
@@ -31,6 +37,44 @@ export class RowCounter implements SizeSource {
 
   firstKey(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     return this.measure(cf, key, undefined, 1).last
+  }
+
+  /**
+   * Adds up the digests that start in the range, and the rows of the memtables, which all count as inserts. The caller
+   * must check that the file's digests are complete.
+   */
+  totals(cf: ColumnFamily, start: Uint8Array, end: Uint8Array | undefined): RangeEstimate | undefined {
+    const memtables = this.memtables().map((memtable) => memtable[cf])
+    if (memtables.some(({ ranges }) => ranges.meets(start, end))) return undefined
+    const stored = this.sumDigests(positionOf(cf, start), end === undefined ? afterFamily(cf) : positionOf(cf, end))
+    if (stored === undefined) return undefined
+    let [keys, bytes] = stored
+    for (const memtable of memtables) {
+      const cursor = memtable.cursor({ start, end, reverse: false })
+      const sample = { entries: 0, keys: 0, bytes: 0 }
+      for (; cursor.key !== undefined && sample.entries < sampledRows; cursor.next()) {
+        sample.entries++
+        if (cursor.value() === deleted) continue
+        sample.keys++
+        sample.bytes += cursor.key.length + cursor.value().length
+      }
+      if (sample.keys === 0) continue
+      const written = memtable.sorted.countOf(start, end)
+      keys += (sample.keys * written) / sample.entries
+      bytes += (sample.bytes * written) / sample.entries
+    }
+    return { bytes, keys }
+  }
+
+  private sumDigests(from: Uint8Array, to: Uint8Array): DigestSums | undefined {
+    try {
+      const sums = this.prepared<DigestSums>(digestSums()).get(from, to)!
+      return sums.every((sum) => sum >= 0) ? sums : undefined
+    } catch (cause) {
+      // An estimate can do without the digests. The next check of the rows reports their damage.
+      if (isCorruptPage(cause)) return undefined
+      throw cause
+    }
   }
 
   /**

@@ -197,7 +197,8 @@ class SqliteEngineState {
     })
     const counter: SizeSource = {
       measure: (...range) => this.file.counter.measure(...range),
-      firstKey: (cf, key) => this.file.counter.firstKey(cf, key)
+      firstKey: (cf, key) => this.file.counter.firstKey(cf, key),
+      totals: (...range) => (this.digests.coversAllRows ? this.file.counter.totals(...range) : undefined)
     }
     this.sizes = new SizeEstimate(counter, this.usedBytes(), { hasRawFamilies: true })
     this.reclaimer = new DataReclaimer({

@@ -138,3 +138,29 @@ test("each large put and each delete changes the estimate, although small puts a
       }
     })
   ))
+
+test("the first estimate of each part of a large store is near its size, in the file and in a memtable", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const partRows = 12_000
+      const fill = (engine: EngineService, part: number) => {
+        const batch = new WriteBatch()
+        for (let n = 0; n < partRows; n++) batch.put("write", key(part * partRows + n), new Uint8Array(300))
+        return engine.write(batch, { sync: false })
+      }
+      yield* Effect.scoped(
+        Effect.flatMap(makeSqliteEngine({ directory }), (engine) =>
+          Effect.forEach([0, 1, 2, 3], (n) => fill(engine, n))
+        )
+      )
+      const engine = yield* makeSqliteEngine({ directory })
+      for (const part of [4, 5]) yield* fill(engine, part)
+      for (let part = 0; part < 6; part++) {
+        const range = { start: key(part * partRows), end: part === 5 ? bytes() : key((part + 1) * partRows) }
+        const estimate = engine.approximateSize(range)
+        expect(Math.abs(estimate.bytes / (partRows * 303) - 1)).toBeLessThan(0.1)
+        expect(Math.abs(estimate.keys / partRows - 1)).toBeLessThan(0.1)
+      }
+    })
+  ))

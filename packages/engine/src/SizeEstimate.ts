@@ -5,7 +5,7 @@
  * A request for a size measures the buckets of the range by reading their rows. A measurement is reused until enough
  * has changed in the bucket. Puts and changes of locks are sampled (one operation in eight, with weight eight), because
  * every write pays for the counting, while sizes are rarely requested. A request measures at most `costMax` entries.
- * The rest is estimated from the size of the files, and measured by later requests.
+ * The rest is estimated from the engine's totals or from the size of the files, and measured by later requests.
  */
 import { type ColumnFamily, rawFamilies } from "./ColumnFamily.ts"
 import type { KeyRange, RangeEstimate } from "./Engine.ts"
@@ -33,6 +33,8 @@ export interface SizeSource {
   measure(cf: DataFamily, start: Uint8Array, end: Uint8Array | undefined, rows: number): Measured
   /** The first key of the family at or after `key`. */
   firstKey(cf: DataFamily, key: Uint8Array): Uint8Array | undefined
+  /** The size of a large range, from totals that the engine keeps. Reads few rows. Undefined if it is not known. */
+  totals?(cf: DataFamily, start: Uint8Array, end: Uint8Array | undefined): RangeEstimate | undefined
 }
 
 /**
@@ -64,6 +66,8 @@ const alwaysNotedBytes = 4096
 const changesIgnored = 32
 /** Assumed row size for estimating the number of keys from the size of the files. */
 const guessedRowBytes = 128
+/** The engine's totals are coarse, so they replace only a guess that was derived from more than this many bytes. */
+const totalsAboveBytes = 4 * 1024 * 1024
 
 /** The entries from `start` on, up to the start of the next bucket. */
 interface Bucket {
@@ -77,6 +81,8 @@ interface Bucket {
    * replaced a large one.
    */
   changes: number
+  /** True if `bytes` and `keys` are an arbitrary share of a large size, which can be wrong by any factor. */
+  isGuess?: boolean
 }
 
 const isStale = (bucket: Bucket, bucketBytes: number): boolean =>
@@ -99,9 +105,9 @@ class FamilyBuckets {
   constructor(source: SizeSource, cf: DataFamily, bytes: number) {
     this.source = source
     this.cf = cf
-    this.buckets = [
-      { start: emptyKey, bytes, keys: Math.floor(bytes / guessedRowBytes), drift: bytes > 0 ? Infinity : 0, changes: 0 }
-    ]
+    const keys = Math.floor(bytes / guessedRowBytes)
+    const isGuess = bytes > totalsAboveBytes
+    this.buckets = [{ start: emptyKey, bytes, keys, drift: bytes > 0 ? Infinity : 0, changes: 0, isGuess }]
   }
 
   /** Index of the bucket that contains `key`. */
@@ -152,7 +158,7 @@ class FamilyBuckets {
       // Count the whole bucket as deleted even if the range covers only a part of it, because all its keys may be in
       // that part.
       this.deletedBytes += bucket.bytes
-      if (startsInside && endsInside) Object.assign(bucket, { bytes: 0, keys: 0, drift: 0, changes: 0 })
+      if (startsInside && endsInside) Object.assign(bucket, { bytes: 0, keys: 0, drift: 0, changes: 0, isGuess: false })
       else bucket.drift = Infinity
     }
     this.joinEmpty()
@@ -165,6 +171,7 @@ class FamilyBuckets {
     const fresh: Array<Bucket> = []
     const from = this.at(range.start)
     const to = range.end.length > 0 ? this.at(range.end) : this.buckets.length
+    for (let i = from; i < to; i++) this.replaceGuess(i)
     if (this.buckets.slice(from, to).reduce((sum, { keys }) => sum + keys, 0) > largeKeys)
       budget = Math.min(budget, largeCostMax)
     for (let i = from; i < to; i++) {
@@ -179,6 +186,13 @@ class FamilyBuckets {
     this.buckets.splice(from, to - from, ...fresh)
     while (this.buckets.length > bucketsMax) this.coarsen()
     return budget
+  }
+
+  private replaceGuess(index: number): void {
+    const bucket = this.buckets[index]!
+    if (bucket.isGuess !== true) return
+    const totals = this.source.totals?.(this.cf, bucket.start, this.buckets[index + 1]?.start)
+    Object.assign(bucket, totals, { isGuess: false })
   }
 
   /** Measures the rows of a bucket in steps and adds the resulting buckets to `into`; returns the unused budget. */
@@ -223,7 +237,8 @@ class FamilyBuckets {
       bytes: bucket.bytes / 2,
       keys: bucket.keys / 2,
       drift: bucket.bytes + bucket.drift > 0 ? Infinity : 0,
-      changes: 0
+      changes: 0,
+      isGuess: bucket.isGuess === true || bucket.bytes > totalsAboveBytes
     }
     this.buckets.splice(at, 1, { start: bucket.start, ...half }, { start: key, ...half })
   }

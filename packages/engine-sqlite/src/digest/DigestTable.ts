@@ -41,7 +41,7 @@ export interface DigestHeader {
 type DigestRow = readonly [position: unknown, rows: unknown, bytes: unknown, sum: unknown]
 type Parameters = Array<Uint8Array | number>
 
-const afterFamily = (cf: ColumnFamily): Uint8Array => Uint8Array.of(familyTags[cf] + 1)
+export const afterFamily = (cf: ColumnFamily): Uint8Array => Uint8Array.of(familyTags[cf] + 1)
 const afterFamilies = Uint8Array.of(255)
 
 const corruptTable = (): Error => wrongContent("the table of digests is corrupt")

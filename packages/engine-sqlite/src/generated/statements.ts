@@ -123,6 +123,8 @@ export const deleteDigests = (): string => "delete from \"row_digest\" where (\"
 
 export const digestBefore = (): string => "select \"position\", \"rows\", \"bytes\", \"sum\" from \"row_digest\" where \"row_digest\".\"position\" < ? order by \"row_digest\".\"position\" desc limit 1"
 
+export const digestSums = (): string => "SELECT total(\"row_digest\".\"rows\"), total(\"row_digest\".\"bytes\"), coalesce(min(\"row_digest\".\"rows\"), 0)\n      FROM \"row_digest\" WHERE (\"row_digest\".\"position\" >= ? and \"row_digest\".\"position\" < ?)"
+
 export const hasDigests = (): string => "SELECT 1 FROM sqlite_schema WHERE name = 'row_digest'"
 
 export const positionAfter = (): string => "select \"position\" from \"row_digest\" where \"row_digest\".\"position\" > ? order by \"row_digest\".\"position\" limit 1"

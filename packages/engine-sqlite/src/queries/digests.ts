@@ -45,6 +45,15 @@ export const unknownFrom = statement(() =>
     .orderBy(position)
     .limit(1)
 )
+/**
+ * Sums the rows and bytes of the digests in a range of positions. The third column is negative if a digest has no
+ * totals.
+ */
+export const digestSums = statement(
+  () =>
+    sql`SELECT total(${rows}), total(${rowDigest.bytes}), coalesce(min(${rows}), 0)
+      FROM ${rowDigest} WHERE ${and(gte(position, param), lt(position, param))}`
+)
 export const putDigest = statement(() => {
   const columns = Object.values(getTableColumns(rowDigest))
   return sql`REPLACE INTO ${rowDigest} ${columns.map(({ name }) => sql.identifier(name))} VALUES ${columns.map(() => param)}`

@@ -79,8 +79,8 @@ export class SortedWrites {
     return next !== undefined && this.writes.startsWith(next, wanted)
   }
 
-  /** Returns the number of keys in `[start, end)`, including deleted keys. */
-  countOf(start: Uint8Array, end: Uint8Array): number {
+  /** Returns the number of keys in `[start, end)`, including deleted keys. An undefined `end` is +∞. */
+  countOf(start: Uint8Array, end: Uint8Array | undefined): number {
     const [first, from] = this.find(start)
     const [last, to] = this.find(end)
     let count = to - from
