@@ -28,14 +28,14 @@ export const cleanupLines = (cleanup: Cleanup): ReadonlyArray<string> => {
   const { raw_expiry_regions: rawRegions = 0, reclaimable_bytes: unused = 0 } = cleanup
   if (file_bytes < shownFromBytes && rows < shownFromRows) return []
   const ofGc = [
-    ...(gc_keys > 0 ? [plural(gc_keys, "written key")] : []),
-    ...(gc_regions > 0 ? [plural(gc_regions, "whole region")] : [])
+    ...(gc_keys > 0 ? [plural(gc_keys, "key")] : []),
+    ...(gc_regions > 0 ? [plural(gc_regions, "region")] : [])
   ]
   const parts = [
     ...(rows > 0 ? [`${rows >= expiredCountMax ? "at least " : ""}${plural(rows, "expired row")} to delete`] : []),
     ...(rawRegions > 0 ? [`${plural(rawRegions, "region")} to search for expired raw keys`] : []),
-    ...(ofGc.length > 0 ? [`${ofGc.join(" and ")} for GC to search`] : []),
-    ...(unused > 0 ? [`${bytesText(unused)} unused in the files`] : [])
+    ...(ofGc.length > 0 ? [`${ofGc.join(" and ")} for GC to search for old versions`] : []),
+    ...(unused > 0 ? [`${bytesText(unused)} of unused space in the data files`] : [])
   ]
   return parts.length === 0 ? [] : [`cleanup   ${parts.join(", ")}`]
 }

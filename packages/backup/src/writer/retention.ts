@@ -122,6 +122,8 @@ export const sweep = Effect.fnUntraced(function* (
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )
   yield* Effect.catch(archive.overlapCheck?.removeLeftovers?.(unfinishedMs) ?? Effect.void, ({ message }) =>
-    Effect.logWarning(`the backup could not remove the objects of an interrupted check of the server: ${message}`)
+    Effect.logWarning(
+      `the backup could not remove the test objects left by an interrupted check of the storage server: ${message}`
+    )
   )
 })

@@ -85,7 +85,8 @@ const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterPart
     const allowed = Effect.catchIf(
       attempt,
       (error) => error._tag === "ArchiveError" && error.reason === "denied",
-      ({ message }) => Effect.logWarning(`the backup cannot delete its old parts: ${message}`)
+      ({ message }) =>
+        Effect.logWarning(`the backup cannot delete the objects that are older than its retention period: ${message}`)
     )
     yield* state.retrying("retention", allowed, isFinal)
   }

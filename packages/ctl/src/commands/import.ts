@@ -65,7 +65,8 @@ export const importLines = Command.make(
     let stored = 0
     let expired = 0
 
-    const failed = (problem: string) => `${file}, ${problem}. ${plural(stored, "key")} before it are stored`
+    const failed = (problem: string) =>
+      `${file}, ${problem}. ${plural(stored, "key")} before it ${stored === 1 ? "is" : "are"} stored`
     const itemOf = (text: string): Item => {
       try {
         const item = parseImportLine(text, { ignoreUnknown })

@@ -110,7 +110,8 @@ const region = Command.make(
   Effect.fnUntraced(function* ({ dataDir, id, store }) {
     if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
     if (Option.isNone(dataDir)) {
-      if (Option.isNone(id)) return yield* new CtlError({ message: "name a region, or a stopped store by --data-dir" })
+      if (Option.isNone(id))
+        return yield* new CtlError({ message: "give a region id, or the directory of a stopped store with --data-dir" })
       yield* needsReefKv
       const found = yield* liveReplicas(id.value, store)
       return yield* print(found, () => show(found))

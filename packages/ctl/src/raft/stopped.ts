@@ -29,7 +29,8 @@ export const withStopped = <A>(
     const engine = yield* Engine
     const raftLog = yield* RaftLog
     const stored = yield* Effect.try({ try: () => readStoredStore(engine, raftLog), catch: (error) => error })
-    if (stored === undefined) return yield* new CtlError({ message: `${directory}: no store has written here` })
+    if (stored === undefined)
+      return yield* new CtlError({ message: `${directory}: this directory has no data of a store` })
     return yield* use({ ...stored, engine, raftLog })
   }).pipe(
     Effect.provide(layerStoppedStore(directory)),

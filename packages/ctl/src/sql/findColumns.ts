@@ -83,7 +83,7 @@ const findFurtherColumns = async (scan: Scan, { fields, keys }: Layout): Promise
   const problemOf = (field: string): string | undefined => {
     if (field.includes("\0")) return "its name has a NUL character"
     if (taken.has(folded(field))) return "SQL cannot tell it from another column"
-    return taken.size >= columnsMax ? `the table has ${taken.size} columns` : undefined
+    return taken.size >= columnsMax ? `the table has reached the limit of ${columnsMax} columns` : undefined
   }
   const types: Types = new Map()
   let note: string | undefined
@@ -95,7 +95,7 @@ const findFurtherColumns = async (scan: Scan, { fields, keys }: Layout): Promise
         taken.add(folded(field))
         types.set(field, widened(types.get(field), part))
       } else
-        note ??= `${collection.name}: not all fields are saved. The first is "${field}", because ${problem}. Without --definition, all are saved`
+        note ??= `${collection.name}: not all fields are saved. The first omitted field is "${field}", because ${problem}. Without --definition, all fields are saved`
     }
     return undefined
   })
@@ -113,7 +113,7 @@ export const findColumns = async (scan: Scan, isSaved: boolean): Promise<Found> 
     return isSaved && mayBeLoose(collection) ? findFurtherColumns(scan, layout) : { table: { collection } }
   const whole = (why: string): Found => ({
     table: { collection },
-    note: `${collection.name}: the column "value" has each whole value, because ${why}`
+    note: `${collection.name}: each row's value is in the single column "value" instead of one column per field, because ${why}`
   })
   const types: Types = new Map()
   const problem = await visitValues(scan, (value) => {

@@ -53,7 +53,7 @@ export class SerialIds {
       else if (id > last) low = middle + 1
       else {
         throw new BadInput(
-          `an earlier row of the file had no ${field}, and was stored with ${id}. Give one of the two another ${field}. Rows without one belong at the end of a file`
+          `an earlier row of the file had no ${field}, and was stored with ${id}. Change the ${field} of one of the two rows. Put rows that have no ${field} at the end of the file`
         )
       }
     }

@@ -191,7 +191,7 @@ class Import {
     this.hasWarned = true
     const problem =
       definition === undefined
-        ? "was edited after the export, and such rows are stored without onWrite. Add --definition to run it"
+        ? "was edited after the export, and such rows are stored without onWrite. Add --definition to run onWrite"
         : "has no digest that shows whether it was edited, so such rows are stored without onWrite. To run onWrite for edited rows, export the file again with --definition"
     print(`${options.collection}: the row in line ${line} ${problem}`)
   }

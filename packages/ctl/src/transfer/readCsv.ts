@@ -55,7 +55,9 @@ const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }
   const cellsMin = names.at(-1) === own.export ? names.length - 1 : names.length
   if (cells.length < cellsMin || isLonger) {
     const advice = isLonger ? "Put a cell that contains the delimiter in quotes" : "Add the missing cells"
-    throw new BadInput(`the header has ${names.length} columns, and this row has ${cells.length}. ${advice}`)
+    throw new BadInput(
+      `the header has ${names.length} column${names.length === 1 ? "" : "s"}, and this row has ${cells.length}. ${advice}`
+    )
   }
   const unnamed = names.findIndex((name, at) => name === "" && cells[at]?.trim() !== "")
   if (unnamed < 0 || ignoreUnknown) return
@@ -138,11 +140,11 @@ const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: Im
       if (version === undefined) return [converted(text, type, outline)]
       if (isOtherForm && !isStated) {
         throw new BadInput(
-          `the row has version ${version}, whose types the definition does not show. Export it with --definition`
+          `the row has version ${version}, and the definition only has the field types of its current version. Export the collection with --definition`
         )
       }
       if (isTransformed && !isStated)
-        throw new BadInput(`a transform has made this value, so its type is not known. ${state}`)
+        throw new BadInput(`the schema computes this value with a transform, so its type is not known. ${state}`)
       return [converted(text, type, anything)]
     })
 

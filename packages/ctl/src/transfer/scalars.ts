@@ -155,5 +155,5 @@ export const instantOf = (text: string, parts: TimeParts, zone: string | undefin
     disambiguation: hour === undefined ? "compatible" : "reject"
   })
   if (Option.isSome(zoned)) return DateTime.toDateUtc(zoned.value)
-  throw new BadInput(`${shown(text)} occurs twice or never in ${zone}, because the clocks change. Add its offset`)
+  throw new BadInput(`${shown(text)} occurs twice or never in ${zone}, because the clocks change. Add its UTC offset`)
 }

@@ -84,6 +84,7 @@ test("import writes large values in batches of a few megabytes, and names the li
   expect(await importRaw(linesOf(large("large/1", 2), large("large/2", 1), large("large/3", 7)))).toMatch(
     /line 3: .*value size.*2 keys before it are stored$/
   )
+  expect(await importRaw(linesOf(large("large/1", 2), large("large/3", 7)))).toEndWith("1 key before it is stored")
 })
 
 test("import stores the last line of a key, also if an earlier one has an expiry", async () => {

@@ -105,7 +105,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     Effect.catch(({ message }) => {
       const isNew = message !== lastFailure
       lastFailure = message
-      return isNew ? Effect.logWarning(`the safe point was not moved: ${message}`) : Effect.void
+      return isNew ? Effect.logWarning(`the GC safe point could not be advanced: ${message}`) : Effect.void
     })
   )
 

@@ -91,7 +91,7 @@ export const makeScopes = Effect.fnUntraced(function* (parts: {
     // Only log a failed write, so that a scheduler with a full disk still starts. That is safe, because the cluster's
     // safe point cannot move while the disk is full.
     yield* Effect.catch(log.write(firstCommands(keyspaceId, inherited), { sync: true }), ({ message }) =>
-      Effect.logWarning(`the safe points of keyspace ${keyspaceId} are not saved: ${message}`)
+      Effect.logWarning(`the safe points of keyspace ${keyspaceId} could not be saved: ${message}`)
     )
   }
   for (const state of all.values()) yield* state.repairSaved

@@ -37,7 +37,7 @@ export const findDamage = Effect.fnUntraced(function* (
     Effect.catch(verifyRows(engine, { ...part, onFound: onLasting }), (error) =>
       error.reason === "corrupt"
         ? Effect.succeed([error])
-        : Effect.as(Effect.logWarning(`the scheduler's records were not verified: ${error.message}`), [])
+        : Effect.as(Effect.logWarning(`the scheduler's records could not be verified: ${error.message}`), [])
     )
   let found = yield* check(options)
   for (const pauseMs of recheckPausesMs) {

@@ -54,7 +54,7 @@ export const witnessedIds = (
       if (!ids.isPast(highestId)) {
         yield* ids.skipPast(Math.max(highestId, Math.floor(nowUnixMs())))
         yield* Effect.logWarning(
-          `store ${storeId} knows id ${highestId}, which this scheduler has not allocated: its data directory is an older copy. Stores and regions report again. Settings, keyspaces and etcd keys are those of the copy`
+          `store ${storeId} knows id ${highestId}, which this scheduler has not allocated: its data directory is an older copy. The scheduler relearns the stores and regions from their heartbeats. Settings, keyspaces and etcd keys stay as they are in the older copy`
         )
       }
       awaited.delete(storeId)

@@ -44,7 +44,7 @@ const readRecord = (engine: EngineService): Effect.Effect<TimeRecord | undefined
     const bytes = engine.latest.get("raft", recordKey)
     return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes))
   }).pipe(
-    Effect.catch(({ cause }) => Effect.as(Effect.logWarning(`the store's time was not read: ${cause}`), undefined))
+    Effect.catch(({ cause }) => Effect.as(Effect.logWarning(`the store's time could not be read: ${cause}`), undefined))
   )
 
 const writeRecord = (engine: EngineService, record: TimeRecord, sync: boolean): Effect.Effect<void, EngineError> => {
@@ -63,7 +63,7 @@ const recordOf = (time: SteadyClock, clock: Clock.Clock): TimeRecord => {
  * Logs a failure to save the time. That is enough, because a missing record only makes the store's time late, and a
  * failing disk stops the store at its next write anyway.
  */
-const logUnsaved = (error: EngineError) => Effect.logWarning(`the store's time was not saved: ${error.message}`)
+const logUnsaved = (error: EngineError) => Effect.logWarning(`the store's time could not be saved: ${error.message}`)
 
 /**
  * Makes the TTL clock of an embedded store, which returns Unix milliseconds. `schedulerMs` returns the time of the

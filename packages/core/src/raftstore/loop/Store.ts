@@ -251,7 +251,7 @@ const trimLogsAtStop = (store: StoreState): Effect.Effect<void> => {
   const regions = sound.map(({ region }) => region)
   // If this fails, the next start truncates the logs.
   return Effect.catch(trimLogs(store.services, store.config, regions), ({ message }) =>
-    Effect.logWarning(`the Raft logs were not truncated: ${message}`)
+    Effect.logWarning(`the Raft logs could not be truncated: ${message}`)
   )
 }
 

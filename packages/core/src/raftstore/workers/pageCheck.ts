@@ -27,7 +27,7 @@ export const savePageCheck = (engine: EngineService, result: "failed" | "passed"
     else batch.delete("raft", recordKey)
     // Only log a failed write, because a store that cannot write must still report the result of the check.
     return Effect.catch(engine.write(batch, { sync: true }), ({ message }) =>
-      Effect.logWarning(`the result of the check of pages was not saved: ${message}`)
+      Effect.logWarning(`the result of the page integrity check could not be saved: ${message}`)
     )
   })
 

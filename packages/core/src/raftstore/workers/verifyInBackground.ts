@@ -15,5 +15,8 @@ export const verifyInBackground = (
     onFailure: (error) =>
       error.reason === "corrupt"
         ? Effect.succeed(error)
-        : Effect.as(Effect.logWarning(`the rows were not compared with their digests: ${error.message}`), undefined)
+        : Effect.as(
+            Effect.logWarning(`the rows could not be checked against their digests: ${error.message}`),
+            undefined
+          )
   })
