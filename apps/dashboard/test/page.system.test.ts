@@ -134,6 +134,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     const world = await start("broken")
     const first = page.locator("main li").first()
     await says(first, /regions have no quorum.*Start store 2 or store 4 again/)
+    expect(await first.locator("code").allTextContents()).toEqual(["ctl --pd <address> stores"])
     const lost = world.problems[0]!.regionIds[0]!
     await first.getByRole("link", { name: `region ${lost}`, exact: true }).click()
     await heading(`Region ${lost}`).waitFor()
@@ -266,6 +267,16 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
       }))
       expect([view, found]).toEqual([view, { tooWide: false, nameless: [] }])
     }
+    // The table of stores is wider than a phone, so it scrolls within its own box.
+    await page.goto(`${served.url}#stores`)
+    const scrolled = await page
+      .locator(".scroll")
+      .first()
+      .evaluate((box) => {
+        box.scrollLeft = box.scrollWidth
+        return box.scrollLeft
+      })
+    expect(scrolled).toBeGreaterThan(0)
     expect(complaints).toEqual([])
     await page.setViewportSize(laptop)
   })

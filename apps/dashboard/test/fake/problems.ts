@@ -20,7 +20,7 @@ export const problemsOf = (world: World): ReadonlyArray<Problem> => {
     problems.push({
       severity: "critical",
       text: `${count(lost.length, "region")} ${lost.length === 1 ? "has" : "have"} no quorum: their keys can be neither read nor written`,
-      advice: `Start ${silent.map((store) => `store ${store.id}`).join(" or ")} again. One of them is enough.`,
+      advice: `Start ${silent.map((store) => `store ${store.id}`).join(" or ")} again. One of them is enough. Check with \`ctl --pd <address> stores\`.`,
       storeIds: silent.map((store) => store.id),
       regionIds: lost.slice(0, REGIONS_MAX).map((region) => region.id)
     })

@@ -5,6 +5,7 @@ import { useMemo } from "react"
 import { needsLook } from "../collections/QueueSummary.tsx"
 import { listLink } from "../collections/route.ts"
 import { counted, duration, sentence, traffic } from "../parts/format.ts"
+import { TextWithCode } from "../parts/TextWithCode.tsx"
 import { keepsText } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { regionLink, storeLink } from "../state/route.ts"
@@ -16,7 +17,10 @@ const PROBLEMS_FIRST = 3
 
 const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
   <li className={problem.severity}>
-    <strong>{sentence(problem.text)}.</strong> <span>{problem.advice}</span>{" "}
+    <strong>{sentence(problem.text)}.</strong>{" "}
+    <span>
+      <TextWithCode text={problem.advice} />
+    </span>{" "}
     <span className="links">
       {problem.storeIds.slice(0, LINKS_MAX).map((id) => (
         <a key={`s${id}`} href={storeLink(id)}>
