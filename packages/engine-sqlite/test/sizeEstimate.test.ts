@@ -139,28 +139,43 @@ test("each large put and each delete changes the estimate, although small puts a
     })
   ))
 
+const partRows = 12_000
+const partOf = (part: number): KeyRange => ({ start: key(part * partRows), end: key((part + 1) * partRows) })
+
+const fillPart = (engine: EngineService, part: number) => {
+  const batch = new WriteBatch()
+  for (let n = 0; n < partRows; n++) batch.put("write", key(part * partRows + n), new Uint8Array(300))
+  return engine.write(batch, { sync: false })
+}
+
+/** An engine that has measured none of the four parts in its file. One request cannot measure a whole part. */
+const withFourParts = Effect.gen(function* () {
+  const directory = yield* newPath
+  const fill = (engine: EngineService) => Effect.forEach([0, 1, 2, 3], (part) => fillPart(engine, part))
+  yield* Effect.scoped(Effect.flatMap(makeSqliteEngine({ directory }), fill))
+  return yield* makeSqliteEngine({ directory })
+})
+
 test("the first estimate of each part of a large store is near its size, in the file and in a memtable", () =>
   runScoped(
     Effect.gen(function* () {
-      const directory = yield* newPath
-      const partRows = 12_000
-      const fill = (engine: EngineService, part: number) => {
-        const batch = new WriteBatch()
-        for (let n = 0; n < partRows; n++) batch.put("write", key(part * partRows + n), new Uint8Array(300))
-        return engine.write(batch, { sync: false })
-      }
-      yield* Effect.scoped(
-        Effect.flatMap(makeSqliteEngine({ directory }), (engine) =>
-          Effect.forEach([0, 1, 2, 3], (n) => fill(engine, n))
-        )
-      )
-      const engine = yield* makeSqliteEngine({ directory })
-      for (const part of [4, 5]) yield* fill(engine, part)
-      for (let part = 0; part < 6; part++) {
-        const range = { start: key(part * partRows), end: part === 5 ? bytes() : key((part + 1) * partRows) }
+      const engine = yield* withFourParts
+      for (const part of [4, 5]) yield* fillPart(engine, part)
+      // As in a split, the whole range is estimated before its parts.
+      engine.approximateSize(everything)
+      for (const range of [...[0, 1, 2, 3, 4].map(partOf), { ...partOf(5), end: bytes() }]) {
         const estimate = engine.approximateSize(range)
         expect(Math.abs(estimate.bytes / (partRows * 303) - 1)).toBeLessThan(0.1)
         expect(Math.abs(estimate.keys / partRows - 1)).toBeLessThan(0.1)
       }
+    })
+  ))
+
+test("the digests of rows that a memtable has deleted do not count", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* withFourParts
+      yield* engine.write(new WriteBatch().deleteFrom("write", partOf(1).start), { sync: false })
+      expect(engine.approximateSize(everything).bytes).toBeLessThan(2 * partRows * 303)
     })
   ))

@@ -185,3 +185,15 @@ test("a peer that is destroyed just after Raft has accepted the snapshot leaves 
       expect(readRegionState(store.engine.latest, 500)?.kind).toBe("Tombstone")
     })
   ))
+
+test("a row that was left in the range does not become a row of the region", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { receiving, store } = yield* halfReceived
+      yield* Fiber.interrupt(receiving)
+      yield* isEmptied(store)
+      yield* store.engine.write(new WriteBatch().put("default", bytes("k-left"), bytes("v")), { sync: false })
+      expect(yield* (yield* send(store, 500)).finish).toBe("accepted")
+      expect(rowsOn(store)).toBe(rows)
+    })
+  ))

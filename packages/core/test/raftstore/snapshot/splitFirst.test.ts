@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { isLearner } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
-import { splitWaitMsMax } from "../../../src/raftstore/state/splitFirst.ts"
+import { splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 
@@ -60,6 +60,18 @@ test("only the regions after the split are sent", () =>
       yield* first.until("all regions have three voters", isComplete, splitWaitMsMax / 2)
       expect(regions().length).toBeGreaterThan(3)
       expect(Math.max(...sentBytes())).toBeLessThanOrEqual(regionMaxBytes)
+    })
+  ))
+
+test("a voter does not wait for the split", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first } = yield* grow(manyRows)
+      yield* first.until("a learner is added", () => first.region("k0").peers.some(isLearner))
+      const { id, peers } = first.region("k0")
+      const { config, nowMs } = first.state
+      const waiting = peers.filter((to) => waitsForSplit(first.state.peers.get(id)!, to.id, config, nowMs))
+      expect(waiting).toEqual(peers.filter(isLearner))
     })
   ))
 

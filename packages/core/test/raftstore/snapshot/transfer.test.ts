@@ -366,3 +366,24 @@ test("large chunks are staged as small ones, which a restarted store applies", (
       expect(dump(target)).toEqual(dump(from).filter((line) => /^\w+\/[km]/.test(line)))
     })
   ))
+
+test("a direct snapshot removes the peer's old range and the source of a merge", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { chunks, expected, made } = yield* make()
+      const target = makeMemoryEngine()
+      yield* write(target, (batch) => batch.put("default", bytes("z"), bytes("of the old range")))
+      const staged = yield* receiveSnapshot(
+        target,
+        headFor(made),
+        { ...made, isDirect: true },
+        Stream.fromIterable(chunks)
+      )
+      yield* applySnapshot(target, staged, {
+        alsoClear: [{ start: bytes("y"), end: bytes("") }],
+        source: { region: regionOf(8, "y", "", [1, 2]), removedPeerId: 802, mergedInto: region }
+      })
+      expect(dump(target)).toEqual(expected)
+      expect([7, 8].map((id) => readRegionState(target.latest, id)?.kind)).toEqual(["Normal", "Tombstone"])
+    })
+  ))
