@@ -227,7 +227,8 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       ...(engine === undefined ? {} : { engine }),
       onDamage: (message) => onEvent({ type: "damaged", message }),
       onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
-      onStoreWarning: (message) => onEvent({ type: "store-warning", message }),
+      // Without a listener, the store's warnings stay in its log on stderr.
+      ...(options.onEvent && { onStoreWarning: (message: string) => onEvent({ type: "store-warning", message }) }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
     })
   const { store, ...ofBackup } =

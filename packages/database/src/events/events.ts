@@ -258,7 +258,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "reference-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "field-missing") print(`${event.collection}: ${event.message}`)
-  if (event.type === "damaged" || event.type === "store-warning") print(event.message)
+  if (event.type === "damaged") print(event.message)
   if (event.type === "task-not-awaited") print(event.message)
   if (event.type === "value-not-stored") print(`${event.collection}: ${event.message}`)
   if (event.type === "transform-skipped") print(`${event.collection}: ${event.message}`)
