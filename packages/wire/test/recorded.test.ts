@@ -46,7 +46,9 @@ test("the recorded bytes contain most messages", () => {
   // nor of our stores' reports for garbage collection and on health, nor of our continuous backup, reads and checks.
   const ofKvproto = codecs.filter(
     ({ name }) =>
-      !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name) &&
+      !/^(denokv|grouppb)\.|^pdpb\.(CleanupReport|GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(
+        name
+      ) &&
       !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+|CatchUp)$|^cdcpb\.RangeDeleted$/.test(
         name
       ) &&

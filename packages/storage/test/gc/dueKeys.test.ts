@@ -1,10 +1,12 @@
 /** GC searches the written keys instead of whole regions, and deletes exactly what a search of everything would. */
+
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, concatBytes, EMPTY, encodeMemcomparable, epochOf, KEYSPACE_ID_NONE } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { DueKeys } from "../../src/gc/DueKeys.ts"
 import { defaultStorageConfig, makeStorage } from "../../src/index.ts"
 import { GarbageWalk } from "../../src/mvcc/garbage.ts"
@@ -147,7 +149,7 @@ test("a written region is searched as a whole after a day, which finds a version
     expect(keysIn(store.engine).length).toBe(500)
   }))
 
-test.each([1, 2, 3, 4, 5, 6])("GC leaves what a search of everything leaves, with seed %d", (seed) =>
+test.each(seedRange(6))("GC leaves what a search of everything leaves, with seed %d", (seed) =>
   run(function* () {
     let state = seed * 7_919
     const below = (bound) => {

@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test"
 import { EMPTY, kvrpcpb } from "@reefkv/wire"
 import fc from "fast-check"
-import { seedOr } from "../../../../scripts/testSeed.ts"
 import { KeyCount } from "../../src/mvcc/KeyCount.ts"
 import { LockCursor } from "../../src/mvcc/LockCursor.ts"
 import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
@@ -118,7 +117,7 @@ test("scans and counts agree with the model, with and without summary blocks", (
       }
     }
   )
-  fc.assert(property, { numRuns: 60, seed: seedOr(1) })
+  fc.assert(property, { numRuns: 60 })
 })
 
 test.each([false, true])("a count names the next locks, except hidden and committed ones (reverse: %p)", (reverse) => {

@@ -1,7 +1,9 @@
 /** A region that is too large splits before it is sent to a learner, and gets its replicas even if it cannot split. */
+
 import { expect, test } from "bun:test"
 import { isLearner } from "@reefkv/wire"
 import { Effect } from "effect"
+import { seedOr } from "../../../../../scripts/testSeed.ts"
 import { type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
 import { splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
@@ -27,13 +29,13 @@ const grow = Effect.fnUntraced(function* (rows: ReadonlyArray<readonly [string, 
         .onSnapshot(head, chunks)
         .pipe(Effect.mapError(({ reason }) => new TransportError({ reason: "rejected", message: reason })))
   }
-  const start = (seed: number) =>
+  const start = (store: number) =>
     startOneStore({
       cluster,
       config,
       transport,
-      seed,
-      address: `store-${seed}`,
+      seed: seedOr(1) + store - 1,
+      address: `store-${store}`,
       scheduler: (client) => ({
         ...client,
         askBatchSplit: (region, count) => Effect.andThen(answered, client.askBatchSplit(region, count))
@@ -42,7 +44,7 @@ const grow = Effect.fnUntraced(function* (rows: ReadonlyArray<readonly [string, 
   const first = yield* start(1)
   stores.push(first)
   for (const [key, value] of rows) yield* first.write(key, value)
-  for (const seed of [2, 3]) stores.push(yield* start(seed))
+  for (const store of [2, 3]) stores.push(yield* start(store))
   const regions = () => first.router.regions().map(({ region }) => region)
   const isComplete = () => regions().every(({ peers }) => peers.length === 3 && !peers.some(isLearner))
   const sentBytes = () => first.events.flatMap((event) => (event.type === "SnapshotSent" ? event.bytes : []))
