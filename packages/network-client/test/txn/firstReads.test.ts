@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
 import { DirectReads } from "../../src/txn/reads/DirectReads.ts"
-import { firstGet, sendFirstRead } from "../../src/txn/reads/firstRead.ts"
+import { firstBatchGet, firstGet, sendFirstRead } from "../../src/txn/reads/firstRead.ts"
 import { ReadTimestamp } from "../../src/txn/reads/ReadTimestamp.ts"
 import { SnapshotReads } from "../../src/txn/reads/SnapshotReads.ts"
 
@@ -66,4 +66,16 @@ test("direct reads fail once the client refuses calls", () => {
     throw new Error("closed")
   }
   expect(() => new DirectReads({ check }, () => ({ timestampNow: () => 1n })).timestampNow()).toThrow("closed")
+})
+
+test("after a first batch read, only the keys that the store left out are read again", () => {
+  const items = [{ key }, { key: Uint8Array.of(98) }]
+  const rests = []
+  const read = firstBatchGet(items, new Map(), (rest) => rests.push(rest))
+  expect([read.resultOf({ values: [key] }), rests]).toEqual([undefined, [items.slice(1)]])
+})
+
+test.each([false, true])("a range with buffered writes is not scanned synchronously: %p", (hasWrites) => {
+  const reads = new DirectReads({ check: () => {} }, () => ({ isInProcess: true }), { mayHave: () => hasWrites })
+  expect(reads.mayScanNow({ start: key, end: key })).toBe(!hasWrites)
 })

@@ -3,11 +3,13 @@ import { expect, test } from "bun:test"
 import { composeTimestamp, kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
 import { mustGiveWay } from "../../src/txn/commit/prewriteConflicts.ts"
+import { holdEveryMs } from "../../src/txn/history/Holds.ts"
 import { KeyQueue } from "../../src/txn/locks/KeyQueue.ts"
 import { QueueWait } from "../../src/txn/locks/QueueWait.ts"
 import { getCommand, plainRead } from "../../src/txn/requests/commands.ts"
 import { KeepProcess, makeSecondPhases } from "../../src/txn/requests/secondPhases.ts"
 import { lockInBatches } from "../../src/txn/retries/lockInBatches.ts"
+import { RerunLock } from "../../src/txn/retries/RerunLock.ts"
 
 const numberOf = (key: Uint8Array) => Buffer.from(key).readUInt16BE()
 const keysUpTo = (count: number) => Array.from({ length: count }, (_, i) => Uint8Array.of(i >> 8, i))
@@ -101,4 +103,31 @@ test("a request that waits in the client is watched until it is sent", () => {
   expect([...bodies]).toEqual([second])
   first.leave()
   expect(bodies.size).toBe(0)
+})
+
+test("a rerun lock holds its timestamp from half an interval on", () => {
+  const lock = { lockTs: 7n, lockTsMs: 0, keys: { all: keysUpTo(1) } }
+  const heldAt = (ms: number) => RerunLock.prototype.held.call(lock, ms)?.ts
+  expect([heldAt(holdEveryMs / 2 - 1), heldAt(holdEveryMs / 2)]).toEqual([undefined, 7n])
+})
+
+test.each([
+  [10, ["batch", "resolve", "batch"]],
+  [1_000, ["batch", "wait"]]
+])("a batch that meets a lock with a TTL of %d ms resolves it only if it has expired", (lockTtl, expected) => {
+  const [keys, steps] = [keysUpTo(1), [] as Array<string>]
+  const locked = { key: keys[0], lockVersion: composeTimestamp(1, 0), lockTtl }
+  const step = (name: string) => Effect.sync(() => steps.push(name))
+  const locking = {
+    locks: {
+      askForBatch: () => Effect.map(step("batch"), (at) => ({ count: 1, error: at === 1 ? { locked } : undefined }))
+    },
+    wait: { heldOf: () => Effect.as(step("resolve"), undefined) },
+    lockKey: () => step("wait"),
+    timestamp: Effect.succeed(composeTimestamp(100, 0)),
+    decodeKey: (key) => key,
+    isStopped: () => false
+  }
+  Effect.runSync(lockInBatches(locking, keys, []))
+  expect(steps).toEqual(expected)
 })

@@ -220,3 +220,18 @@ test("on TiKV, a hold sets a barrier", async () => {
   )
   expect([...t.barriers.values()]).toEqual([ts])
 })
+
+test("a reader exactly at the safe point notices when the safe point moves on", async () => {
+  const t = start()
+  const [reads, ts] = [new ReadBarriers(t.routing), at(t.nowMs)]
+  t.txnSafePoint = ts
+  await run(reads.check(ts, never))
+  t.txnSafePoint++
+  t.nowMs += trustedMs + 1
+  await expect(run(reads.check(ts, never))).rejects.toThrow("garbage collected")
+})
+
+test("the default keyspace has the cluster's safe points, without a question to PD", async () => {
+  const t = start(true, makeKeyCodec("V2", "txn"))
+  expect([await run(ownSafePoints(t.routing, never)), t.calls]).toEqual([undefined, []])
+})

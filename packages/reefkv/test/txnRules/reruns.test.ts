@@ -211,3 +211,23 @@ test("a large rerun that outlasts its locks removes each of them once", async ()
   await t.pause(10)
   expect(t.unlocked().filter((key) => !manyKeys.includes(key))).toHaveLength(1)
 })
+
+test("a timeout after a long wait for a rerun lock names contention", async () => {
+  await using t = await start()
+  beforeLockOf(t, "a", () => t.pause(400))
+  const call = losing(t, ["a"], ["a"], (run) => (run === 2 ? t.pause(1_000) : undefined), { timeoutMs: 600 })
+  expect(await failure(call)).toMatchObject({ reason: "deadline", code: "contention" })
+})
+
+test("a large rerun waits only a second for the rollback of its last run", async () => {
+  await using t = await start()
+  const [sinceMs, lockedMs] = [t.clock.nowMs(), [] as Array<number>]
+  const keys = [...Array.from({ length: 300 }, (_, i) => `k${i}`), "x"]
+  t.network = async (request) => {
+    if (request.case === "pessimisticLock") lockedMs.push(t.clock.nowMs() - sinceMs)
+    if (request.case === "batchRollback" && lockedMs.length === 1) await t.pause(2_500)
+    return t.deliver(request)
+  }
+  await losing(t, keys, ["k11", "k12"])
+  expect(lockedMs[1]).toBeWithin(1_000, 1_500)
+})
