@@ -238,15 +238,13 @@ test("only a transaction that lasts holds its snapshot, with reads of a key that
 
 test("the default timeout grows for a large commit", async () => {
   await using virtual = await virtualStore()
-  const renew = Effect.sync(() => {
-    virtual.block(15_100)
-    return 2n ** 62n
-  })
-  const write = (keys: number) =>
-    virtual.txn.transactionAsync((txn) => {
+  const addedMs = async (keys: number) => {
+    const [txn, firstDeadlineMs] = await virtual.txn.transactionAsync((txn) => {
       for (let i = 0; i < keys; i++) txn.put(`k${i}`, "1")
-      txn.limitCommit({ timestamp: 1n, renew })
+      return [txn, txn.deadlineMs]
     })
-  expect(await failure(write(1))).toMatchObject({ reason: "deadline" })
-  await write(600)
+    return txn.deadlineMs - firstDeadlineMs
+  }
+  expect(await addedMs(1)).toBe(0)
+  expect(await addedMs(600)).toBeWithin(300, 310)
 })
