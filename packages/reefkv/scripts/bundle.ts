@@ -7,6 +7,7 @@
  *            ─▶ classes without needless field declarations (assignedFields.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts)
  *            ─▶ values in place of numeric constants (inlineNumbers.ts)
+ *            ─▶ short names for the other constants that are not functions (shortConstants.ts)
  *            ─▶ esbuild: short lines, without comments and indentation, and with short names for imports (shortImports.ts)
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
@@ -20,6 +21,7 @@ import { withConstAsLet } from "./constAsLet.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { inlineNumbers } from "./inlineNumbers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
+import { shortConstants } from "./shortConstants.ts"
 import { shortImports } from "./shortImports.ts"
 import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
 import { type StartModules, splitChunks } from "./splitChunks.ts"
@@ -157,10 +159,11 @@ const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
 
 const shorten = async (path: string): Promise<void> => {
   const complete = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
-  // The next three steps keep all positions, so they share one syntax tree.
+  // The next four steps keep all positions, so they share one syntax tree.
   const program = programOf(complete)
   const { code: inlined, numbers } = inlineNumbers(withoutAssignedFields(complete, program), program)
-  const whole = withConstAsLet(inlined, program)
+  const { code: shortened, constants } = shortConstants(inlined, program)
+  const whole = withConstAsLet(shortened, program)
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = whole.replace(importOrExport, "")
   const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
@@ -172,7 +175,7 @@ const shorten = async (path: string): Promise<void> => {
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",
     // The imports look like global names here, so this replaces them wherever no local name hides them.
-    define: { ...renamed, ...numbers },
+    define: { ...renamed, ...numbers, ...constants },
     logOverride: { "assign-to-define": "error" },
     minifyIdentifiers: true,
     minifyWhitespace: true,

@@ -15,7 +15,7 @@ export interface ShortImports {
 const importOfChunk = /^import \{.*\} from "\.\/[^"]+";$/gm
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-const lettersOf = (number: number): string =>
+export const lettersOf = (number: number): string =>
   (number < letters.length ? "" : lettersOf(Math.floor(number / letters.length) - 1)) + letters[number % letters.length]
 
 /** `links`: the imports and exports of a module, each on one line. `code`: its other statements. */

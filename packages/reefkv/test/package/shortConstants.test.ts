@@ -1,0 +1,34 @@
+import { expect, test } from "bun:test"
+import { transformSync } from "esbuild"
+import { shortConstants } from "../../scripts/shortConstants.ts"
+import { programOf } from "../../scripts/topLevel.ts"
+
+const shortened = (code: string) => shortConstants(code, programOf(code))
+
+test("a module computes the same with short names, and its positions stay", () => {
+  const code = `var options = { size: 2 };
+var _a = 5;
+var hidden = (options) => options;
+result({ options }, hidden(1), options.size * _a);`
+  const { code: short, constants } = shortened(code)
+  expect(constants).toEqual({ options: "_b" })
+  expect(short.length).toBe(code.length)
+  const results = []
+  new Function("result", transformSync(short, { define: constants }).code)((...values) => results.push(...values))
+  expect(results).toEqual([{ options: { size: 2 } }, 1, 10])
+})
+
+test("functions, classes, exports, variables and a bundler's helpers keep their names", () => {
+  const code = `var arrow = () => 1;
+var plain = function () {};
+var Named = class {};
+var either = globalThis.other ?? (() => 1);
+var exported = {};
+var counter = 0;
+var twice = [];
+var twice = [];
+var __require = make();
+counter++;
+export { exported };`
+  expect(shortened(code)).toEqual({ code, constants: {} })
+})
