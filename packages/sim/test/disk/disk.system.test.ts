@@ -15,7 +15,7 @@ import type { Workload } from "../../src/Workload.ts"
 import { mix } from "../../src/workloads/mix.ts"
 import { drawRotOptions, replaceStore, rot } from "../../src/workloads/rot.ts"
 
-for (const seed of [7, 9]) {
+for (const seed of [7, 11]) {
   test(`corrupt data is found, never returned, and its replicas are replaced (seed ${seed})`, () => {
     const lines: Array<string> = []
     const { failure, counts } = runSeed(rot, seed, { echo: (line) => lines.push(line) })
