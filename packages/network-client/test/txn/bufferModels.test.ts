@@ -1,6 +1,7 @@
 /** The parts of the write buffer, compared with plain arrays. */
 import { expect, test } from "bun:test"
 import { mapKey } from "@reefkv/wire"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { RangeSet } from "../../src/txn/buffer/RangeSet.ts"
 import { SortedIds } from "../../src/txn/buffer/SortedIds.ts"
 import { WriteBuffer } from "../../src/txn/buffer/WriteBuffer.ts"
@@ -15,7 +16,7 @@ const letters = [..."abcdefgh"]
 const ranges = letters.flatMap((start, i) => letters.slice(i + 1).map((end) => [start, end]))
 
 test("sorted ids grow from nothing over several chunks, and shrink to nothing", () => {
-  const [ids, model, random] = [new SortedIds(), new Set<string>(), randomOf(1)]
+  const [ids, model, random] = [new SortedIds(), new Set<string>(), randomOf(seedOr(1))]
   const compare = () => {
     const inside = [...model].sort().filter((id) => id >= "1100" && id < "2900")
     expect(ids.between("1100", "2900", 5_000)).toEqual(inside)
@@ -35,7 +36,7 @@ test("sorted ids grow from nothing over several chunks, and shrink to nothing", 
 })
 
 test("a range set contains and skips exactly what was added", () => {
-  const random = randomOf(2)
+  const random = randomOf(seedOr(2))
   for (let round = 0; round < 20; round++) {
     const [set, covered] = [new RangeSet(), new Set<string>()]
     for (let i = 0; i < 3; i++) {
@@ -55,7 +56,7 @@ test("a range set contains and skips exactly what was added", () => {
 })
 
 test("each view of a buffer shows the writes and locks up to its creation", () => {
-  const random = randomOf(3)
+  const random = randomOf(seedOr(3))
   const stored = [..."bcefg"]
   for (let round = 0; round < 12; round++) {
     const [buffer, own, written] = [new WriteBuffer(), new Map<string, string | undefined>(), new Set<string>()]
