@@ -146,6 +146,8 @@ export const runTests = async (
       // A process that a test starts without `env` gets these variables, not those that seed.ts sets.
       env: {
         ...process.env,
+        // `npx --allow-scripts=bun` passes its flag on in this variable, and `npm install` refuses it in a project.
+        npm_config_allow_scripts: undefined,
         ...(priority !== undefined && { TEST_TIME_SCALE: `${scale}` }),
         ...env,
         // Where Bun detects a coding agent, it does not name the files that pass.

@@ -91,6 +91,8 @@ export const runJob = async (job: Job, seed: number, secondsMax: number, setting
   ]
   const env = {
     ...process.env,
+    // As in runTests.ts: `npm install` refuses this setting of `npx`.
+    npm_config_allow_scripts: undefined,
     // For `simulate` the variable means "only this seed", so only a job that asks for it may get it.
     REEFKV_SEED: undefined,
     TEST_PART: undefined,
