@@ -18,3 +18,15 @@ test.each([[undefined], ["soon"], [Number.NaN], [{ timestamp: 1n }], [2 ** 62]])
     expect(await store.transaction((txn) => txn.get("a"))).toBeUndefined()
   }
 )
+
+test("a limit with the timestamp 0n has passed, like any other old limit", async () => {
+  await using virtual = await virtualStore()
+  const call = virtual.store.transaction(
+    (txn) => {
+      txn.limitCommit({ timestamp: 0n, renew: async () => 0n })
+      txn.put("a", "new")
+    },
+    { attempts: 2 }
+  )
+  expect(await call.catch((error) => error)).toMatchObject({ reason: "conflict" })
+})

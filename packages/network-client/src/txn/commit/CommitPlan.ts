@@ -142,6 +142,7 @@ export const withReadCheck = (plan: CommitPlan, onlyRead: OnlyRead | undefined, 
 /** Returns the lowest timestamp of the limits, or 0n if there are no limits. */
 const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint => {
   let least = 0n
-  for (const { timestamp } of limits) if (least === 0n || timestamp < least) least = timestamp
+  // A store takes 0n for no limit. The limit 1n has passed just as well.
+  for (const { timestamp } of limits) if (least === 0n || timestamp < least) least = timestamp || 1n
   return least
 }
