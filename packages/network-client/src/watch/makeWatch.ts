@@ -90,7 +90,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     // too many locks to scan.
     const inTheWay =
       locks.length < locksAtOnce ? locks.filter(({ lockType }) => lockType !== kvrpcpb.Op.PessimisticLock) : locks
-    return (yield* clearLocks(inTheWay, 0n, deadlineMs())).held
+    return (yield* clearLocks(inTheWay, undefined, deadlineMs())).held
   })
   let warnAgainMs = Number.NEGATIVE_INFINITY
   const onLongWait = ({ key, lockVersion }: kvrpcpb.LockInfo, waitedMs: number): void => {

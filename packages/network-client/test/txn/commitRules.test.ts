@@ -82,5 +82,5 @@ test.each([
     return Effect.succeed({ reply: { value: reply } })
   }
   const parts = { routing: { codec, runner: { runUntil } }, timestamp: () => Effect.succeed(composeTimestamp(100, 0)) }
-  expect(await Effect.runPromise(new TxnStatuses(parts).of(lock, { readerTs: 0n }))).toEqual({ type })
+  expect(await Effect.runPromise(new TxnStatuses(parts).of(lock, { readerTs: undefined }))).toEqual({ type })
 })

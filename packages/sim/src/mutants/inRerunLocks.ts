@@ -59,7 +59,7 @@ export const inRerunLocks: MutantsByName = {
     workload: "scenario/txn/turn-lost-and-locked-again",
     in: "RerunLock.guardsOf",
     from: "guards.set(mapKey(key), lock.forUpdateTs)",
-    to: "guards.set(mapKey(key), 0n)"
+    to: "guards.set(mapKey(key), undefined)"
   },
   "late-lock-ignores-newer-versions": {
     what: "a rerun locks its other keys although they were written after its snapshot",

@@ -163,7 +163,7 @@ export const inTransactions: MutantsByName = {
     what: "the safe point passes transactions whose locks are left",
     workload: "scenario/txn/garbage-of-a-killed-client",
     in: "endTransactionsBefore",
-    from: "const { held } = yield* clearLocks(locks, 0n, deadlineMs, true)",
+    from: "const { held } = yield* clearLocks(locks, undefined, deadlineMs, true)",
     to: "const held = undefined as kvrpcpb.LockInfo | undefined"
   },
   "min-commit-ts-ignored": {

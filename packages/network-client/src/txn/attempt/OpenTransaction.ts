@@ -432,13 +432,12 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
    * before.
    */
   writing(snapshotTs: bigint, primary: Uint8Array): Writing {
-    const forUpdateTs = this.bodyLocks?.forUpdateTs ?? 0n
     return {
       startTs: this.rerunLock?.lockTs ?? snapshotTs,
       primary: this.bodyLocks?.primary ?? primary,
       // The store measures a lock's TTL from the start of the transaction, so add the transaction's age.
       lockTtlMs: Math.ceil(this.ageMs) + this.lockTtlMs,
-      forUpdateTs: forUpdateTs === 0n && this.hasTwoTimestamps ? snapshotTs : forUpdateTs
+      forUpdateTs: this.bodyLocks?.forUpdateTs ?? (this.hasTwoTimestamps ? snapshotTs : undefined)
     }
   }
   /** Sets the snapshot timestamp to `ts` unless the transaction already has one. Returns the timestamp in effect. */

@@ -31,10 +31,10 @@ export interface CommitPlan extends Writing {
    */
   takesTimestamp: boolean
   /**
-   * The highest commit timestamp that the stores may choose, or 0n for no limit. If they would need a higher one, they
+   * The highest commit timestamp that the stores may choose, if there is a limit. If they would need a higher one, they
    * only lock the keys and leave the commit to the client.
    */
-  maxCommitTs: bigint
+  maxCommitTs: bigint | undefined
   /**
    * True if the prewrite asks for one-phase or async commit, so that it can commit the transaction by itself. If false,
    * the transaction uses two phases.
@@ -54,10 +54,10 @@ export interface CommitPlan extends Writing {
   readonly onlyRead?: OnlyRead | undefined
   /**
    * The expected `forUpdateTs` of each rerun lock (RerunLock.ts), indexed by `mapKey`. If the store still has the lock
-   * with that value, the key has not been written since the rerun's snapshot. 0n means that any lock of the transaction
-   * proves this.
+   * with that value, the key has not been written since the rerun's snapshot. An entry without a value means that any lock
+   * of the transaction proves this.
    */
-  readonly guards: Map<string, bigint> | undefined
+  readonly guards: Map<string, bigint | undefined> | undefined
   /**
    * The `forUpdateTs` of each lock that the body took, which the store compares with the lock that it has. This is only
    * set for TiKV. TiKV can lose a lock, and a delayed duplicate of the lock request could then take it again after
@@ -139,10 +139,10 @@ export const withReadCheck = (plan: CommitPlan, onlyRead: OnlyRead | undefined, 
   onlyRead
 })
 
-/** Returns the lowest timestamp of the limits, or 0n if there are no limits. */
-const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint => {
-  let least = 0n
+/** Returns the lowest timestamp of the limits, if there are any. */
+const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint | undefined => {
+  let least: bigint | undefined
   // A store takes 0n for no limit. The limit 1n has passed just as well.
-  for (const { timestamp } of limits) if (least === 0n || timestamp < least) least = timestamp || 1n
+  for (const { timestamp } of limits) if (least === undefined || timestamp < least) least = timestamp || 1n
   return least
 }

@@ -24,7 +24,7 @@ const checkedReads = (
   codec: KeyCodec,
   { maxCommitTs, minCommitTs }: CommitPlan,
   { emptyAt, keys, ranges, ts }: OnlyRead
-): Pick<kvrpcpb.PrewriteRequest, "maxCommitTs" | "reads"> => {
+): Pick<CommitPlan, "maxCommitTs"> & Pick<kvrpcpb.PrewriteRequest, "reads"> => {
   const encoded = (range: Range): kvrpcpb.KeyRange => {
     // Do not clip the range to the region. After a split, the store must notice that part of the range is no longer in
     // its region.
@@ -32,7 +32,7 @@ const checkedReads = (
     return { startKey: start, endKey: end }
   }
   const leadTs = minCommitTs + absenceLead
-  const latestTs = maxCommitTs !== 0n && maxCommitTs < leadTs ? maxCommitTs : leadTs
+  const latestTs = maxCommitTs !== undefined && maxCommitTs < leadTs ? maxCommitTs : leadTs
   const emptyRanges = emptyAt(latestTs).map(encoded)
   return {
     maxCommitTs: emptyRanges.length === 0 ? maxCommitTs : latestTs,
@@ -63,6 +63,19 @@ const inRequest = (codec: KeyCodec, mutations: ReadonlyArray<Mutation>): Array<k
   }))
 }
 
+/** The store checks a locked key for its lock, and any other key for newer versions. */
+const checksOf = ({ guards }: CommitPlan, mutations: ReadonlyArray<Mutation>) =>
+  mutations.map(({ isLocked, key }) =>
+    isLocked || guards?.has(mapKey(key)) ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK
+  )
+
+const expectedLocksOf = ({ guards, lockedAt }: CommitPlan, mutations: ReadonlyArray<Mutation>) =>
+  mutations.flatMap(({ key }, index) => {
+    const id = mapKey(key)
+    const expectedForUpdateTs = guards?.get(id) ?? lockedAt?.get(id)
+    return expectedForUpdateTs === undefined ? [] : { index, expectedForUpdateTs }
+  })
+
 /**
  * Builds a prewrite. With async commit, the lock of the primary key lists all other keys. A lost reply is only noted if
  * the prewrite can commit the transaction.
@@ -76,12 +89,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       const isOnePhase = protocol === "onePhase"
       const useAsyncCommit = protocol === "asyncCommit"
       const checked = isOnePhase && plan.onlyRead !== undefined ? checkedReads(codec, plan, plan.onlyRead) : undefined
-      const isPessimistic = plan.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, plan.primary)
-      const guards = plan.guards && taken.map(({ key }) => plan.guards?.get(mapKey(key)))
-      const expected = plan.lockedAt
-        ? taken.map(({ key }, i) => guards?.[i] || plan.lockedAt?.get(mapKey(key)))
-        : guards
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
         mutations: inRequest(codec, taken),
@@ -92,16 +100,10 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         // Send 0n if reads must be validated, because readers cannot push a lock without a `minCommitTs`. Each push
         // would repeat the validation, so with busy readers the commit might never finish.
         minCommitTs: plan.checksReads ? 0n : plan.minCommitTs,
-        maxCommitTs: (checked ?? plan).maxCommitTs,
-        forUpdateTs: plan.forUpdateTs,
-        pessimisticActions: isPessimistic
-          ? taken.map(({ isLocked }, i) =>
-              isLocked || guards?.[i] !== undefined ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK
-            )
-          : [],
-        forUpdateTsConstraints:
-          expected?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
-          [],
+        maxCommitTs: (checked ?? plan).maxCommitTs ?? 0n,
+        forUpdateTs: plan.forUpdateTs ?? 0n,
+        pessimisticActions: plan.forUpdateTs === undefined ? [] : checksOf(plan, taken),
+        forUpdateTsConstraints: plan.guards || plan.lockedAt ? expectedLocksOf(plan, taken) : [],
         // `reads` asks for one phase too. A store that does not know that field must not commit without the check.
         tryOnePc: isOnePhase && !plan.checksReads,
         reads: checked?.reads,

@@ -56,7 +56,7 @@ export const prewriteInOnePhase = Effect.fnUntraced(function* (
   const limits = yield* renewLimits(txn, minCommitTs)
   // If the renewal fails, fall back to two phases. The second phase checks the limits again, and reports the conflict.
   if (limits.type === "Conflict") return undefined
-  const maxCommitTs = limits.lowestTs ?? 0n
+  const maxCommitTs = limits.lowestTs
   const plan = { ...inTwoPhases, minCommitTs, maxCommitTs, mayCommitInPrewrite: true, allowsAsyncCommit: false }
   const { command, taken } = prewriteCommand(codec, plan.mutations, plan)
   const sent = yield* Effect.result(runner.runUntil(command, txn.answerDeadlineMs))

@@ -92,7 +92,7 @@ const checkBeforeRound = (
     onSuccess: () => Effect.undefined,
     // Garbage collection removes the transaction's pessimistic locks. Report that as a conflict, as a store would.
     onFailure: (error) =>
-      error.code === "history-collected" && plan.forUpdateTs !== 0n
+      error.code === "history-collected" && plan.forUpdateTs !== undefined
         ? Effect.succeed(refused(conflictAt(plan.primary, "has lost its lock to a garbage collection")))
         : Effect.fail(error)
   })
@@ -118,7 +118,7 @@ const handleRefusals = Effect.fnUntraced(function* (
   if (round.refused.length === 0) return undefined
   if (txn.isPresuming) return refused(mustRead())
   const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>, isConfirmed: boolean): KvError | undefined => {
-    const blocksOthers = accepted.size > 0 || plan.hasLostReply || plan.forUpdateTs !== 0n
+    const blocksOthers = accepted.size > 0 || plan.hasLostReply || plan.forUpdateTs !== undefined
     const lock = locks.find((one) =>
       mustGiveWay(txn, plan, one, { blocksOthers, isConfirmed, pausedMs: wait.pausedMs })
     )
@@ -156,7 +156,7 @@ const finalErrorOf = (txn: CommittingTxn, plan: CommitPlan, error: kvrpcpb.KeyEr
   if (alreadyExist !== undefined) return existsAlready(codec.decodeKey(alreadyExist.key))
   if (locked !== undefined) return undefined
   // The store accepted this transaction's pessimistic locks earlier, so an abort now means that they were lost.
-  if (abort !== "" && plan.forUpdateTs !== 0n && !isAboutRequest(error))
+  if (abort !== "" && plan.forUpdateTs !== undefined && !isAboutRequest(error))
     return conflictAt(undefined, `has lost its locks: ${abort}`)
   return refusalOf(error)
 }

@@ -87,7 +87,7 @@ export const lockLate = Effect.fnUntraced(function* (
     if (!isInSnapshot) return errors
     const before = [...writes.lockedValues].find((one) => equalBytes(one.key, key))?.value
     if (inserted.has(mapKey(key)) && before !== undefined) return yield* existsAlready(key)
-    guards.set(mapKey(key), 0n)
+    guards.set(mapKey(key), undefined)
     return []
   }
   const unguarded = mutations.filter((one) => !guards.has(mapKey(one.key)) && !writes.isLocked(one.key))
@@ -96,7 +96,7 @@ export const lockLate = Effect.fnUntraced(function* (
   const locking = {
     ...plan,
     forUpdateTs: snapshotTs,
-    minCommitTs: 0n,
+    minCommitTs: undefined,
     waitMs: -1,
     takesNewer: false,
     isFirstLock: false

@@ -72,7 +72,7 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
       continue
     }
     const locks = found.filter(({ key }) => keyspaceId === undefined || splitKeyspace(key)?.keyspaceId === keyspaceId)
-    const { held } = yield* clearLocks(locks, 0n, deadlineMs, true)
+    const { held } = yield* clearLocks(locks, undefined, deadlineMs, true)
     if (held !== undefined) {
       const isLocked = () => conflictAt(codec.decodeKey(held.key), "stayed locked by an old transaction")
       yield* parts.pause(backoff, deadlineMs, isLocked)

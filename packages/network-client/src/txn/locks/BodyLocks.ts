@@ -43,8 +43,8 @@ export interface LockingAttempt {
 export class BodyLocks {
   /** The primary key of the locks. It is undefined until a key is locked. */
   primary: Uint8Array | undefined
-  /** The newest timestamp at which the body has locked keys, or 0n before the first lock request. */
-  forUpdateTs = 0n
+  /** The newest timestamp at which the body has locked keys, from its first lock request on. */
+  forUpdateTs: bigint | undefined
   /**
    * The `forUpdateTs` of each lock, by `mapKey`. It is only recorded for TiKV, which can lose locks (see `CommitPlan`).
    */
@@ -62,7 +62,7 @@ export class BodyLocks {
   take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
     const { txn } = this
     return Effect.flatMap(txn.timestamp, (startTs) => {
-      if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
+      this.forUpdateTs ??= startTs
       const asked = this.ask(items, startTs, new LockWait(txn.parts, this.clearLocks, txn.call))
       const [item] = items
       // The first lock request of a transaction queues in this client behind earlier requests for the same key. A
@@ -96,14 +96,16 @@ export class BodyLocks {
       const { txn } = this
       for (let left = withoutRepeats(items); left.length > 0; ) {
         if (!txn.isOpen) return yield* txn.endedError()
+        const forUpdateTs = this.forUpdateTs ?? startTs
         const locking = {
           ...txn.writing(startTs, (left[0] as KeyItem).key),
+          forUpdateTs,
           minCommitTs:
-            txn.isolation === "serializable" || txn.call.contention.wasOvertaken ? 0n : this.forUpdateTs + 1n,
+            txn.isolation === "serializable" || txn.call.contention.wasOvertaken ? undefined : forUpdateTs + 1n,
           takesNewer: true,
           isFirstLock: !txn.blocksOthers
         }
-        const refused = yield* wait.ask(left, locking, (locks) => this.onLocked(locks, startTs, locking.forUpdateTs))
+        const refused = yield* wait.ask(left, locking, (locks) => this.onLocked(locks, startTs, forUpdateTs))
         if (!txn.isOpen) return yield* txn.endedError()
         left = refused.items
         if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
@@ -122,7 +124,7 @@ export class BodyLocks {
       this.primary ??= key
       txn.writes.setLocked(key, value && own(value))
       // If the key was locked at a newer version than requested, the transaction must commit after that version.
-      if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
+      if (conflictTs > (this.forUpdateTs ?? startTs)) this.forUpdateTs = conflictTs
       if (isKnownToHave(txn.parts.routing, "durableLocks")) continue
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs

@@ -133,7 +133,7 @@ export class LockWait {
     const [first] = locks
     if (first === undefined) return Effect.undefined
     this.count(this.parts.routing.codec.decodeKey(first.key))
-    return Effect.map(this.clearLocks(locks, 0n, this.call.time.deadlineMs), ({ held }) => held)
+    return Effect.map(this.clearLocks(locks, undefined, this.call.time.deadlineMs), ({ held }) => held)
   }
 
   /** Prepares the next request for a key that a running transaction has locked. Fails if waiting is of no use. */

@@ -27,7 +27,7 @@ const running: TxnStatus = { type: "Running" }
 
 /** The client that has met locks. `ClearLocks` describes the members. */
 export interface Asker {
-  readonly readerTs: bigint
+  readonly readerTs: bigint | undefined
   readonly deadlineMs: number
   readonly isForced: boolean
 }
@@ -51,7 +51,7 @@ export class TxnStatuses {
     return Effect.flatMap(this.parts.timestamp(asker.deadlineMs), (currentTs) => this.ask(lock, asker, currentTs))
   }
 
-  private ask(lock: kvrpcpb.LockInfo, { deadlineMs, isForced, readerTs }: Asker, currentTs: bigint) {
+  private ask(lock: kvrpcpb.LockInfo, { deadlineMs, isForced, readerTs = 0n }: Asker, currentTs: bigint) {
     return Effect.gen({ self: this }, function* (): Effect.fn.Return<TxnStatus, KvError> {
       const { parts } = this
       const { codec, runner } = parts.routing

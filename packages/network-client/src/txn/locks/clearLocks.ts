@@ -44,10 +44,10 @@ export interface Cleared {
   readonly held: kvrpcpb.LockInfo | undefined
 }
 
-/** Resolves locks for a reader at `readerTs`. A writer passes 0n, because it cannot ignore any lock. */
+/** Resolves locks for a reader at `readerTs`. A writer passes none, because it cannot ignore any lock. */
 export type ClearLocks = (
   locks: ReadonlyArray<kvrpcpb.LockInfo>,
-  readerTs: bigint,
+  readerTs: bigint | undefined,
   deadlineMs: number,
   /** If true, transactions that are still running are ended too. */
   isForced?: boolean
@@ -71,7 +71,7 @@ export const makeClearLocks = (parts: TxnRequests): ClearLocks => {
     end: TxnEnd,
     { deadlineMs, readerTs }: Asker
   ): Effect.fn.Return<boolean, KvError> {
-    const isReader = readerTs !== 0n
+    const isReader = readerTs !== undefined
     const count = (met.get(lock.lockVersion) ?? 0) + locks.length
     setBounded(met, lock.lockVersion, count)
     if (Math.max(count, Number(lock.txnSize)) > fewLocksMax) {
@@ -106,7 +106,7 @@ export const makeClearLocks = (parts: TxnRequests): ClearLocks => {
       else if (status.type === "Pushed") ignored.push(lock.lockVersion)
       else if (status.type === "Leftover") yield* removeLocks(parts, ofTxn, rolledBack, deadlineMs)
       else if (!(yield* clearEnded(ofTxn, lock, status, asker))) {
-        const isSeen = status.type === "Committed" && status.commitTs <= readerTs
+        const isSeen = status.type === "Committed" && readerTs !== undefined && status.commitTs <= readerTs
         ;(isSeen ? committed : ignored).push(lock.lockVersion)
       }
     }

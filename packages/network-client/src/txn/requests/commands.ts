@@ -235,8 +235,8 @@ export interface Writing {
   readonly primary: Uint8Array
   /** Milliseconds from the start of the transaction until its locks expire. */
   readonly lockTtlMs: number
-  /** The newest timestamp at which the transaction has locked keys before; 0n if it has not. */
-  readonly forUpdateTs: bigint
+  /** The newest timestamp at which the transaction has locked keys, if it has locked any. */
+  readonly forUpdateTs: bigint | undefined
 }
 
 export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
@@ -245,11 +245,12 @@ export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, 
   )
 
 export interface Locking extends Writing {
+  readonly forUpdateTs: bigint
   /**
-   * The lowest commit timestamp that the lock allows. The prewrite keeps this minimum. Readers may raise it unless it
-   * is 0n; see `prewriteCommand`.
+   * The lowest commit timestamp that the lock allows. The prewrite keeps this minimum. Readers may raise it, but cannot
+   * push a lock that has none; see `prewriteCommand`.
    */
-  readonly minCommitTs: bigint
+  readonly minCommitTs?: bigint | undefined
   /**
    * How long the store waits for the locks of other transactions, capped at one second. With a negative value it does
    * not wait.
@@ -282,7 +283,7 @@ export const pessimisticLockCommand = (codec: KeyCodec, items: ReadonlyArray<Key
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,
         forUpdateTs: txn.forUpdateTs,
-        minCommitTs: txn.minCommitTs,
+        minCommitTs: txn.minCommitTs ?? 0n,
         waitTimeout: BigInt(txn.waitMs),
         isFirstLock: txn.isFirstLock,
         returnValues: txn.omitsValues !== true,

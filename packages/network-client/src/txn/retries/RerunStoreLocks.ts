@@ -109,7 +109,7 @@ export class RerunStoreLocks {
     isFirstLock: boolean,
     onLocked: (locks: ReadonlyArray<GrantedLock>) => void
   ): Effect.Effect<kvrpcpb.KeyError | undefined, KvError> {
-    const txn = { ...this.writing(key), forUpdateTs, minCommitTs: 0n, takesNewer: true, isFirstLock }
+    const txn = { ...this.writing(key), forUpdateTs, takesNewer: true, isFirstLock }
     const asked = Effect.tapError(wait.ask([{ key }], txn, onLocked, waitMsMax), () =>
       Effect.sync(() => this.onUnanswered([{ key }]))
     )
@@ -130,7 +130,6 @@ export class RerunStoreLocks {
     const { command, taken } = pessimisticLockCommand(codec, items, {
       ...this.writing(keys[0] as Uint8Array),
       forUpdateTs,
-      minCommitTs: 0n,
       waitMs: -1,
       takesNewer: false,
       isFirstLock: false,
