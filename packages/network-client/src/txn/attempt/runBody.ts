@@ -26,6 +26,8 @@ export class Thrown {
   }
 }
 
+export const unwrapped = (error: unknown): unknown => (error instanceof Thrown ? error.error : error)
+
 /** Node's `async_hooks` module, which is undefined in a browser. */
 const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks")
 const context = hooks && new hooks.AsyncLocalStorage<OpenTransaction | undefined>()

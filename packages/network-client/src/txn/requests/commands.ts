@@ -168,43 +168,22 @@ export const getCommand = (codec: KeyCodec, key: Uint8Array, at: ReadPoint) =>
 export const commitTsCommand = (codec: KeyCodec, key: Uint8Array, at: ReadPoint) =>
   commandFor("get", key, (region) => ({ ...getRequest(codec, key, at, region), needCommitTs: true }), kindOf(at))
 
-const batchGetRequest = (
-  codec: KeyCodec,
-  items: ReadonlyArray<KeyItem>,
-  at: ReadPoint,
-  region: CachedRegion,
-  page?: kvrpcpb.PageLimit
-): kvrpcpb.BatchGetRequest =>
-  kvrpcpb.BatchGetRequest.create({ context: reading(region, at), keys: encodeKeys(codec, items), version: at.ts, page })
-
 export const batchGetCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, at: ReadPoint, page?: PageLimitNow) =>
-  forItems("batchGet", items, (region, taken) => batchGetRequest(codec, taken, at, region, page?.()), kindOf(at))
+  forItems(
+    "batchGet",
+    items,
+    (region, taken) =>
+      kvrpcpb.BatchGetRequest.create({
+        context: reading(region, at),
+        keys: encodeKeys(codec, taken),
+        version: at.ts,
+        page: page?.()
+      }),
+    kindOf(at)
+  )
 
 /** The options of a scan page, including the fields that may only be sent to ReefKV's stores. */
 export type TxnPageOptions = PageOptions & Partial<Pick<kvrpcpb.ScanRequest, "countLimit" | "showsReadable">>
-
-const scanRequest = (
-  codec: KeyCodec,
-  range: Range,
-  at: ReadPoint,
-  { countLimit = 0, keysOnly, limit, reverse, showsReadable = false }: TxnPageOptions,
-  region: CachedRegion,
-  page?: kvrpcpb.PageLimit
-): kvrpcpb.ScanRequest => {
-  const bounds = requestBounds(codec, region, range, reverse)
-  const context = reading(region, at)
-  return kvrpcpb.ScanRequest.create({
-    context,
-    ...bounds,
-    limit,
-    version: at.ts,
-    keyOnly: keysOnly,
-    reverse,
-    countLimit,
-    showsReadable,
-    page
-  })
-}
 
 /**
  * Builds a Scan for the first `limit` pairs of the range, in the region that contains the range's start. A reverse scan
@@ -214,17 +193,25 @@ export const scanCommand = (
   codec: KeyCodec,
   range: Range,
   at: ReadPoint,
-  page: TxnPageOptions,
-  pageLimit?: PageLimitNow
+  { countLimit = 0, keysOnly, limit, reverse, showsReadable = false }: TxnPageOptions,
+  page?: PageLimitNow
 ) =>
   commandFor(
     "scan",
-    page.reverse ? range.end : range.start,
-    (region) => scanRequest(codec, range, at, page, region, pageLimit?.()),
-    {
-      ...kindOf(at),
-      before: page.reverse
-    }
+    reverse ? range.end : range.start,
+    (region) =>
+      kvrpcpb.ScanRequest.create({
+        context: reading(region, at),
+        ...requestBounds(codec, region, range, reverse),
+        limit,
+        version: at.ts,
+        keyOnly: keysOnly,
+        reverse,
+        countLimit,
+        showsReadable,
+        page: page?.()
+      }),
+    { ...kindOf(at), before: reverse }
   )
 
 // ---- writes of a transaction
@@ -366,10 +353,13 @@ export const scanLockCommand = (codec: KeyCodec, range: Range, maxVersion: bigin
   commandFor(
     "scanLock",
     range.start,
-    (region) => {
-      const { context } = region
-      return kvrpcpb.ScanLockRequest.create({ context, ...requestBounds(codec, region, range), maxVersion, limit })
-    },
+    (region) =>
+      kvrpcpb.ScanLockRequest.create({
+        context: region.context,
+        ...requestBounds(codec, region, range),
+        maxVersion,
+        limit
+      }),
     { write: false }
   )
 

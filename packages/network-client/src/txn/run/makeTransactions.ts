@@ -9,7 +9,7 @@ import {
   ownTransaction,
   runAsyncBody,
   runEffectBody,
-  Thrown
+  unwrapped
 } from "../attempt/runBody.ts"
 import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Call } from "../call/Call.ts"
@@ -70,8 +70,7 @@ export const makeTransactions = (
       routing.runOptions
     )
     if (Exit.isSuccess(rest)) return rest.value
-    const error = Cause.squash(rest.cause)
-    throw error instanceof Thrown ? error.error : error
+    throw unwrapped(Cause.squash(rest.cause))
   }
 
   return {

@@ -8,7 +8,7 @@
 import { Cause, Effect, Exit } from "effect"
 import { KvError } from "../../contract/KvError.ts"
 import { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { Thrown } from "../attempt/runBody.ts"
+import { unwrapped } from "../attempt/runBody.ts"
 import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Call } from "../call/Call.ts"
 import { thenUnlock } from "../commit/beforePrewrite.ts"
@@ -58,7 +58,7 @@ export const runAttempts = <A, E, R>(
     }
   })
   const explain = <Other>(error: Other | KvError): Other | KvError => {
-    const cause = error instanceof Thrown ? error.error : error
+    const cause = unwrapped(error)
     const explained =
       cause instanceof KvError ? contention.explained(cause, parts.routing.runner.nowMs() - time.startMs) : undefined
     return explained === undefined || explained === cause ? error : explained
@@ -85,7 +85,7 @@ const endAttempt = <E>(
   if (txn.conflict !== undefined) return thenUnlock(txn, Effect.succeed(conflict(txn.conflict)))
   if (Exit.isFailure(exit)) {
     // An error that is based on an inconsistent view is not reported. The transaction runs again instead.
-    const stale = txn.holdsLocks && isOwnFailure(exit) ? txn.holding(staleView(txn)) : Effect.undefined
+    const stale = txn.holdsLocks && isOwnFailure(exit.cause) ? txn.holding(staleView(txn)) : Effect.undefined
     return Effect.flatMap(thenUnlock(txn, stale), (found) =>
       found === undefined ? Effect.failCause(exit.cause) : Effect.succeed(found)
     )
@@ -105,8 +105,5 @@ const isCommitted = Effect.succeed(committed)
  * Returns true if the body failed with an error of its own, which may be based on what it read. An interruption or a
  * failed request does not count.
  */
-const isOwnFailure = (exit: Exit.Exit<unknown, unknown>): boolean => {
-  if (Exit.isSuccess(exit) || Cause.hasInterrupts(exit.cause)) return false
-  const error = Cause.squash(exit.cause)
-  return !((error instanceof Thrown ? error.error : error) instanceof KvError)
-}
+const isOwnFailure = (cause: Cause.Cause<unknown>): boolean =>
+  !Cause.hasInterrupts(cause) && !(unwrapped(Cause.squash(cause)) instanceof KvError)
