@@ -214,15 +214,15 @@ export const inTransactions: MutantsByName = {
   "declined-async-commit-taken-for-committed": {
     what: "the client takes a transaction for committed although a store has declined async commit",
     workload: "scenario/txn/async-commit-declined",
-    in: "PrewriteRound.onReply",
-    from: "if (ts === 0n) this.needsSecondPhase = true"
+    in: "decideAsync",
+    from: "if (minCommitTs === 0n) return undefined"
   },
   "async-commit-at-the-last-timestamp": {
     what: "an async commit has the timestamp of the last answer, not the highest one",
     workload: "scenario/txn/async-commit-after-a-read",
-    in: "PrewriteRound.onReply",
-    from: "if (ts > this.latestTs) this.latestTs = ts",
-    to: "this.latestTs = ts"
+    in: "decideAsync",
+    from: "if (minCommitTs > commitTs) commitTs = minCommitTs",
+    to: "commitTs = minCommitTs"
   },
   "declined-async-commit-resolved-as-committed": {
     what: "others take a transaction for committed because all its keys are locked, although a store has declined async commit",

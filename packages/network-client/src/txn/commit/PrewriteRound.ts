@@ -10,6 +10,26 @@ export interface NeedsSecondPhase {
   readonly type: "NeedsSecondPhase"
 }
 
+/**
+ * A prewrite that has given up. `Refused`: it stopped between two rounds, so the last request for each key was
+ * answered. `BrokenOff`: a request or a wait failed, so keys may be locked without the client's knowledge.
+ */
+export interface PrewriteFailure {
+  readonly type: "Refused" | "BrokenOff"
+  readonly error: KvError
+}
+
+/** What the later steps must know about the rounds of a prewrite that has failed. */
+export interface Progress {
+  /** The mutations that a store has accepted in an incomplete round. */
+  readonly accepted: Set<Mutation>
+  /**
+   * True if every key may be prewritten. It can be true even after a failed round, because the failed request may be
+   * for keys that an earlier round locked.
+   */
+  mayHaveAllLocks: boolean
+}
+
 /** A prewrite request that a store has refused. */
 export interface RefusedPrewrite {
   readonly mutations: ReadonlyArray<Mutation>
@@ -42,22 +62,15 @@ export class PrewriteRound {
   readonly accepted: Array<Mutation> = []
   /** True if a store did not run its request, because it could not obtain a timestamp. */
   lacksTimestamp = false
-  private hasLocks = false
-  private needsSecondPhase = false
-  private latestTs = 0n
+  private readonly replies: Array<kvrpcpb.PrewriteResponse> = []
 
   onReply(reply: kvrpcpb.PrewriteResponse, taken: ReadonlyArray<Mutation>): void {
-    const { errors, lacksTimestamp, minCommitTs, onePcCommitTs } = reply
+    const { errors, lacksTimestamp } = reply
     if (lacksTimestamp) this.lacksTimestamp = true
     else if (errors.length > 0) this.refused.push({ mutations: taken, errors })
     else {
       this.accepted.push(...taken)
-      const isCommitted = isCommittedInOnePhase(reply)
-      if (!isCommitted) this.hasLocks = true
-      // A store that has calculated no commit timestamp leaves both fields at 0.
-      const ts = isCommitted ? onePcCommitTs : minCommitTs
-      if (ts === 0n) this.needsSecondPhase = true
-      if (ts > this.latestTs) this.latestTs = ts
+      this.replies.push(reply)
     }
   }
 
@@ -71,16 +84,29 @@ export class PrewriteRound {
 
   /** Returns the result of a complete round. */
   result(): CommitDecision | NeedsSecondPhase {
-    if (this.needsSecondPhase) return { type: "NeedsSecondPhase" }
-    return this.hasLocks ? decideAsync(this.latestTs) : decideOnePhase(this.latestTs)
+    return decideOnePhase(this.replies) ?? decideAsync(this.replies) ?? { type: "NeedsSecondPhase" }
   }
 }
 
-/** A one-phase commit is finished with its prewrite, at the timestamp that the store has reported. */
-const decideOnePhase = (commitTs: bigint): CommitDecision => ({ type: "Committed", ending: "onePhase", commitTs })
+/**
+ * One-phase commit: a single request carries all keys, and the store writes their versions instead of locks. Returns
+ * undefined if the store has declined, or was not asked to.
+ */
+const decideOnePhase = ([only]: ReadonlyArray<kvrpcpb.PrewriteResponse>): CommitDecision | undefined =>
+  only !== undefined && isCommittedInOnePhase(only)
+    ? { type: "Committed", ending: "onePhase", commitTs: only.onePcCommitTs }
+    : undefined
 
 /**
- * An async commit is decided once every key has its lock. Its commit timestamp is the highest `minCommitTs` of those
- * locks. Any other client that resolves the locks calculates the same timestamp.
+ * Async commit: each store writes a `minCommitTs` into its locks, and the transaction is committed once every key has
+ * such a lock. The commit timestamp is the highest of them, so any client that resolves the locks calculates the same.
+ * Returns undefined if any store has declined, or was not asked to.
  */
-const decideAsync = (commitTs: bigint): CommitDecision => ({ type: "Committed", ending: "asyncCommit", commitTs })
+const decideAsync = (replies: ReadonlyArray<kvrpcpb.PrewriteResponse>): CommitDecision | undefined => {
+  let commitTs = 0n
+  for (const { minCommitTs } of replies) {
+    if (minCommitTs === 0n) return undefined
+    if (minCommitTs > commitTs) commitTs = minCommitTs
+  }
+  return { type: "Committed", ending: "asyncCommit", commitTs }
+}

@@ -12,7 +12,7 @@ import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommitParts, CommittingTxn } from "./CommittingTxn.ts"
 import { commitCommand } from "./commitCommands.ts"
 import type { Decision } from "./Outcome.ts"
-import type { Progress } from "./prewrite.ts"
+import type { Progress } from "./PrewriteRound.ts"
 
 type Keys = "none" | "accepted" | "secondaries" | "all"
 

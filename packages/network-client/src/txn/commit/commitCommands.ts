@@ -3,16 +3,11 @@ import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey } f
 import { StoreFeature } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range } from "../../contract/keys.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
-import { forItems, type Kind, onLocks } from "../requests/commands.ts"
+import { forItems, onLocks } from "../requests/commands.ts"
 import { type CommitPlan, type OnlyRead, protocolOf } from "./CommitPlan.ts"
+import { noteLostReply } from "./settle.ts"
 
 const { Op, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
-
-const noteLostReply = (plan: CommitPlan): Kind => ({
-  onUncertain: () => {
-    plan.hasLostReply = true
-  }
-})
 
 /**
  * How far beyond `minCommitTs` the store validates absence conditions, since the client cannot know the commit

@@ -13,6 +13,7 @@ import type { CommittingTxn } from "./CommittingTxn.ts"
 import { prewriteCommand } from "./commitCommands.ts"
 import { renewLimits } from "./commitConditions.ts"
 import { answered, type FirstRound } from "./PrewriteRound.ts"
+import { planAfterOnePhase } from "./settle.ts"
 
 /**
  * The maximum number of keys. It is limited because the store processes all keys without yielding to its event loop.
@@ -60,9 +61,7 @@ export const prewriteInOnePhase = Effect.fnUntraced(function* (
   const plan = { ...inTwoPhases, minCommitTs, maxCommitTs, mayCommitInPrewrite: true, allowsAsyncCommit: false }
   const { command, taken } = prewriteCommand(codec, plan.mutations, plan)
   const sent = yield* Effect.result(runner.runUntil(command, txn.answerDeadlineMs))
-  // After a lost response the transaction may have committed, so its outcome must be determined as for a small
-  // transaction (settle.ts).
-  const next = plan.hasLostReply ? plan : inTwoPhases
+  const next = planAfterOnePhase(plan, inTwoPhases)
   if (Result.isFailure(sent)) {
     return next === inTwoPhases && sent.failure.code === "too-large"
       ? undefined

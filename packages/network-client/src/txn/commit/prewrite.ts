@@ -6,40 +6,27 @@
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
-import type { Mutation } from "../buffer/Mutation.ts"
 import { conflictAt, existsAlready, isAboutRequest, mustRead, refusalOf } from "../contract/txnErrors.ts"
 import { LockWait } from "../locks/LockWait.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { prewriteCommand } from "./commitCommands.ts"
 import { type CommitDecision, timeIsOver } from "./Outcome.ts"
-import { type FirstRound, type NeedsSecondPhase, PrewriteRound } from "./PrewriteRound.ts"
+import {
+  type FirstRound,
+  type NeedsSecondPhase,
+  type PrewriteFailure,
+  PrewriteRound,
+  type Progress
+} from "./PrewriteRound.ts"
 import { lockLate, mustGiveWay } from "./prewriteConflicts.ts"
+import { mayHaveWritten } from "./settle.ts"
 import { withoutStoreTimestamp } from "./storeTimestamp.ts"
 
-/**
- * A prewrite that has given up. `Refused`: it stopped between two rounds, so the last request for each key was
- * answered. `BrokenOff`: a request or a wait failed, so keys may be locked without the client's knowledge.
- */
-export interface PrewriteFailure {
-  readonly type: "Refused" | "BrokenOff"
-  readonly error: KvError
-}
 export type PrewriteResult = CommitDecision | NeedsSecondPhase | PrewriteFailure
 
 const refused = (error: KvError): PrewriteFailure => ({ type: "Refused", error })
 const brokenOff = (error: KvError): Effect.Effect<PrewriteFailure> => Effect.succeed({ type: "BrokenOff", error })
-
-/** What the later steps must know about the rounds of a prewrite that has failed. */
-export interface Progress {
-  /** The mutations that a store has accepted in an incomplete round. */
-  readonly accepted: Set<Mutation>
-  /**
-   * True if every key may be prewritten. It can be true even after a failed round, because the failed request may be
-   * for keys that an earlier round locked.
-   */
-  mayHaveAllLocks: boolean
-}
 
 export const prewrite = (
   txn: CommittingTxn,
@@ -71,9 +58,8 @@ const runRounds = Effect.fnUntraced(function* (
     if (round.isComplete(plan)) return round.result()
     for (const one of round.accepted) progress.accepted.add(one)
     progress.mayHaveAllLocks = progress.accepted.size === plan.mutations.length
-    const mayHaveWritten = plan.hasLostReply || progress.accepted.size > 0
     if (round.lacksTimestamp) {
-      const changed = withoutStoreTimestamp(txn, plan, mayHaveWritten)
+      const changed = withoutStoreTimestamp(txn, plan, mayHaveWritten(plan, progress))
       const failure = yield* Effect.match(changed, { onSuccess: () => undefined, onFailure: refused })
       if (failure !== undefined) return failure
     }
@@ -111,14 +97,14 @@ const sendRound = (txn: CommittingTxn, plan: CommitPlan, round: PrewriteRound): 
 const handleRefusals = Effect.fnUntraced(function* (
   txn: CommittingTxn,
   plan: CommitPlan,
-  { accepted }: Progress,
+  progress: Progress,
   round: PrewriteRound,
   wait: LockWait
 ): Effect.fn.Return<PrewriteFailure | undefined, KvError> {
   if (round.refused.length === 0) return undefined
   if (txn.isPresuming) return refused(mustRead())
   const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>, isConfirmed: boolean): KvError | undefined => {
-    const blocksOthers = accepted.size > 0 || plan.hasLostReply || plan.forUpdateTs !== undefined
+    const blocksOthers = mayHaveWritten(plan, progress) || plan.forUpdateTs !== undefined
     const lock = locks.find((one) =>
       mustGiveWay(txn, plan, one, { blocksOthers, isConfirmed, pausedMs: wait.pausedMs })
     )

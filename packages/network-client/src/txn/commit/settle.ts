@@ -1,8 +1,8 @@
 /**
  * Settles a lost reply: finds out whether a request without a reply has committed the transaction.
  *
- * The runner (routing/Dispatcher.ts) sends such a request again until the deadline, and `plan.hasLostReply` is set.
- * There are three cases:
+ * The runner (routing/Dispatcher.ts) sends such a request again until the deadline, and `plan.hasLostReply` is set. No
+ * other file reads it. There are three cases:
  *
  * 1. The repeated request succeeds. Prewrite and commit are idempotent, so nothing is left to settle.
  * 2. No reply arrives in time. The request fails with the reason `undetermined`, and so does the transaction. The next
@@ -13,17 +13,36 @@
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { refusalOf } from "../contract/txnErrors.ts"
-import { checkSecondaryLocksCommand, getCommand, plainRead } from "../requests/commands.ts"
+import { checkSecondaryLocksCommand, getCommand, type Kind, plainRead } from "../requests/commands.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommitParts, CommittingTxn } from "./CommittingTxn.ts"
 import { type CommitDecision, type Decision, outcomeUnknown, undetermined } from "./Outcome.ts"
-import type { NeedsSecondPhase } from "./PrewriteRound.ts"
-import type { PrewriteFailure, Progress } from "./prewrite.ts"
+import type { NeedsSecondPhase, PrewriteFailure, Progress } from "./PrewriteRound.ts"
 
 /** The prewrites have not committed the transaction, and no delayed prewrite can do so any more. */
 interface NotCommitted {
   readonly type: "NotCommitted"
 }
+
+/** The kind of a request that can commit the transaction. */
+export const noteLostReply = (plan: CommitPlan): Kind => ({
+  onUncertain: () => {
+    plan.hasLostReply = true
+  }
+})
+
+// ---- the prewrite
+
+/** Returns true if the transaction may have locks or versions in a store. */
+export const mayHaveWritten = (plan: CommitPlan, progress: Progress): boolean =>
+  plan.hasLostReply || progress.accepted.size > 0
+
+/**
+ * Returns the plan with which a large transaction continues after trying one phase. After a lost reply it may have
+ * committed, so it must be settled like a small transaction.
+ */
+export const planAfterOnePhase = (inOnePhase: CommitPlan, inTwoPhases: CommitPlan): CommitPlan =>
+  inOnePhase.hasLostReply ? inOnePhase : inTwoPhases
 
 /** Returns true if a prewrite may have committed the transaction, although its result does not say so. */
 export const isInDoubt = (
@@ -51,18 +70,6 @@ export const settlePrewrite = (
     Effect.succeed(undetermined(error))
   )
 }
-
-/**
- * Settles a refused commit of the primary key, and fails with `undetermined` if an earlier request may have committed
- * it. `refusal` is undefined if the store has found neither the lock nor a commit record.
- */
-export const settleRefusedPrimary = (
-  parts: CommitParts,
-  { primary, startTs }: CommitPlan,
-  refusal: KvError | undefined,
-  deadlineMs: number
-): Effect.Effect<void, KvError> =>
-  refusal === undefined ? checkRecordsKept(parts, primary, startTs, deadlineMs) : Effect.fail(outcomeUnknown(refusal))
 
 /**
  * Resolves the transaction as another client would: it has committed if a key has its committed version, or if every
@@ -99,6 +106,37 @@ const checkAllKeys = Effect.fnUntraced(function* (
   if (rolledBack !== undefined) yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)
   return { type: "NotCommitted" }
 })
+
+// ---- the second phase
+
+/** Returns false once a request without a reply may have committed the transaction. */
+export const mayAbort = (plan: CommitPlan): boolean => !plan.hasLostReply
+
+export const primaryCommitted = (plan: CommitPlan, commitTs: bigint): CommitDecision => ({
+  type: "Committed",
+  ending: mayAbort(plan) ? "primaryCommitted" : "committedAfterDoubt",
+  commitTs
+})
+
+export const settleFailedSecondPhase = (plan: CommitPlan, error: KvError): Decision =>
+  error.reason === "undetermined"
+    ? undetermined(error)
+    : { type: "Failed", ending: mayAbort(plan) ? "secondPhaseAborted" : "failedAfterLostReply", error }
+
+/**
+ * Settles a refused commit of the primary key, and fails with `undetermined` if an earlier request may have committed
+ * it. `refusal` is undefined if the store has found neither the lock nor a commit record.
+ */
+export const settleRefusedPrimary = (
+  parts: CommitParts,
+  plan: CommitPlan,
+  refusal: KvError | undefined,
+  deadlineMs: number
+): Effect.Effect<void, KvError> => {
+  if (mayAbort(plan)) return Effect.void
+  if (refusal !== undefined) return Effect.fail(outcomeUnknown(refusal))
+  return checkRecordsKept(parts, plan.primary, plan.startTs, deadlineMs)
+}
 
 /**
  * Fails with `undetermined` unless the region of `key` still has all records since `startTs`. A missing commit record

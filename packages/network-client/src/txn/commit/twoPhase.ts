@@ -10,16 +10,8 @@ import type { CommittingTxn } from "./CommittingTxn.ts"
 import { checkReads } from "./checkReads.ts"
 import { commitCommand } from "./commitCommands.ts"
 import { renewLimits } from "./commitConditions.ts"
-import {
-  type CommitDecision,
-  type Conflict,
-  conflict,
-  type Decision,
-  notCommitted,
-  timeIsOver,
-  undetermined
-} from "./Outcome.ts"
-import { settleRefusedPrimary } from "./settle.ts"
+import { type CommitDecision, type Conflict, conflict, type Decision, notCommitted, timeIsOver } from "./Outcome.ts"
+import { mayAbort, primaryCommitted, settleFailedSecondPhase, settleRefusedPrimary } from "./settle.ts"
 
 /**
  * How often a commit validates its reads again because readers pushed its commit timestamp. TiKV does not limit such
@@ -32,10 +24,7 @@ export const commitTwoPhase = (txn: CommittingTxn, plan: CommitPlan): Effect.Eff
   Effect.match(commitPrimary(txn, plan), {
     onSuccess: (result): Decision =>
       result.type === "Committed" ? result : { ...result, ending: "secondPhaseAborted" },
-    onFailure: (error): Decision =>
-      error.reason === "undetermined"
-        ? undetermined(error)
-        : { type: "Failed", ending: plan.hasLostReply ? "failedAfterLostReply" : "secondPhaseAborted", error }
+    onFailure: (error) => settleFailedSecondPhase(plan, error)
   })
 
 const commitPrimary = Effect.fnUntraced(function* (
@@ -62,12 +51,10 @@ const commitPrimary = Effect.fnUntraced(function* (
       ? yield* Effect.mapError(checkReads(txn, commitTs, { isPrewritten: true }), notCommitted)
       : undefined
     if (changed !== undefined) return changed
-    if (!plan.hasLostReply && runner.nowMs() >= deadlineMs) return yield* timeIsOver()
+    if (mayAbort(plan) && runner.nowMs() >= deadlineMs) return yield* timeIsOver()
     const { command } = commitCommand(codec, [{ key: plan.primary }], plan, commitTs)
     const { error } = (yield* runner.runUntil(command, txn.answerDeadlineMs)).reply.value
-    if (error === undefined) {
-      return { type: "Committed", ending: plan.hasLostReply ? "committedAfterDoubt" : "primaryCommitted", commitTs }
-    }
+    if (error === undefined) return primaryCommitted(plan, commitTs)
     if (error.commitTsExpired === undefined) return yield* onRefusedPrimary(txn, plan, error, deadlineMs)
     // A reader has pushed the lock's minimum commit timestamp above `commitTs`, so try again with a new timestamp.
     // ReefKV's stores allow only two such pushes.
@@ -85,7 +72,7 @@ const onRefusedPrimary = Effect.fnUntraced(function* (
   deadlineMs: number
 ): Effect.fn.Return<Conflict, KvError> {
   const refusal = isLockNotFound(error) ? undefined : refusalOf(error)
-  if (plan.hasLostReply) yield* settleRefusedPrimary(parts, plan, refusal, deadlineMs)
+  yield* settleRefusedPrimary(parts, plan, refusal, deadlineMs)
   if (refusal !== undefined) return yield* refusal
   // The locks had expired, and another transaction has rolled this one back.
   return conflict(conflictAt(plan.primary, "lost its lock before the commit"))
