@@ -1,0 +1,200 @@
+import { describe, expect, test } from "bun:test"
+import { mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
+import { Effect } from "effect"
+import { WriteBuffer } from "../../../src/txn/buffer/WriteBuffer.ts"
+import { conflictAt, hasEnded } from "../../../src/txn/contract/txnErrors.ts"
+import { BodyLocks } from "../../../src/txn/locks/BodyLocks.ts"
+import {
+  bytes,
+  denied,
+  grantedAt,
+  inTurn,
+  itemsOf,
+  keyError,
+  lockAt,
+  otherTs,
+  outerRun,
+  refusedWith,
+  scriptedStores,
+  text,
+  tsAt
+} from "../scriptedStores.ts"
+
+const startTs = tsAt(-10)
+
+const setUp = (stores = scriptedStores(), { call = stores.newCall(), hasRerunLock = false, ...fields } = {}) => {
+  const beating: Array<string> = []
+  const txn = {
+    parts: stores.parts,
+    call,
+    writes: new WriteBuffer(),
+    isolation: "snapshot",
+    timestamp: Effect.succeed(startTs),
+    lockTs: startTs,
+    deadlineMs: call.time.deadlineMs,
+    isOpen: true,
+    get holdsLocks() {
+      return locks.primary !== undefined
+    },
+    get blocksOthers() {
+      return this.holdsLocks || hasRerunLock
+    },
+    writing: (_, key) => ({ startTs, primary: locks.primary ?? key, lockTtlMs: 1, forUpdateTs: locks.forUpdateTs }),
+    startHeartBeats: (_, primary) => beating.push(text(primary)),
+    lostTo: (winnerTs, key, why) => Object.assign(conflictAt(key, why), { winnerTs }),
+    endedError: hasEnded,
+    ...fields
+  }
+  const locks = new BodyLocks(txn, stores.clearLocks)
+  return { ...stores, beating, locks, txn, take: (letters: string) => locks.take(itemsOf(letters)) }
+}
+
+test("the first locked key becomes the primary key, and the buffer gets a copy of each value", () => {
+  const { answers, beating, run, sent, take, txn } = setUp()
+  const reply = grantedAt(0n, "1")
+  answers.pessimisticLock = inTurn(reply, grantedAt(0n))
+  for (const letters of ["", "b", "aa"]) run(take(letters))
+  reply.results[0].value.fill(0)
+  expect([...txn.writes.lockedValues]).toEqual([{ key: bytes("b"), value: bytes("1") }, { key: bytes("a") }])
+  expect(sent("pessimisticLock")).toMatchObject([
+    { keys: ["b"], primaryLock: bytes("b"), forUpdateTs: startTs, isFirstLock: true },
+    { keys: ["a"], primaryLock: bytes("b"), forUpdateTs: startTs, isFirstLock: false }
+  ])
+  expect(new Set(beating)).toEqual(new Set(["b"]))
+})
+
+test.each([
+  ["snapshot", false, startTs + 1n],
+  ["snapshot", true, 0n],
+  ["serializable", false, 0n]
+])("readers may push only a snapshot transaction that was not overtaken (%s, %p)", (isolation, wasOvertaken, ts) => {
+  const { run, sent, take, txn } = setUp(undefined, { isolation })
+  txn.call.contention.wasOvertaken = wasOvertaken
+  run(take("a"))
+  expect(sent("pessimisticLock")).toMatchObject([{ minCommitTs: ts }])
+})
+
+test.each(["ReefKV", "TiKV"])("a newer version raises forUpdateTs, which only TiKV needs by key (%s)", (servers) => {
+  const { answers, locks, run, take } = setUp(scriptedStores({ servers }))
+  answers.pessimisticLock = inTurn(grantedAt(0n), grantedAt(tsAt(5)), grantedAt(0n))
+  for (const letter of "abc") run(take(letter))
+  const lockedAt = new Map([startTs, tsAt(5), tsAt(5)].map((ts, i) => [mapKey(bytes("abc"[i])), ts]))
+  expect([locks.forUpdateTs, locks.lockedAt]).toEqual([tsAt(5), servers === "TiKV" ? lockedAt : undefined])
+})
+
+test("if two requests lock the same key, the higher timestamp is recorded, as in the store", () => {
+  const { answers, locks, run, take } = setUp(scriptedStores({ servers: "TiKV" }), { hasRerunLock: true })
+  answers.pessimisticLock = inTurn({ afterMs: 9 }, grantedAt(tsAt(5)))
+  run(Effect.all([take("a"), take("a")], { concurrency: 2 }))
+  expect([...locks.lockedAt.values()]).toEqual([tsAt(5)])
+})
+
+describe("a refused request", () => {
+  test("is repeated for the refused keys, with a new timestamp after a write conflict", () => {
+    const { answers, run, sent, take, takeLog } = setUp()
+    answers.pessimisticLock = inTurn({}, refusedWith({ conflict: {} }))
+    run(take("ab"))
+    expect(sent("pessimisticLock")[2].forUpdateTs).toBeGreaterThan(startTs)
+    expect(takeLog()).toEqual(["pessimisticLock a", "pessimisticLock b", "pessimisticLock b"])
+  })
+
+  test.each([
+    ["after a pause if the lock's transaction is running", { lockTtl: 3_000 }, 2, 0],
+    ["at once if the lock could be removed", {}, 0, 1]
+  ])("is repeated %s", (_, status, atMs, removals) => {
+    const { answers, run, sent, take } = setUp()
+    answers.pessimisticLock = inTurn(refusedWith({ locked: lockAt("a") }))
+    answers.checkTxnStatus = () => status
+    run(take("a"))
+    expect(sent("pessimisticLock")).toMatchObject([{ atMs: 0 }, { atMs, forUpdateTs: startTs }])
+    expect(sent("resolveLock")).toHaveLength(removals)
+  })
+
+  test("ends the attempt with a conflict after a deadlock", () => {
+    const { answers, failureOf, take, txn } = setUp()
+    answers.pessimisticLock = inTurn(refusedWith({ deadlock: { lockKey: bytes("a"), lockTs: otherTs } }))
+    expect(failureOf(take("a"))).toBe(txn.conflict)
+    expect(txn.conflict).toMatchObject({ winnerTs: otherTs, message: expect.stringContaining(": a is in a deadlock") })
+  })
+
+  const aborted = keyError({ abort: "rolled back" })
+  test.each([
+    ["a", aborted, "conflict"],
+    ["", aborted, "refused"],
+    ["a", denied, "denied"]
+  ])("is a conflict only if the transaction has lost locks (held: %p)", (held, error, reason) => {
+    const { answers, failureOf, run, take, txn } = setUp()
+    run(take(held))
+    answers.pessimisticLock = inTurn(refusedWith(error))
+    expect([failureOf(take("b")).reason, txn.conflict !== undefined]).toEqual([reason, reason === "conflict"])
+  })
+})
+
+describe("after the end of the body", () => {
+  test("no lock is requested", () => {
+    const { failureOf, take, takeLog } = setUp(undefined, { isOpen: false })
+    expect([failureOf(take("a")).message, takeLog()]).toEqual([hasEnded().message, []])
+  })
+
+  test("a late lock is removed, unless the commit covers its key", () => {
+    const { answers, failureOf, fork, run, sent, take, txn } = setUp()
+    run(take("a"))
+    answers.pessimisticLock = () => ({ afterMs: 50 })
+    fork(Effect.map(Effect.sleep(10), () => Object.assign(txn, { isOpen: false })))
+    expect(failureOf(take("ab")).message).toBe(hasEnded().message)
+    expect(sent("pessimisticRollback")).toMatchObject([
+      { keys: ["b"], startVersion: startTs, forUpdateTs: TIMESTAMP_MAX }
+    ])
+    expect(txn.writes.lockedKeys).toEqual(itemsOf("a"))
+  })
+})
+
+describe("the first lock request of a transaction", () => {
+  /** An earlier transaction of the client waits 100 ms for the key "a". */
+  const behindAnother = (answer = {}) => {
+    const earlier = setUp()
+    earlier.answers.pessimisticLock = inTurn({ ...answer, afterMs: 100 })
+    earlier.fork(earlier.take("a"))
+    return { ...earlier, times: () => earlier.sent("pessimisticLock").map(({ atMs }) => atMs) }
+  }
+
+  test.each([
+    ["gets the lock", {}],
+    ["fails", refusedWith(denied)]
+  ])("waits in the client until an earlier request for the key %s", (_, answer) => {
+    const stores = behindAnother(answer)
+    stores.run(setUp(stores).take("a"))
+    expect([stores.times(), stores.parts.firstLocks.size]).toEqual([[0, 100], 0])
+  })
+
+  test("stops waiting when the earlier transaction ends", () => {
+    const stores = behindAnother()
+    stores.fork(setUp(stores).take("a"))
+    stores.locks.stopWaiting()
+    stores.advance()
+    expect(stores.times()).toEqual([0, 0])
+  })
+
+  test("stops waiting when another request of its transaction gets a lock", () => {
+    const stores = behindAnother()
+    const { take } = setUp(stores)
+    stores.run(Effect.all([take("a"), take("b")], { concurrency: 2 }))
+    expect(stores.times()).toEqual([0, 0, 0])
+  })
+
+  test("is the only one that waits", () => {
+    const stores = behindAnother()
+    const { take } = setUp(stores)
+    for (const _ of [1, 2]) stores.fork(take("a"))
+    expect(stores.times()).toEqual([0, 0])
+  })
+
+  test.each([
+    ["has a rerun lock", () => ({ hasRerunLock: true })],
+    ["is nested", ({ newCall }) => ({ call: newCall({ outer: outerRun() }) })]
+  ])("does not wait if the transaction %s, because the earlier one may be waiting for it", (_, fieldsOf) => {
+    const stores = behindAnother()
+    stores.run(setUp(stores, fieldsOf(stores)).take("a"))
+    expect(stores.times()).toEqual([0, 0])
+  })
+})
