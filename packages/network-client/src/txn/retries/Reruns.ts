@@ -111,7 +111,6 @@ export class Reruns {
       if (repeated !== undefined) return yield* repeated
       if (keys.all.length === 0) return
       if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(txn, keys)
-      if (!this.holdsExactly(keys.all)) this.end()
       const rerunLock = this.rerunLock ?? new RerunLock(parts, this.clearLocks, call, keys)
       this.rerunLock = rerunLock
       yield* rerunLock.awaitPosition()
