@@ -1,85 +1,18 @@
 /** The client's use of the safe points of an older and a newer PD, and its checks of a timestamp. */
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, EMPTY, makeKeyCodec, TIMESTAMP_MAX } from "@reefkv/wire"
+import { EMPTY, makeKeyCodec, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { toBytes, toText } from "../../src/contract/Bytes.ts"
+import { toBytes } from "../../src/contract/Bytes.ts"
 import { KvError } from "../../src/contract/KvError.ts"
 import { endTransactionsBefore } from "../../src/txn/gc/collectGarbage.ts"
-import { collectIfDue, collectNow } from "../../src/txn/gc/tikv/collect.ts"
 import { makeCheckGiven } from "../../src/txn/history/checkGiven.ts"
 import { HistoryStart } from "../../src/txn/history/HistoryStart.ts"
 import { Holds, holdEveryMs, someKey } from "../../src/txn/history/Holds.ts"
 import { KeptVersions } from "../../src/txn/history/KeptVersions.ts"
 import { ownSafePoints, trustedMs } from "../../src/txn/history/safePoints.ts"
-import { PdGc } from "../../src/txn/history/tikv/PdGc.ts"
 import { ReadBarriers } from "../../src/txn/history/tikv/ReadBarriers.ts"
-
-const never = Number.POSITIVE_INFINITY
-const hourMs = 3_600_000
-const at = (ms: number) => composeTimestamp(ms, 0)
-const run = Effect.runPromise
-const refusal = { header: { error: { message: "too low" } } }
-
-/** A PD, and a store without locks. Without `hasBarriers`, PD has only service safe points. */
-const start = (hasBarriers = true, codec = makeKeyCodec("V1", "txn")) => {
-  const t = { nowMs: 10 * hourMs, txnSafePoint: 0n, gcSafePoint: 0n, isKeyspaceLevelGc: false, scans: 0 }
-  const [etcd, barriers, calls] = [new Map(), new Map<string, bigint>(), [] as Array<string>]
-  const lowest = () => [...barriers].sort((a, b) => Number(a[1] - b[1]))[0]
-  const put = ({ key, value }) => {
-    const modRevision = (etcd.get(toText(key))?.modRevision ?? 0) + 1
-    etcd.set(toText(key), { value, modRevision })
-    return { header: { revision: modRevision }, succeeded: true }
-  }
-  const answers = {
-    Range: ({ key }) => ({ kvs: etcd.has(toText(key)) ? [etcd.get(toText(key))] : [] }),
-    Put: put,
-    Txn: ({ compare: [{ key, targetUnion }], success }) =>
-      Number(targetUnion.value) === (etcd.get(toText(key))?.modRevision ?? 0) ? put(success[0].request.value) : {},
-    GetGCState: () => ({ gcState: hasBarriers ? { ...t } : undefined }),
-    SetGCBarrier: ({ barrierId, barrierTs }) =>
-      barrierTs < t.txnSafePoint ? refusal : barriers.set(barrierId, barrierTs),
-    AdvanceTxnSafePoint: ({ target }) => {
-      if (target < t.txnSafePoint) return refusal
-      const [id, ts] = lowest()?.[1] < target ? lowest() : ["", target]
-      t.txnSafePoint = ts
-      return { newTxnSafePoint: ts, blockerDescription: id }
-    },
-    AdvanceGCSafePoint: ({ target }) => (target < t.gcSafePoint ? refusal : Object.assign(t, { gcSafePoint: target })),
-    UpdateServiceGCSafePoint: ({ safePoint, serviceId }) => {
-      if (!(safePoint < lowest()?.[1])) barriers.set(toText(serviceId), safePoint)
-      return { minSafePoint: lowest()[1], serviceId: toBytes(lowest()[0]) }
-    }
-  }
-  const timestamp = () => Effect.sync(() => calls.push("timestamp") && at(t.nowMs))
-  const kind = { name: "TiKV" }
-  const pd = {
-    servers: { known: () => kind, learn: () => Effect.succeed(kind) },
-    timestamp,
-    call: ({ name }, request) => Effect.sync(() => calls.push(name) && answers[name](request)),
-    gcSafePoint: () => Effect.sync(() => t.gcSafePoint),
-    advanceGcSafePoint: (ts: bigint) => Effect.sync(() => (t.gcSafePoint = ts))
-  }
-  const runner = {
-    nowMs: () => t.nowMs,
-    clock: { sleep: () => Effect.void },
-    runUntil: () => Effect.sync(() => ++t.scans && { region: { end: EMPTY }, reply: { value: { locks: [] } } })
-  }
-  const routing = { codec, pd, runner, settings: { timeoutMs: 1_000 } }
-  const parts = { routing, timestamp }
-  return Object.assign(t, {
-    answers,
-    barriers,
-    calls,
-    etcd,
-    kind,
-    parts,
-    routing,
-    gc: new PdGc(routing),
-    collect: (historyMs: number) => run(collectNow(parts, () => parts, historyMs, never)),
-    round: () => run(collectIfDue(parts, () => parts, hourMs))
-  })
-}
+import { at, hourMs, never, refusal, run, start } from "./history/fakePd.ts"
 
 describe.each([true, false])("a PD with barriers: %p", (hasBarriers) => {
   test("a collection resolves the locks, and advances both safe points once", async () => {
