@@ -26,7 +26,7 @@ export interface BufferMark {
 export interface BufferView {
   readonly mark: BufferMark
   find(key: Uint8Array): Known | undefined
-  /** Returns true if the view may contain a key in the range. False positives are possible. */
+  /** Returns true if the view may contain a written or locked key in the range. False positives are possible. */
   mayHave(range: Range): boolean
   /** Returns true if the view may contain a locked key in the range. False positives are possible. */
   mayHaveLocked(range: Range): boolean

@@ -144,7 +144,7 @@ export class DirectReads {
     if (writes === undefined) return lookup
     if (keys.some((key) => writes.find(key)) || (page !== undefined && writes.mayHave(page.range))) return undefined
     const rows = rowPrefix && { start: rowPrefix, end: prefixEnd(rowPrefix) }
-    return rows !== undefined && (writes.mayHave(rows) || writes.mayHaveLocked(rows)) ? { keys, page } : lookup
+    return rows !== undefined && writes.mayHave(rows) ? { keys, page } : lookup
   }
 
   private open(): SnapshotReads {
