@@ -18,7 +18,7 @@ const setUp = (options = {}) => {
   const call = stores.newCall(options)
   const wait = new LockWait(stores.parts, stores.clearLocks, call)
   const granted = []
-  const txn = { startTs: 1n, primary: bytes("a"), lockTtlMs: 1, forUpdateTs: 1n, minCommitTs: 0n }
+  const txn = { startTs: 1n, primary: bytes("a"), lockTtlMs: 1, forUpdateTs: 1n }
   const ask = (letters: string, waitMsMax?: number) =>
     wait.ask(itemsOf(letters), txn, (locks) => granted.push(...locks), waitMsMax)
   return { ...stores, ask, call, granted, wait }

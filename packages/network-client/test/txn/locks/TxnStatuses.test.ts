@@ -17,7 +17,7 @@ const setUp = () => {
   const stores = scriptedStores()
   const statuses = new TxnStatuses(stores.parts)
   const ask = (lock = lockAt("a"), asker = {}) =>
-    statuses.of(lock, { readerTs: 0n, deadlineMs: 60_000, isForced: false, ...asker })
+    statuses.of(lock, { readerTs: undefined, deadlineMs: 60_000, isForced: false, ...asker })
   return { ...stores, ask, statusOf: (...asked) => stores.run(ask(...asked)) }
 }
 const [running, rolledBack] = [{ type: "Running" }, { type: "RolledBack" }]

@@ -3,7 +3,7 @@ import { kvrpcpb } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import { denied, keyError, lockAt, numbered, otherTs, pessimistic, scriptedStores } from "../scriptedStores.ts"
 
-const [writer, reader, deadlineMs] = [0n, 50n, 10_000]
+const [writer, reader, deadlineMs] = [undefined, 50n, 10_000]
 const gone = { ignored: [], committed: [], held: undefined }
 
 test("each transaction is asked about once, and the first lock of a running one is returned", () => {

@@ -2,8 +2,7 @@ import { expect, test } from "bun:test"
 import { keepAlive, unlockLater } from "../../../src/txn/locks/lockLife.ts"
 import { itemsOf, keysOf, scriptedStores, unreachable } from "../scriptedStores.ts"
 
-const primaries = (letters: string) => () =>
-  keysOf(letters).map((primary) => ({ primary, startTs: 1n, lockTtlMs: 1, forUpdateTs: 0n }))
+const primaries = (letters: string) => () => keysOf(letters).map((primary) => ({ primary, startTs: 1n, lockTtlMs: 1 }))
 
 test.each([
   [9_000, [1_000, 2_000]],
