@@ -82,6 +82,13 @@ test.each(["ReefKV", "TiKV"])("a newer version raises forUpdateTs, which only Ti
   expect([locks.forUpdateTs, locks.lockedAt]).toEqual([tsAt(5), servers === "TiKV" ? lockedAt : undefined])
 })
 
+test("forUpdateTs is set by the first lock request, so that the commit counts as pessimistic", () => {
+  const { locks, run, take } = setUp()
+  expect(locks.forUpdateTs).toBeUndefined()
+  run(take("a"))
+  expect(locks.forUpdateTs).toBe(startTs)
+})
+
 test("if two requests lock the same key, the higher timestamp is recorded, as in the store", () => {
   const { answers, locks, run, take } = setUp(scriptedStores({ servers: "TiKV" }), { hasRerunLock: true })
   answers.pessimisticLock = inTurn({ afterMs: 9 }, grantedAt(tsAt(5)))
