@@ -12,6 +12,7 @@ import {
   stopPresumingIn
 } from "../../../src/txn/attempt/transactionInternals.ts"
 import { holdEveryMs } from "../../../src/txn/history/Holds.ts"
+import { directReads } from "../../../src/txn/reads/DirectReads.ts"
 import { bytes, conflictOn, type Scripted, scripted, text } from "../scripted.ts"
 
 /** Runs `use` in a transaction, and reports a failed expectation. */
@@ -52,7 +53,7 @@ describe("reads", () => {
   test("lock takes the primary key first, and no key twice", async () => {
     const t = scripted()
     await inside(t, async (txn) => {
-      for (const keys of ["cab", "ca", "ade"]) await t.effect(txn.lock([...keys]))
+      for (const keys of ["", "cab", "ca", "ade"]) await t.effect(txn.lock([...keys]))
       expect(t.storeLog()).toEqual(["c", "ab", "de"].map((keys) => `pessimisticLock ${keys}`))
     })
   })
@@ -65,13 +66,15 @@ describe("reads", () => {
     })
   })
 
-  test.each(["get", "getAsync", "batchGet", "scan"])(
+  test.each(["get", "getAsync", "batchGet", "scan", "count"])(
     "a lasting transaction holds its snapshot with the key of its last %s",
     async (name) => {
       const t = scripted()
       await inside(t, async (txn) => {
         expect(txn.held(holdEveryMs)).toBeUndefined()
-        await reads[name](t, txn)
+        const count = () =>
+          t.effect(frozenReadsOf(txn)[directReads].count({ start: bytes("a"), end: bytes("b") }, 9, false))
+        await { ...reads, count }[name](t, txn)
         await t.effect(Stream.runCollect(txn.scan({ end: "b" })))
         expect([t.holds.has(txn), txn.held(holdEveryMs / 2 - 1)]).toEqual([true, undefined])
         expect(txn.held(holdEveryMs / 2)).toEqual({ ts: t.issued[0], key: bytes("a") })
@@ -119,6 +122,7 @@ describe("an attempt", () => {
       ...["put", "insert", "delete", "limitCommit"].map((name) => async () => ended[name]("a", "1")),
       async () => ended.allowTimeFor(1, 1),
       async () => relyOnPresenceIn(ended, bytes("a")),
+      async () => frozen[directReads].timestampNow(),
       () => t.effect(ended.lock([]))
     ]
     for (const call of calls) await expect(call()).rejects.toThrow("the transaction has ended")

@@ -186,11 +186,11 @@ describe("the client", () => {
     })
   })
 
-  test("ignores a key in a range that the transaction had locked before the scan", () => {
-    const txn = transaction("", "b1")
+  test("ignores only those keys of a range that the transaction had locked before the scan", () => {
+    const txn = transaction("", "b1 c1")
     txn.writes.setLocked(bytes("b"), bytes("1"))
     txn.readSet.ranges.push({ scanStart, entries: [], buffered: txn.writes.mark() })
-    expect(changedKey(txn)).toBeUndefined()
+    expect(changedKey(txn)).toBe("c")
   })
 
   test.each([

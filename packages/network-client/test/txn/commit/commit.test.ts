@@ -143,6 +143,23 @@ describe("the fast path", () => {
     expect(second.code).toBe("contention")
   })
 
+  test("a serializable commit whose reads the store validates waits too", async () => {
+    const t = scripted()
+    t.on("prewrite", t.after(50))
+    void t.start(writing("a"))
+    await t.run(async (txn) => txn.put("a", `${await txn.getAsync("b")}`), { isolation: "serializable" })
+    expect(t.requests("prewrite").map(({ atMs }) => atMs)).toEqual([0, 50])
+  })
+
+  test("a rerun that holds locks does not wait behind another commit", async () => {
+    const t = scripted()
+    t.on("prewrite", t.after(900), conflictOn("a"))
+    void t.start(writing("b"))
+    let runs = 0
+    await t.run((txn) => writing(++runs === 1 ? "a" : "b")(txn), { attempts: 2 })
+    expect([runs, t.time.nowMs]).toEqual([2, 0])
+  })
+
   test("a commit that has waited until its deadline sends no prewrite, and names contention", async () => {
     const t = scripted()
     t.on("prewrite", async () => {
@@ -191,6 +208,19 @@ describe("a store that obtains the timestamp", () => {
     t.pd.onStoreTimestamp = () => told++
     await t.update(...keys)
     expect([t.issued.length, told, t.requests("prewrite")[0].takesTimestamp]).toEqual([1, 1, true])
+  })
+
+  test("also validates reads", async () => {
+    const t = start()
+    await t.run(async (txn) => txn.put("a", `${await txn.getAsync("b")}`), { isolation: "serializable" })
+    expect(t.log).toEqual(["timestamp", "get b", "prewrite:reads:ts a"])
+  })
+
+  test("is not assumed without its offer", async () => {
+    const t = scripted()
+    t.pd.onStoreTimestamp = () => t.log.push("from the store")
+    await t.run(async (txn) => txn.put("a", `${await txn.getAsync("b")}`))
+    expect(t.log).toEqual(["timestamp", "get b", "timestamp", "prewrite:1pc a"])
   })
 
   test("is not used by a transaction without a snapshot, which needs the scheduler anyway", async () => {
@@ -281,6 +311,12 @@ describe("one phase for a large transaction", () => {
     const t = scripted()
     t.on("prewrite", () => void t.close())
     expect(await t.run(large)).toMatchObject({ reason: "undetermined" })
+  })
+
+  test("reports why the store has not run it in time", async () => {
+    const t = scripted()
+    t.on("prewrite", ...Array(99).fill({ regionError: { notLeader: { regionId: 1 }, message: "" } }))
+    expect((await t.run(large, { timeoutMs: 100 })).message).toStartWith("prewrite of")
   })
 
   test("is settled if a refusal follows a lost reply", async () => {

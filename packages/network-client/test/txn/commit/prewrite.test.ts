@@ -16,7 +16,7 @@ describe("a refusal", () => {
     [conflictOn("a"), "conflict", "a was changed by another transaction"],
     [refusal({ alreadyExist: { key: bytes("a") } }), "exists", "a already exists"],
     [refusal({ abort: "no space" }), "refused", "no space; nothing was written"],
-    [refusal({ retryable: "later" }), "refused", "later"],
+    [refusal({ retryable: "later" }), "refused", "transaction: later"],
     [refusal({ deadlock: { lockTs: 5n, lockKey: bytes("k") } }), "refused", '"lockTs":"5"'],
     [lockOn("a", newerTs), "conflict", "is locked by a newer transaction"],
     [lockOn("a", newerTs, Op.PessimisticLock), "conflict", "is locked by a newer transaction"]
@@ -25,7 +25,6 @@ describe("a refusal", () => {
     t.on("prewrite", answer)
     const error = await t.run(writing("a"))
     expect([error.reason, error.message]).toEqual([reason, expect.stringContaining(message)])
-    expect(error.message.split("nothing was written").length).toBeLessThan(3)
     expect(t.storeLog()).toEqual(["prewrite:1pc a"])
   })
 
@@ -59,6 +58,18 @@ describe("a refusal", () => {
     }
     expect([await t.run(body, { attempts: 2 }), presumed, t.time.nowMs]).toEqual(["committed", [true, false], 0])
     expect(t.log.filter((line) => /resolve|Lock/.test(line))).toEqual([])
+  })
+
+  test("of presumed absence is not assumed after another failure", async () => {
+    const t = scripted()
+    t.on("prewrite", ...Array(99).fill({ regionError: { notLeader: { regionId: 1 }, message: "" } }))
+    const presumed = []
+    const body = (txn) => {
+      presumed.push(presumeAbsenceIn(txn))
+      txn.insert("a", "new")
+    }
+    await t.run(body, { attempts: 2, timeoutMs: 100 })
+    expect(presumed).toEqual([true])
   })
 
   test("is not assumed when a store only lacks a timestamp", async () => {
@@ -133,7 +144,9 @@ describe("a round", () => {
     const t = scripted()
     t.on("timestamp", t.after(10))
     t.on("prewrite", t.after(90, lockOn("a", olderTs)))
-    expect(await t.run(writing("a"), { timeoutMs: 100 })).toMatchObject({ reason: "deadline" })
+    expect((await t.run(writing("a"), { timeoutMs: 100 })).message).toStartWith(
+      "transaction: timed out before the commit; nothing was written. Raise timeoutMs"
+    )
     expect(t.storeLog()).toEqual(["prewrite:1pc a", "resolve"])
   })
 

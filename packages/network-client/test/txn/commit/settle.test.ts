@@ -78,6 +78,13 @@ describe("a prewrite", () => {
     expect([await t.run(writing("a")), t.requests("commit")[0].commitVersion]).toEqual(["committed", 9n])
   })
 
+  test("of two phases has not committed, although its rounds have together locked all keys", async () => {
+    const t = scripted()
+    t.on("prewrite", undefined, lockOn("x", olderTs), conflictOn("a"), undefined)
+    const { reason } = await t.run(writing(...long("abcdx")))
+    expect([reason, t.requests("checkSecondaryLocks")]).toEqual(["conflict", []])
+  })
+
   test("whose rounds have together locked all keys has committed", async () => {
     const t = scripted()
     t.on("prewrite", undefined, lockOn("x", olderTs), conflictOn("a"), undefined)

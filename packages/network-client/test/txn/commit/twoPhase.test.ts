@@ -233,3 +233,22 @@ describe("no prewrite is sent", () => {
     expect([await t.run(body, options), runs]).toEqual(["committed", expected])
   })
 })
+
+test.each([
+  ["the rerun itself", "own"],
+  ["an inner transaction", "inner"]
+])("%s does not give way to a queued rerun", async (_, which) => {
+  const t = scripted()
+  t.on("prewrite", conflictOn("a"))
+  const runs = { own: 0, inner: 0 }
+  const body = (name: string, ms: number) => (txn) => {
+    runs[name]++
+    txn.put("a", "new")
+    return t.time.pause(ms)
+  }
+  const rerun = t.start(body("own", 50), { attempts: 3 })
+  await t.wait(60)
+  if (which === "inner") await t.run(() => t.start(body("inner", 1), { attempts: 3 }))
+  await t.time.until(rerun)
+  expect(runs).toEqual({ own: 2, inner: which === "inner" ? 1 : 0 })
+})
