@@ -102,6 +102,7 @@ describe("the protocols", () => {
 
   test.each([
     [[9n, 7n, 8n], 7n],
+    [[9n, 0n], 1n],
     [[], 0n]
   ])("with the commit limits %p, the stores may commit up to %p", async (limits, maxCommitTs) => {
     const t = scripted()

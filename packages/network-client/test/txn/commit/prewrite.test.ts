@@ -144,7 +144,7 @@ describe("a round", () => {
     const t = scripted()
     t.on("timestamp", t.after(10))
     t.on("prewrite", t.after(90, lockOn("a", olderTs)))
-    expect((await t.run(writing("a"), { timeoutMs: 100 })).message).toStartWith(
+    expect((await t.run(writing("a"), { timeoutMs: 100 })).message).toBe(
       "transaction: timed out before the commit; nothing was written. Raise timeoutMs"
     )
     expect(t.storeLog()).toEqual(["prewrite:1pc a", "resolve"])

@@ -85,6 +85,13 @@ describe("a prewrite", () => {
     expect([reason, t.requests("checkSecondaryLocks")]).toEqual(["conflict", []])
   })
 
+  test("of which one key was refused in every round is not settled", async () => {
+    const t = scripted()
+    t.on("prewrite", undefined, lockOn("x", olderTs), undefined, conflictOn("x"))
+    const { reason } = await t.run(writing("a", "x"))
+    expect([reason, t.requests("checkSecondaryLocks"), endings(t)]).toEqual(["conflict", [], ["batchRollback a"]])
+  })
+
   test("whose rounds have together locked all keys has committed", async () => {
     const t = scripted()
     t.on("prewrite", undefined, lockOn("x", olderTs), conflictOn("a"), undefined)
