@@ -99,6 +99,8 @@ export type Derive = (versioned: Uint8Array, value: Uint8Array, view: ReadView) 
 export interface RangeEstimate {
   readonly bytes: number
   readonly keys: number
+  /** True if the engine has only a share of its total size to offer, which can be wrong by any factor. */
+  readonly isGuess?: boolean
 }
 
 /**

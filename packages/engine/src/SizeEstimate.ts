@@ -192,7 +192,7 @@ class FamilyBuckets {
     const bucket = this.buckets[index]!
     if (bucket.isGuess !== true) return
     const totals = this.source.totals?.(this.cf, bucket.start, this.buckets[index + 1]?.start)
-    Object.assign(bucket, totals, { isGuess: false })
+    if (totals !== undefined) Object.assign(bucket, totals, { isGuess: false })
   }
 
   /** Measures the rows of a bucket in steps and adds the resulting buckets to `into`; returns the unused budget. */
@@ -204,7 +204,7 @@ class FamilyBuckets {
     for (;;) {
       if (budget <= 0) {
         if (open.keys > 0) into.push(open)
-        into.push({ start, ...left, drift: Infinity, changes: 0 })
+        into.push({ start, ...left, drift: Infinity, changes: 0, isGuess: bucket.isGuess === true })
         return budget
       }
       const { bytes, complete, cost, keys, last } = this.source.measure(this.cf, start, end, rows)
@@ -253,13 +253,14 @@ class FamilyBuckets {
     const joined: Array<Bucket> = []
     for (let i = 0; i < this.buckets.length; i += 2) {
       const a = this.buckets[i]!
-      const b = this.buckets[i + 1] ?? { bytes: 0, keys: 0, drift: 0, changes: 0 }
+      const b = this.buckets[i + 1] ?? { bytes: 0, keys: 0, drift: 0, changes: 0, isGuess: false }
       joined.push({
         start: a.start,
         bytes: a.bytes + b.bytes,
         keys: a.keys + b.keys,
         drift: a.drift + b.drift,
-        changes: a.changes + b.changes
+        changes: a.changes + b.changes,
+        isGuess: a.isGuess === true || b.isGuess === true
       })
     }
     this.buckets.splice(0, this.buckets.length, ...joined)
@@ -324,11 +325,14 @@ export class SizeEstimate {
   estimate(range: KeyRange): RangeEstimate {
     let bytes = 0
     let keys = 0
+    let isGuess = false
     for (const bucket of this.bucketsIn(range)) {
       bytes += bucket.bytes
       keys += bucket.keys
+      isGuess ||= bucket.isGuess === true
     }
-    return { bytes: Math.round(bytes), keys: Math.round(keys) }
+    const size = { bytes: Math.round(bytes), keys: Math.round(keys) }
+    return isGuess ? { ...size, isGuess } : size
   }
 
   splitKeys(range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array> {

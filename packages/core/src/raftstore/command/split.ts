@@ -107,6 +107,8 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
     },
     (answer) => {
       peer.splitCheckPending = false
+      // Also after a failure, or a leader with a waiting learner would repeat the scan at each interval.
+      size.isGuess = false
       if (answer._tag === "Failed" && isOnlyCopy(store, peer)) {
         containReadDamage(store, Cause.squash(answer.cause), regionId)
         size.expectSplit(store.nowMs + splitRetryChecks * store.config.splitCheckIntervalMs)
@@ -418,7 +420,7 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
     const error = new EngineError({ reason: "corrupt", message: parent.damaged })
     for (const child of children) execute(store, child, parent.haltKind, error)
   }
-  parent.size = store.initialSize(outcome.parent)
+  setSizes(store, parent, children, outcome.regions.length)
   const leads = parent.isLeader
   for (const child of children) {
     store.counters.peersCreated++
@@ -435,6 +437,19 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
   if (leads) {
     heartbeatNow(store, parent)
     store.services.workers.reportSplit.submit(outcome.regions, () => {})
+  }
+}
+
+/**
+ * Gives the regions of a split their sizes. Where the engine only guesses, an equal share of the old size is nearer.
+ * That does not hold for the last piece of a full batch, because the split check has stopped at its start.
+ */
+const setSizes = (store: StoreState, parent: Peer, children: ReadonlyArray<Peer>, pieces: number): void => {
+  const whole = parent.size
+  parent.size = store.initialSize(parent.region)
+  if (whole.isGuess) return
+  for (const peer of pieces > store.config.batchSplitLimit ? children : [...children, parent]) {
+    if (peer.size.isGuess) peer.size = whole.share(pieces)
   }
 }
 

@@ -26,6 +26,7 @@ import { resendTombstones } from "../peer/tombstoneResend.ts"
 import { endTrafficWindow, trafficWindowMs } from "../peer/traffic.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { awaitsMeasurement } from "../state/splitFirst.ts"
 import { chooseCompactIndex, isOverQuietSize, type LogGcTask, quietLogBytes } from "../workers/logGc.ts"
 
 /** Puts a tick into the mailbox every `raftTickMs`, unless the previous tick still waits there. */
@@ -127,7 +128,9 @@ const tickLeader = (store: StoreState, peer: Peer, splitChecks: boolean, logGc: 
     heartbeatNow(store, peer)
     measureIfWorth(store, peer)
   }
-  if (splitChecks && peer.size.needsSplitCheck(config, nowMs)) startSplitCheck(store, peer, "size")
+  if (splitChecks && (peer.size.needsSplitCheck(config, nowMs) || awaitsMeasurement(peer))) {
+    startSplitCheck(store, peer, "size")
+  }
   if (logGc && !peer.hibernating) compactIfWorth(store, peer)
 }
 

@@ -76,7 +76,7 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const wasCleared = (sent: metapb.Region) => outgoing.wasCleared(sent, to.id)
   store.offLoop(
     store.services.workers.sendSnapshot,
-    { regionId, toStoreId: to.storeId, head, wasCleared, transfer },
+    { regionId, toStoreId: to.storeId, head, wasCleared, regionBytes: peer.size.bytes, transfer },
     (answer) => {
       const reason = whyFailed(answer)
       if (reason === undefined) catchUp.onArrived(store.nowMs)

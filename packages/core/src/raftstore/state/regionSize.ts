@@ -22,6 +22,8 @@ export class RegionSize {
   keys: number
   /** False after a scan, until the next write. */
   estimated: boolean
+  /** True if the engine has only guessed the size, and no scan has ended since. See `RangeEstimate.isGuess`. */
+  isGuess = false
   /** Bytes and keys put since the last scan. */
   private grownBytes = 0
   private grownKeys = 0
@@ -48,14 +50,22 @@ export class RegionSize {
   }
   /** A size based on the engine's estimate. Used after a restart, a split or a snapshot. */
   static estimate(estimate: RangeEstimate): RegionSize {
-    return new RegionSize(estimate.bytes, estimate.keys, true)
+    const size = new RegionSize(estimate.bytes, estimate.keys, true)
+    size.isGuess = estimate.isGuess === true
+    return size
   }
 
   /** The size of a merged region. It is a new object, so that a running scan of the old range cannot overwrite it. */
   static sum(a: RegionSize, b: RegionSize): RegionSize {
     const size = new RegionSize(a.bytes + b.bytes, a.keys + b.keys, true)
     size.deletedKeys = a.deletedKeys + b.deletedKeys
+    size.isGuess = a.isGuess || b.isGuess
     return size
+  }
+
+  /** The size of one of `pieces` equal parts. */
+  share(pieces: number): RegionSize {
+    return new RegionSize(Math.round(this.bytes / pieces), Math.round(this.keys / pieces), true)
   }
 
   onWrite(command: WriteCommand): void {

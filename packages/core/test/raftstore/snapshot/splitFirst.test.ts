@@ -1,10 +1,13 @@
 /** A region that is too large splits before it is sent to a learner, and gets its replicas even if it cannot split. */
 
 import { expect, test } from "bun:test"
-import { isLearner } from "@reefkv/wire"
+import type { EngineService } from "@reefkv/engine"
+import { isLearner, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { seedOr } from "../../../../../scripts/testSeed.ts"
 import { type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
+import type { Peer } from "../../../src/raftstore/state/Peer.ts"
+import { RegionSize } from "../../../src/raftstore/state/regionSize.ts"
 import { splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
@@ -14,7 +17,10 @@ const config: Partial<StoreConfig> = { regionMaxBytes, regionSplitBytes: 2_000, 
 const manyRows = Array.from({ length: 10 }, (_, i) => [`k${i}`, "v".repeat(1_000)] as const)
 
 /** One store gets the rows while the scheduler does not answer its requests for splits. Then two empty stores join. */
-const grow = Effect.fnUntraced(function* (rows: ReadonlyArray<readonly [string, string]>) {
+const grow = Effect.fnUntraced(function* (
+  rows: ReadonlyArray<readonly [string, string]>,
+  engine?: (engine: EngineService) => EngineService
+) {
   const cluster = yield* localSchedulerWith({ config: { schedulers: [] } })
   const splits = { areAnswered: false }
   const answered: Effect.Effect<void> = Effect.suspend(() =>
@@ -34,6 +40,7 @@ const grow = Effect.fnUntraced(function* (rows: ReadonlyArray<readonly [string, 
       cluster,
       config,
       transport,
+      engine,
       seed: seedOr(1) + store - 1,
       address: `store-${store}`,
       scheduler: (client) => ({
@@ -94,5 +101,55 @@ test("if the split never happens, the idle region is sent whole after the maximu
       expect(sentBytes()).toEqual([])
       yield* first.until("the region has three voters", isComplete, 10_000)
       expect(regions().length).toBe(1)
+    })
+  ))
+
+/** An engine that cannot tell the size of a range, and guesses a size that neither splits nor merges the region. */
+const guessing = (engine: EngineService): EngineService => ({
+  ...engine,
+  approximateSize: () => ({ bytes: 1_500, keys: 1, isGuess: true })
+})
+const rowsFor = (pieces: number) =>
+  Array.from({ length: 2 * pieces }, (_, i) => [`k${100 + i}`, "v".repeat(1_000)] as const)
+
+test("a region that needs several batches of splits is not sent before the last, although its size is a guess", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete, regions, sentBytes, splits } = yield* grow(rowsFor(25), guessing)
+      splits.areAnswered = true
+      yield* first.until("all regions have three voters", isComplete, 5 * splitWaitMsMax)
+      expect(regions().length).toBe(25)
+      expect(Math.max(...sentBytes())).toBeLessThanOrEqual(regionMaxBytes)
+    })
+  ))
+
+test("the pieces that a split check has measured get their share of its result, and are not scanned again", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete, regions, splits } = yield* grow(rowsFor(5), guessing)
+      yield* first.until("the region is measured", () => first.state.peers.get(regions()[0]!.id)!.size.bytes > 10_000)
+      splits.areAnswered = true
+      yield* first.until("the region has split", () => regions().length === 5)
+      expect(first.router.regions().map(({ approximateBytes }) => approximateBytes)).toEqual(Array(5).fill(2_008))
+      const checks = () => first.events.filter(({ type }) => type === "SplitChecked").length
+      const before = checks()
+      yield* first.until("all regions have three voters", isComplete, splitWaitMsMax / 2)
+      expect(checks()).toBe(before)
+    })
+  ))
+
+test("a learner of a region with other voters does not wait for a guessed size to be measured", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { first, isComplete } = yield* grow(rowsFor(1), guessing)
+      yield* first.until("the region has three voters", isComplete)
+      const leader = first.state.peers.get(first.region("k").id)!
+      const learner = { ...leader.meta, id: 1_000, storeId: 1_001, role: metapb.PeerRole.Learner }
+      const size = RegionSize.estimate({ bytes: 1, keys: 1, isGuess: true })
+      const waitsBeside = (voters: ReadonlyArray<metapb.Peer>) => {
+        const peer = { meta: leader.meta, size, region: { ...leader.region, peers: [...voters, learner] } } as Peer
+        return waitsForSplit(peer, learner.id, first.state.config, first.state.nowMs)
+      }
+      expect([waitsBeside(leader.region.peers), waitsBeside([leader.meta])]).toEqual([false, true])
     })
   ))

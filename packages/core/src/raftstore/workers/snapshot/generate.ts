@@ -60,14 +60,16 @@ export type GenerateLimits = Pick<StoreConfig, "snapshotChunkBytes" | "scanSlice
 /**
  * Takes an engine snapshot of the region, and prepares its manifest and chunks. `wasCleared` must return true if the
  * region's rows may have been deleted since the snapshot was started. The snapshot then fails, because such a deletion
- * would hide a digest mismatch. `startChunk` is called when the work on a chunk begins.
+ * would hide a digest mismatch. `startChunk` is called when the work on a chunk begins. `regionBytes` is the size that
+ * the leader has measured, which is used if the engine can only guess.
  */
 export const generateSnapshot = Effect.fnUntraced(function* (
   engine: EngineService,
   regionId: RegionId,
   limits: GenerateLimits,
   wasCleared: (region: metapb.Region) => boolean = () => false,
-  startChunk: StartChunk = () => () => false
+  startChunk: StartChunk = () => () => false,
+  regionBytes?: number
 ): Effect.fn.Return<GeneratedSnapshot, EngineError | SnapshotGenerateError, Scope.Scope> {
   const view = yield* engine.snapshot
   const state = yield* readEngine(() => readRegionState(view, regionId))
@@ -92,7 +94,8 @@ export const generateSnapshot = Effect.fnUntraced(function* (
     engine.digests &&
     Effect.tap(regionCheck(engine.digests, families, region), (isDone) => (isDone ? failIfCleared() : Effect.void))
   const scan = new ChunkScan(view, region, limits, families, verify, startChunk)
-  const estimatedBytes = engine.approximateSize({ start: region.startKey, end: region.endKey }).bytes
+  const size = engine.approximateSize({ start: region.startKey, end: region.endKey })
+  const estimatedBytes = size.isGuess === true ? (regionBytes ?? size.bytes) : size.bytes
   return {
     region,
     snapshot: {

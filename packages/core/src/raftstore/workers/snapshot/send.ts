@@ -24,6 +24,8 @@ export interface SendSnapshotTask {
   readonly head: (snapshot: Snapshot) => raft_serverpb.RaftMessage
   /** See `generateSnapshot`. */
   readonly wasCleared: (region: metapb.Region) => boolean
+  /** See `generateSnapshot`. */
+  readonly regionBytes?: number
   readonly transfer: Transfer
 }
 
@@ -44,7 +46,7 @@ export const snapshotSender = (config: StoreConfig, engine: EngineService, trans
       const dueMs = transfer.nowMs() + Math.min(chunkWorkMsMax, config.snapshotTimeoutMs / 4)
       return () => transfer.nowMs() >= dueMs
     }
-    const generate = generateSnapshot(engine, task.regionId, config, task.wasCleared, startChunk)
+    const generate = generateSnapshot(engine, task.regionId, config, task.wasCleared, startChunk, task.regionBytes)
     const made = yield* Scope.provide(generate, viewScope)
     transfer.index = made.snapshot.metadata.index
     transfer.estimatedBytes = made.estimatedBytes
