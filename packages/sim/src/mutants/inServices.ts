@@ -141,7 +141,7 @@ export const inServices: MutantsByName = {
     what: "a leader sends an oversized region to its learners instead of splitting it first",
     workload: "scenario/growth/large-database",
     in: "waitsForSplit",
-    from: "nowMs - leader.splitAwaitedSinceMs < splitWaitMsMax",
+    from: "nowMs < wait.untilMs",
     to: "false"
   },
   "vote-without-data": {

@@ -194,8 +194,8 @@ export class Peer {
   mismatch: ({ readonly error: EngineError } & HandOvers) | undefined
   /** The peer sends no snapshot before this time, because the last one failed on damaged data. */
   nextSnapshotMs = 0
-  /** When a learner's snapshot began to wait for the region's split (splitFirst.ts). */
-  splitAwaitedSinceMs: number | undefined = undefined
+  /** Set while a learner's snapshot waits for the region's split (splitFirst.ts). */
+  splitWait: { readonly sinceMs: number; untilMs: number } | undefined = undefined
   /**
    * The index of the last split or merge entry that this leader proposed. `hasLease` is false while that entry is
    * committed but not applied.

@@ -2,11 +2,12 @@
  * A region that is too large splits before its leader sends it to a learner. The receiver of a snapshot from before the
  * split rejects the snapshots of the new regions, because they overlap it, and the data is then sent twice.
  *
- * - If the engine only guesses the size, and the region has one voter, the leader measures it first. Such a region can
- *   come from an embedded database, and be many times too large. Other regions do not wait, or a repair would.
  * - A voter never waits, because the split may need it for its quorum.
  * - A learner waits at most `splitWaitMsMax`, even if the scheduler refuses the split, or if the region is too large
  *   again after each split. It does not wait for a region in which the split check has found no split key.
+ * - If the engine only guesses the size, and the region has one voter, the leader measures it first. Such a region can
+ *   come from an embedded database, and be many times too large. Other regions do not wait for that, or a repair would.
+ *   The scan can take minutes beside other snapshots, so `splitWaitMsMax` counts from its end, up to `measureWaitMsMax`.
  * - Nothing has to end the wait. A leader does not hibernate while a peer is behind, and Raft asks for the snapshot
  *   again after each heartbeat.
  */
@@ -16,12 +17,12 @@ import type { Peer } from "./Peer.ts"
 import type { SplitLimits } from "./regionSize.ts"
 
 export const splitWaitMsMax = 60_000
+export const measureWaitMsMax = 5 * splitWaitMsMax
 
 const mayBeOversized = ({ meta, region, size }: Peer): boolean => size.isGuess && isOnlyVoter(region, meta.storeId)
 
 /** True if a learner's snapshot waits until the region is measured. */
-export const awaitsMeasurement = (leader: Peer): boolean =>
-  leader.splitAwaitedSinceMs !== undefined && mayBeOversized(leader)
+export const awaitsMeasurement = (leader: Peer): boolean => leader.splitWait !== undefined && mayBeOversized(leader)
 
 /** True if the leader must not send a snapshot to this peer yet. The first such answer starts the wait. */
 export const waitsForSplit = (leader: Peer, toPeerId: PeerId, limits: SplitLimits, nowMs: number): boolean => {
@@ -29,9 +30,11 @@ export const waitsForSplit = (leader: Peer, toPeerId: PeerId, limits: SplitLimit
   if (to === undefined || !isLearner(to)) return false
   // The source of a merge is frozen, and cannot split.
   if (leader.freeze !== undefined || !(leader.size.isSplitDue(limits, nowMs) || mayBeOversized(leader))) {
-    leader.splitAwaitedSinceMs = undefined
+    leader.splitWait = undefined
     return false
   }
-  leader.splitAwaitedSinceMs ??= nowMs
-  return nowMs - leader.splitAwaitedSinceMs < splitWaitMsMax
+  leader.splitWait ??= { sinceMs: nowMs, untilMs: nowMs + splitWaitMsMax }
+  const wait = leader.splitWait
+  if (mayBeOversized(leader)) wait.untilMs = Math.min(nowMs + splitWaitMsMax, wait.sinceMs + measureWaitMsMax)
+  return nowMs < wait.untilMs
 }

@@ -5,10 +5,10 @@ import type { EngineService } from "@reefkv/engine"
 import { isLearner, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { seedOr } from "../../../../../scripts/testSeed.ts"
-import { type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
+import { defaultStoreConfig, type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
 import type { Peer } from "../../../src/raftstore/state/Peer.ts"
 import { RegionSize } from "../../../src/raftstore/state/regionSize.ts"
-import { splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
+import { measureWaitMsMax, splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 
@@ -138,18 +138,30 @@ test("the pieces that a split check has measured get their share of its result, 
     })
   ))
 
-test("a learner of a region with other voters does not wait for a guessed size to be measured", () =>
-  runTest(
-    Effect.gen(function* () {
-      const { first, isComplete } = yield* grow(rowsFor(1), guessing)
-      yield* first.until("the region has three voters", isComplete)
-      const leader = first.state.peers.get(first.region("k").id)!
-      const learner = { ...leader.meta, id: 1_000, storeId: 1_001, role: metapb.PeerRole.Learner }
-      const size = RegionSize.estimate({ bytes: 1, keys: 1, isGuess: true })
-      const waitsBeside = (voters: ReadonlyArray<metapb.Peer>) => {
-        const peer = { meta: leader.meta, size, region: { ...leader.region, peers: [...voters, learner] } } as Peer
-        return waitsForSplit(peer, learner.id, first.state.config, first.state.nowMs)
-      }
-      expect([waitsBeside(leader.region.peers), waitsBeside([leader.meta])]).toEqual([false, true])
-    })
-  ))
+const voter = (id: number) => metapb.Peer.create({ id, storeId: id })
+const learner = metapb.Peer.create({ id: 9, storeId: 9, role: metapb.PeerRole.Learner })
+const limits = { ...defaultStoreConfig, ...config }
+const guessedLeader = (voters: number) => {
+  const peers = [...Array.from({ length: voters }, (_, i) => voter(i + 1)), learner]
+  const size = RegionSize.estimate({ bytes: 1, keys: 1, isGuess: true })
+  return { meta: voter(1), size, region: metapb.Region.create({ peers }) } as Peer
+}
+
+test("only the learner of a region with one voter waits for a guessed size to be measured", () => {
+  const waits = [1, 2, 3].map((voters) => waitsForSplit(guessedLeader(voters), learner.id, limits, 0))
+  expect(waits).toEqual([true, false, false])
+})
+
+test("after a slow measurement, the split has its whole time", () => {
+  const leader = guessedLeader(1)
+  const waitsAt = (nowMs: number) => waitsForSplit(leader, learner.id, limits, nowMs)
+  expect([0, 2 * splitWaitMsMax].map(waitsAt)).toEqual([true, true])
+  leader.size = RegionSize.estimate({ bytes: 2 * regionMaxBytes, keys: 2 })
+  expect([3 * splitWaitMsMax - 1, 3 * splitWaitMsMax].map(waitsAt)).toEqual([true, false])
+})
+
+test("a region whose size is a guess again after each split is sent in the end", () => {
+  const leader = guessedLeader(1)
+  const waitsAt = (nowMs: number) => waitsForSplit(leader, learner.id, limits, nowMs)
+  expect([0, measureWaitMsMax - 1, measureWaitMsMax].map(waitsAt)).toEqual([true, true, false])
+})
