@@ -7,7 +7,7 @@
  * but only after the entries of all other owners are deleted.
  */
 
-import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import type { ByteStore, FoundNow, KvTransaction } from "@reefkv/client/facade"
 import { msOf, type Range, restOf } from "@reefkv/format"
 import { isOutsideRights, KvError } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
@@ -22,10 +22,18 @@ export interface ExpiryList {
   readonly between: (fromMs: number, toMs: number) => Range
   /** Returns the name of the entry's owner. Access rights to the entry are granted by this name. */
   readonly ownerOf: (entry: Uint8Array) => string
+  /** Returns the key that `remove` reads. The keys of a page are then prefetched in one request. */
+  readonly keyOf?: (entry: Uint8Array, value: Uint8Array) => Uint8Array
   /**
    * Deletes the entry and the expired data that it refers to. Returns the number of bytes that were read in doing so.
+   * `prefetched` is the state of the key before the transaction's own deletes.
    */
-  readonly remove: (txn: KvTransaction, entry: Uint8Array, value: Uint8Array) => number | Promise<number>
+  readonly remove: (
+    txn: KvTransaction,
+    entry: Uint8Array,
+    value: Uint8Array,
+    prefetched?: FoundNow
+  ) => number | Promise<number>
 }
 
 const ownerIn = (list: ExpiryList, entry: Uint8Array): string => {
@@ -64,10 +72,17 @@ export const deleteDue = async (
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined
   let owner: string | undefined
+  /** True if the last page has fitted into `pageBytesMax`. Prefetching a page of large rows would take too much memory. */
+  let areRowsSmall = false
   /** Deletes one page of entries. Returns the last processed entry, or undefined at the end of the range. */
   const deletePage = async (txn: KvTransaction): Promise<Uint8Array | undefined> => {
     owner = undefined
     const page = await txn.scan({ ...range, limit: pageEntries }).toArray()
+    const { keyOf } = list
+    // After a failure, each key is read alone, so that a further failure identifies its owner.
+    const mayPrefetch = areRowsSmall && skipped === undefined && keyOf !== undefined
+    const values = mayPrefetch ? await txn.getMany(page.map(([entry, value]) => keyOf(entry, value))) : undefined
+    areRowsSmall = false
     let bytes = 0
     for (const [at, [entry, value]] of page.entries()) {
       if (skipped !== undefined) {
@@ -76,9 +91,10 @@ export const deleteDue = async (
         if (owner !== undefined && next !== owner) return page[at - 1]?.[0]
         owner = next
       }
-      bytes += entry.length + (await list.remove(txn, entry, value))
+      bytes += entry.length + (await list.remove(txn, entry, value, values && { value: values[at] }))
       if (bytes >= pageBytesMax) return entry
     }
+    areRowsSmall = true
     return page.length < pageEntries ? undefined : page.at(-1)?.[0]
   }
   let isDone = false

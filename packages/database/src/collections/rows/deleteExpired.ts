@@ -1,6 +1,7 @@
 /** Deletes rows and counters that have expired. Reads no longer return them, but they still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
+import { rowKeyOf } from "@reefkv/format/internal"
 import type { Background } from "../../background/Background.ts"
 import { deleteDue, type ExpiryList } from "../../background/deleteDue.ts"
 import { deleteExpiredCounters, dueCounters } from "../../counters/storedCounter.ts"
@@ -10,6 +11,7 @@ import type { Shapes } from "../shapes/shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
 const collectionOf = (entry: Uint8Array): string => collectionIn(unpackKey(entry, []))
+const keyOf = (entry: Uint8Array, packed: Uint8Array): Uint8Array => rowKeyOf(collectionOf(entry), packed)
 
 /** Deletes the rows that have expired since `fromMs`. Returns the time up to which all due rows were processed. */
 export const deleteExpired = (
@@ -18,11 +20,11 @@ export const deleteExpired = (
   fromMs: number,
   isEnded: () => boolean
 ): Promise<number> => {
-  const remove: ExpiryList["remove"] = async (txn, entry, packed) => {
+  const remove: ExpiryList["remove"] = async (txn, entry, packed, prefetched) => {
     const collection = collectionOf(entry)
     const shape = await shapes.find(collection)
     // The row may have been written again with another expiry, or without one.
-    const row = shape && (await findRow(txn, collection, packed))
+    const row = shape && (await findRow(txn, collection, packed, prefetched))
     if (shape !== undefined && row?.isExpired === true) {
       txn.limitCommit(shape.limit)
       await writeRow(txn, shape.target, packed, row, undefined)
@@ -30,7 +32,7 @@ export const deleteExpired = (
     txn.delete(entry)
     return row?.encoded.length ?? 0
   }
-  return deleteDue(store, { between: expiriesBetween, ownerOf: collectionOf, remove }, fromMs, isEnded)
+  return deleteDue(store, { between: expiriesBetween, ownerOf: collectionOf, keyOf, remove }, fromMs, isEnded)
 }
 
 /** The interval between cleanups. Tests lower it, so that the cleanup runs concurrently with their other calls. */

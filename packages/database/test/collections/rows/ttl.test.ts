@@ -1,12 +1,14 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { expiriesBetween, expiryKey, later } from "@reefkv/format"
+import { expiriesBetween, expiryKey, later, msOf } from "@reefkv/format"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
 import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { deleteDue, type ExpiryList } from "../../../src/background/deleteDue.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
+import { pageBytesMax } from "../../../src/store/PageSize.ts"
 
 interface Session {
   user: string
@@ -149,4 +151,47 @@ test("nonsense is refused, and named", async () => {
   // @ts-expect-error: a unit is absent
   const wrong: Duration = "300"
   expect<string>(wrong).toBe("300")
+})
+
+test("a deletion of many pages keeps the rows that were written again, and passes an unreadable entry", async () => {
+  await db.in(sessions).put([-1], { user: "ada" })
+  const before = await storedKeys()
+  const ids = Array.from({ length: 200 }, (_, id) => id)
+  const rowsOf = (some: Array<number>) =>
+    some.map((id) => [[id], { user: "ada", token: `${id}` }] as [[number], Session])
+  await db.in(sessions).putMany(rowsOf(ids), { ttl: "1ms" })
+  await db.in(sessions).putMany(rowsOf([70, 150]))
+  await expired()
+  const noTuple = Uint8Array.of(0xfe)
+  await store.transaction(async (txn) => txn.put(expiryKey(msOf(await txn.timestamp()) - 1, "z", noTuple), noTuple))
+  await expect(sweep()).rejects.toThrow("Invalid tuple data")
+  expect((await db.in(sessions).by("user", "ada").toArray()).map(([[id]]) => id)).toEqual([-1, 70, 150])
+  // Two rows with two index entries each, and the unreadable entry.
+  expect(await storedKeys()).toBe(before + 7)
+})
+
+test.each([
+  ["small rows are prefetched from the second page on", 0, 150 - 64],
+  ["large rows are never prefetched", pageBytesMax / 4, 0]
+])("in a deletion, %s", async (_, rowBytes, prefetches) => {
+  const ids = Array.from({ length: 150 }, (_, id) => id)
+  await store.transaction((txn) => {
+    for (const id of ids) {
+      txn.put(Uint8Array.of(0xf0, id), Uint8Array.of(id))
+      txn.put(expiryKey(1, "other", Uint8Array.of(id)), Uint8Array.of(id))
+    }
+  })
+  const seen: Array<number | undefined> = []
+  const list: ExpiryList = {
+    between: expiriesBetween,
+    ownerOf: () => "other",
+    keyOf: (_, value) => Uint8Array.of(0xf0, ...value),
+    remove: (txn, entry, _, prefetched) => {
+      if (prefetched !== undefined) seen.push(prefetched.value?.[0])
+      txn.delete(entry)
+      return rowBytes
+    }
+  }
+  await deleteDue(store, list, 0, () => false)
+  expect([seen, await expiries()]).toEqual([ids.slice(ids.length - prefetches), 0])
 })
