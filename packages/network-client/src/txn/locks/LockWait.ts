@@ -137,7 +137,7 @@ export class LockWait {
   }
 
   /** Prepares the next request for a key that a running transaction has locked. Fails if waiting is of no use. */
-  pass({ key: stored, lockVersion }: Pick<kvrpcpb.LockInfo, "key" | "lockVersion">): Effect.Effect<void, KvError> {
+  pass({ key: stored, lockVersion }: kvrpcpb.LockInfo): Effect.Effect<void, KvError> {
     const { contention, nesting, time } = this.call
     const { codec, runner } = this.parts.routing
     const key = codec.decodeKey(stored)

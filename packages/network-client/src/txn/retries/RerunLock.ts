@@ -193,18 +193,13 @@ export class RerunLock implements Holder, Watched {
       const wait = new LockWait(parts, this.clearLocks, call)
       let forUpdateTs = firstTs
       let holder = { ts: 0n, sinceMs: 0 }
-      let deadlocks = 0
       while (call.signal?.aborted !== true) {
         const error = yield* locks.ask(wait, key, forUpdateTs, locks.held.size === 0)
         if (error === undefined) return
         if (error.conflict !== undefined) forUpdateTs = yield* parts.timestamp(call.time.deadlineMs)
         // A deadlock can also involve locks that the rerun has just released, so handle it even if no lock is held.
-        else if (error.deadlock !== undefined && (locks.held.size > 0 || this.givenUp !== "none")) {
+        else if (error.deadlock !== undefined && (locks.held.size > 0 || this.givenUp !== "none"))
           this.endDeadlock(locks, error.deadlock)
-          // The store reports the deadlock again until it has removed the released locks. Back off, because requests
-          // without a pause would block the event loop of an embedded store, and so delay that removal.
-          if (deadlocks++ > 0) yield* wait.pass({ key: error.deadlock.lockKey, lockVersion: error.deadlock.lockTs })
-        }
         // After any other error, the rerun continues without this lock. For example, the client may have only read
         // access to the key.
         else if (error.locked === undefined) return

@@ -253,33 +253,6 @@ describe("a deadlock at the third of four keys", () => {
   })
 })
 
-describe("a deadlock that lasts until the released lock is removed", () => {
-  const lockWhile = (removalMs: number, options = {}) => {
-    const stores = setUp("ab", { isRepeated: true, ...options })
-    const deadlock = { lockKey: bytes("b"), lockTs: otherTs, waitChain: [] }
-    stores.answers.pessimisticLock = ({ atMs, keys }) =>
-      keys[0] === "b" && atMs < removalMs ? refusedWith({ deadlock }, 1) : {}
-    return { ...stores, locking: stores.rerun.lock(200) }
-  }
-
-  test.each([
-    [1, [0, 1]],
-    [30, [0, 1, 4, 9, 18, 35]]
-  ])("is retried at once, and then with a backoff (%d ms)", (removalMs, times) => {
-    const { locking, rerun, run, sent } = lockWhile(removalMs)
-    run(locking)
-    const requests = sent("pessimisticLock").filter(({ keys }) => keys[0] === "b")
-    expect([...new Set(requests.map(({ atMs }) => atMs))]).toEqual(times)
-    expect(keysOf("ab").map((key) => rerun.hasLockAt(key))).toEqual([true, true])
-  })
-
-  test("fails the call as contention if it outlasts the timeout", () => {
-    const { failureOf, locking } = lockWhile(9_000, { timeoutMs: 500 })
-    const { code, keyHex, reason } = failureOf(locking)
-    expect([reason, code, keyHex]).toEqual(["conflict", "contention", "62"])
-  })
-})
-
 describe("a rerun lock that is held", () => {
   const locked = (letters: string, answersByKey = {}) => {
     const stores = setUp(letters)
