@@ -6,8 +6,8 @@ test.skipIf(process.platform !== "linux")(
   "each row is sent once to each node, and the first directory keeps its size",
   async () => {
     const { result } = await runFullSize("grow", "--megabytes", "1500")
-    // The snapshots of two replicas, which are a little smaller than the files. A third copy would be a repetition.
-    expect(result.snapshotBytesPerData).toBeWithin(1, 2)
+    // The snapshots of two replicas, each about three quarters of the files' size.
+    expect(result.snapshotBytesPerData).toBeWithin(1, 1.5)
     expect(result.largestSnapshotMb).toBeLessThan(200)
     expect(result.peakDiskPerData).toBeLessThanOrEqual(1.1)
   },
