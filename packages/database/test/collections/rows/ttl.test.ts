@@ -1,12 +1,14 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { expiriesBetween, expiryKey, later, msOf } from "@reefkv/format"
+import { expiriesBetween, expiryKey, later, msOf, packKey } from "@reefkv/format"
+import { rowKeyOf } from "@reefkv/format/internal"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
 import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { deleteDue, type ExpiryList } from "../../../src/background/deleteDue.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
+import { findRow, writeRow } from "../../../src/collections/rows/writeRow.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { pageBytesMax } from "../../../src/store/PageSize.ts"
 
@@ -195,3 +197,26 @@ test.each([
   await deleteDue(store, list, 0, () => false)
   expect([seen, await expiries()]).toEqual([ids.slice(ids.length - prefetches), 0])
 })
+
+test("an update of a row that has not expired leaves its unchanged index entries alone", async () => {
+  await db.in(sessions).put([1], { user: "ada", token: "a" }, { ttl: "5m" })
+  const { target } = (await newShapes().find("sessions"))!
+  const packed = packKey([1])
+  const written: Array<Uint8Array> = []
+  await store.transaction(async (txn) => {
+    const row = await findRow(txn, "sessions", packed)
+    const note = (key: Uint8Array) => void written.push(key)
+    const recording = { get: txn.get, timestamp: txn.timestamp, put: note, delete: note }
+    await writeRow(recording, target, packed, row, row)
+    expect(written).toEqual([expiryKey(row!.expiresMs, "sessions", packed), rowKeyOf("sessions", packed)])
+  })
+})
+
+const newShapes = () =>
+  new Shapes(
+    store,
+    world.clock,
+    100,
+    () => {},
+    () => {}
+  )
