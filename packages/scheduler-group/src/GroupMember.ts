@@ -26,7 +26,7 @@ import { type LocalMember, type LocalOptions, openLocalMember } from "./LocalMem
 import { type LeaderRequests, leaderRequests } from "./leaderRequests.ts"
 import { tendIntervalMs } from "./Membership.ts"
 import { move, saveMoves, whyNoMajority } from "./moves.ts"
-import { followPriorities, preferIntervalMs, resignIfFaulty } from "./preferLeader.ts"
+import { followPriorities, preferIntervalMs, resignIfDemoted, resignIfFaulty } from "./preferLeader.ts"
 import { emptyRoster, enterGroup, readRoster, regionId } from "./records.ts"
 import { replicaConfig, startReplica } from "./replica.ts"
 import { successorOf } from "./successor.ts"
@@ -182,7 +182,9 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       Effect.forever(saveMoves(member)),
       Effect.forever(Effect.delay(reportMinority, helloIntervalMs)),
       Effect.forever(Effect.delay(resignIfFaulty(member, own), tendIntervalMs)),
-      Effect.forever(Effect.delay(followPriorities(member, own), preferIntervalMs)),
+      Effect.forever(
+        Effect.delay(Effect.andThen(resignIfDemoted(member, own), followPriorities(member, own)), preferIntervalMs)
+      ),
       Effect.forever(greetOthers(member))
     ]
     const fail = (cause: Cause.Cause<MemberError>) =>

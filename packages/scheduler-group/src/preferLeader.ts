@@ -1,9 +1,14 @@
-/** The leader's reasons to resign by itself: another voter has a higher priority, or the leader has a fault. */
+/**
+ * The leader's reasons to resign by itself: another voter has a higher priority, the leader is losing its vote, or it
+ * has a fault.
+ */
+import { metapb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { helloTimeoutMs } from "./GroupLinks.ts"
 import type { Leadership } from "./Leadership.ts"
 import type { LocalMember } from "./LocalMember.ts"
-import { healthySuccessor } from "./successor.ts"
+import { regionId } from "./records.ts"
+import { healthySuccessor, successorOf } from "./successor.ts"
 
 /**
  * The interval between attempts to transfer the leadership. It is long because each attempt ends a term, even if it
@@ -26,6 +31,17 @@ const preferredLeader = Effect.fnUntraced(function* ({ clusterId, health, links,
   }
   return undefined
 })
+
+/**
+ * A member that a joint change demotes can win an election. It may not leave the joint configuration, because that
+ * would demote the leader, so no member could join or be removed until another one leads.
+ */
+export const resignIfDemoted = ({ health, self, view }: LocalMember, leadership: Leadership<unknown>) =>
+  Effect.suspend(() => {
+    const own = leadership.now() && view.router?.region(regionId)?.region.peers.find(({ id }) => id === self.id)
+    const to = own?.role === metapb.PeerRole.DemotingVoter ? successorOf(view, health) : undefined
+    return to === undefined ? Effect.void : leadership.resign(() => to)
+  })
 
 export const followPriorities = Effect.fnUntraced(function* (member: LocalMember, leadership: Leadership<unknown>) {
   const better = leadership.now() && (yield* preferredLeader(member))
