@@ -8,6 +8,7 @@
  */
 
 import type { ByteStore, FoundNow, KvTransaction } from "@reefkv/client/facade"
+import { isRemote } from "@reefkv/client/internal"
 import { msOf, type Range, restOf } from "@reefkv/format"
 import { isOutsideRights, KvError } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
@@ -15,6 +16,8 @@ import { isRestoring } from "./isRestoring.ts"
 
 /** The most entries in one transaction. */
 const pageEntries = 64
+/** The keys that one request prefetches. They are few, because the next rows may each have several megabytes. */
+const prefetchedKeys = 8
 /** A run ends after it has had to skip the entries of this many owners. */
 const skippedOwnersMax = 256
 
@@ -22,7 +25,7 @@ export interface ExpiryList {
   readonly between: (fromMs: number, toMs: number) => Range
   /** Returns the name of the entry's owner. Access rights to the entry are granted by this name. */
   readonly ownerOf: (entry: Uint8Array) => string
-  /** Returns the key that `remove` reads. The keys of a page are then prefetched in one request. */
+  /** Returns the key that `remove` reads. If the store is in another process, these keys are prefetched. */
   readonly keyOf?: (entry: Uint8Array, value: Uint8Array) => Uint8Array
   /**
    * Deletes the entry and the expired data that it refers to. Returns the number of bytes that were read in doing so.
@@ -72,17 +75,15 @@ export const deleteDue = async (
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined
   let owner: string | undefined
-  /** True if the last page has fitted into `pageBytesMax`. Prefetching a page of large rows would take too much memory. */
-  let areRowsSmall = false
+  /** Keys are prefetched once a whole page has fitted into `pageBytesMax`, and never again after a page has not. */
+  let areRowsSmall: boolean | undefined
   /** Deletes one page of entries. Returns the last processed entry, or undefined at the end of the range. */
   const deletePage = async (txn: KvTransaction): Promise<Uint8Array | undefined> => {
     owner = undefined
     const page = await txn.scan({ ...range, limit: pageEntries }).toArray()
-    const { keyOf } = list
     // After a failure, each key is read alone, so that a further failure identifies its owner.
-    const mayPrefetch = areRowsSmall && skipped === undefined && keyOf !== undefined
-    const values = mayPrefetch ? await txn.getMany(page.map(([entry, value]) => keyOf(entry, value))) : undefined
-    areRowsSmall = false
+    const keyOf = areRowsSmall === true && skipped === undefined && isRemote(txn) ? list.keyOf : undefined
+    let values: ReadonlyArray<Uint8Array | undefined> | undefined
     let bytes = 0
     for (const [at, [entry, value]] of page.entries()) {
       if (skipped !== undefined) {
@@ -91,10 +92,14 @@ export const deleteDue = async (
         if (owner !== undefined && next !== owner) return page[at - 1]?.[0]
         owner = next
       }
-      bytes += entry.length + (await list.remove(txn, entry, value, values && { value: values[at] }))
-      if (bytes >= pageBytesMax) return entry
+      if (keyOf !== undefined && at % prefetchedKeys === 0)
+        values = await txn.getMany(page.slice(at, at + prefetchedKeys).map((one) => keyOf(...one)))
+      bytes += entry.length + (await list.remove(txn, entry, value, values && { value: values[at % prefetchedKeys] }))
+      if (bytes < pageBytesMax) continue
+      areRowsSmall = false
+      return entry
     }
-    areRowsSmall = true
+    areRowsSmall ??= true
     return page.length < pageEntries ? undefined : page.at(-1)?.[0]
   }
   let isDone = false

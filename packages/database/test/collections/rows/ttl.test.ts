@@ -1,8 +1,10 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
+import { makeKv } from "@reefkv/client/parts"
 import { expiriesBetween, expiryKey, later, msOf, packKey } from "@reefkv/format"
 import { rowKeyOf } from "@reefkv/format/internal"
+import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
 import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
@@ -166,17 +168,20 @@ test("a deletion of many pages keeps the rows that were written again, and passe
   await expired()
   const noTuple = Uint8Array.of(0xfe)
   await store.transaction(async (txn) => txn.put(expiryKey(msOf(await txn.timestamp()) - 1, "z", noTuple), noTuple))
-  await expect(sweep()).rejects.toThrow("Invalid tuple data")
+  const sweeping = deleteExpired(await remoteStore(), newShapes(), 0, () => false)
+  await expect(sweeping).rejects.toThrow("Invalid tuple data")
   expect((await db.in(sessions).by("user", "ada").toArray()).map(([[id]]) => id)).toEqual([-1, 70, 150])
   // Two rows with two index entries each, and the unreadable entry.
   expect(await storedKeys()).toBe(before + 7)
 })
 
 test.each([
-  ["small rows are prefetched from the second page on", 0, 150 - 64],
-  ["large rows are never prefetched", pageBytesMax / 4, 0]
-])("in a deletion, %s", async (_, rowBytes, prefetches) => {
-  const ids = Array.from({ length: 150 }, (_, id) => id)
+  ["small rows are prefetched from the second page on", -1, [64, 250], 186],
+  ["a large row in the first page prevents the prefetch", 3, [0, 0], 0],
+  ["a later large row ends the prefetch, after at most eight keys that are not used", 74, [64, 75], 16]
+])("in a deletion, %s", async (_, largeId, [from, to], keysAsked) => {
+  const ids = Array.from({ length: 250 }, (_, id) => id)
+  let asked = 0
   await store.transaction((txn) => {
     for (const id of ids) {
       txn.put(Uint8Array.of(0xf0, id), Uint8Array.of(id))
@@ -187,15 +192,18 @@ test.each([
   const list: ExpiryList = {
     between: expiriesBetween,
     ownerOf: () => "other",
-    keyOf: (_, value) => Uint8Array.of(0xf0, ...value),
-    remove: (txn, entry, _, prefetched) => {
+    keyOf: (_, value) => {
+      asked++
+      return Uint8Array.of(0xf0, ...value)
+    },
+    remove: (txn, entry, [id], prefetched) => {
       if (prefetched !== undefined) seen.push(prefetched.value?.[0])
       txn.delete(entry)
-      return rowBytes
+      return id === largeId ? pageBytesMax : 0
     }
   }
-  await deleteDue(store, list, 0, () => false)
-  expect([seen, await expiries()]).toEqual([ids.slice(ids.length - prefetches), 0])
+  await deleteDue(await remoteStore(), list, 0, () => false)
+  expect([seen, asked, await expiries()]).toEqual([ids.slice(from, to), keysAsked, 0])
 })
 
 test("an update of a row that has not expired leaves its unchanged index entries alone", async () => {
@@ -220,3 +228,11 @@ const newShapes = () =>
     () => {},
     () => {}
   )
+
+/** A client that sends requests, as to a store in another process. */
+const remoteStore = async () => {
+  if (isOnTikv()) return store
+  const [part] = world.parts
+  const stores = { ...part.stores, readNow: undefined }
+  return makeKv(await world.run(clientsOfPart({ ...part, stores }, {})), async () => {})
+}
