@@ -37,3 +37,20 @@ test("the engine's totals replace the guess", () => {
   const totals: SizeSource["totals"] = (cf) => (cf === "write" ? exact : { bytes: 0, keys: 0 })
   expect(new SizeEstimate({ ...source, totals }, 3 * rows * rowBytes).estimate(half)).toEqual(exact)
 })
+
+test.each([0, 1])("a guess stays one when the buckets are merged in pairs (%d more buckets before it)", (shift) => {
+  // Each row fills a bucket, so that measuring the rows before `unmeasured` exceeds the number of buckets.
+  const large: SizeSource = {
+    ...source,
+    measure: (cf, start, end) => ({ ...source.measure(cf, start, end, 1), bytes: 2 ** 16, cost: 0 })
+  }
+  let isMeasuring = true
+  const sizes = new SizeEstimate(
+    { ...source, measure: (...args) => (isMeasuring ? large : source).measure(...args) },
+    3 * rows * rowBytes
+  )
+  const unmeasured = key(66_000 + shift)
+  sizes.estimate({ start: new Uint8Array(0), end: unmeasured })
+  isMeasuring = false
+  expect(sizes.estimate({ start: new Uint8Array(0), end: new Uint8Array(0) }).isGuess).toBe(true)
+})

@@ -8,7 +8,12 @@ import { seedOr } from "../../../../../scripts/testSeed.ts"
 import { defaultStoreConfig, type StoreConfig, TransportError, type TransportService } from "../../../src/index.ts"
 import type { Peer } from "../../../src/raftstore/state/Peer.ts"
 import { RegionSize } from "../../../src/raftstore/state/regionSize.ts"
-import { measureWaitMsMax, splitWaitMsMax, waitsForSplit } from "../../../src/raftstore/state/splitFirst.ts"
+import {
+  awaitsMeasurement,
+  measureWaitMsMax,
+  splitWaitMsMax,
+  waitsForSplit
+} from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 
@@ -126,11 +131,13 @@ test("a region that needs several batches of splits is not sent before the last,
 test("the pieces that a split check has measured get their share of its result, and are not scanned again", () =>
   runTest(
     Effect.gen(function* () {
-      const { first, isComplete, regions, splits } = yield* grow(rowsFor(5), guessing)
+      // The largest split that is not a full batch.
+      const pieces = defaultStoreConfig.batchSplitLimit
+      const { first, isComplete, regions, splits } = yield* grow(rowsFor(pieces), guessing)
       yield* first.until("the region is measured", () => first.state.peers.get(regions()[0]!.id)!.size.bytes > 10_000)
       splits.areAnswered = true
-      yield* first.until("the region has split", () => regions().length === 5)
-      expect(first.router.regions().map(({ approximateBytes }) => approximateBytes)).toEqual(Array(5).fill(2_008))
+      yield* first.until("the region has split", () => regions().length === pieces)
+      expect(first.router.regions().map(({ approximateBytes }) => approximateBytes)).toEqual(Array(pieces).fill(2_008))
       const checks = () => first.events.filter(({ type }) => type === "SplitChecked").length
       const before = checks()
       yield* first.until("all regions have three voters", isComplete, splitWaitMsMax / 2)
@@ -164,4 +171,28 @@ test("a region whose size is a guess again after each split is sent in the end",
   const leader = guessedLeader(1)
   const waitsAt = (nowMs: number) => waitsForSplit(leader, learner.id, limits, nowMs)
   expect([0, measureWaitMsMax - 1, measureWaitMsMax].map(waitsAt)).toEqual([true, true, false])
+})
+
+test("a guessed size is measured early only while a learner waits for it", () => {
+  const leader = guessedLeader(1)
+  expect(awaitsMeasurement(leader)).toBe(false)
+  waitsForSplit(leader, learner.id, limits, 0)
+  expect(awaitsMeasurement(leader)).toBe(true)
+  leader.size.isGuess = false
+  expect(awaitsMeasurement(leader)).toBe(false)
+})
+
+test("a region that is too large again later has a new wait", () => {
+  const leader = guessedLeader(3)
+  const waitsWith = (bytes: number, nowMs: number) => {
+    leader.size = RegionSize.estimate({ bytes, keys: 2 })
+    return waitsForSplit(leader, learner.id, limits, nowMs)
+  }
+  const large = 2 * regionMaxBytes
+  expect([waitsWith(large, 0), waitsWith(1, 1), waitsWith(large, measureWaitMsMax)]).toEqual([true, false, true])
+})
+
+test("a merged size is a guess if either part is", () => {
+  const sizes = [false, true].map((isGuess) => RegionSize.estimate({ bytes: 1, keys: 1, isGuess }))
+  expect(sizes.flatMap((a) => sizes.map((b) => RegionSize.sum(a, b).isGuess))).toEqual([false, true, true, true])
 })
