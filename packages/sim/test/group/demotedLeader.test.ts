@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { seedOr } from "../../../../scripts/testSeed.ts"
+import { preferIntervalMs } from "../../../scheduler-group/src/preferLeader.ts"
 import { peerOf, regionId } from "../../../scheduler-group/src/records.ts"
 import { headerIn } from "../../../scheduler-group/src/replica.ts"
 import { Group } from "./Group.ts"
@@ -9,7 +10,8 @@ import { get, put } from "./requests.ts"
 
 const abc = ["a", "b", "c"]
 
-test("a leader that is being demoted hands over, so that the group leaves its joint configuration", () => {
+/** Returns a group in a joint configuration that demotes the leader and one other member. */
+const demotingLeader = () => {
   const group = new Group(seedOr(1))
   for (const name of abc) group.start(name, abc)
   group.awaitMembers(abc)
@@ -28,9 +30,20 @@ test("a leader that is being demoted hands over, so that the group leaves its jo
   )
   const roles = router.region(regionId)!.region.peers.map(({ role }) => role)
   expect(roles.filter((role) => role === metapb.PeerRole.DemotingVoter)).toHaveLength(2)
+  return { group, leader, staying }
+}
 
+test("a leader that is being demoted hands over, so that the group leaves its joint configuration", () => {
+  const { group, staying } = demotingLeader()
   // The new leader completes the change, and then promotes the two learners again.
   group.awaitMembers(abc)
   expect(group.awaitLeader().name).toBe(staying)
   expect(group.askLeader(get("key"))).toBe("value")
+})
+
+test("a leader that is being demoted keeps serving while its only successor is stopping", () => {
+  const { group, leader, staying } = demotingLeader()
+  group.ask(group.at(staying), (member) => member.retire)
+  group.wait(2 * preferIntervalMs)
+  expect(group.leader()?.name).toBe(leader.name)
 })
