@@ -66,6 +66,7 @@ import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { trustOrdinaryGuesses } from "../state/splitFirst.ts"
 import { applySnapshot } from "../workers/snapshot/applySnapshot.ts"
 import { SnapshotFormatError } from "../workers/snapshot/format.ts"
 import { dropStaged, readStaged, type StagedSnapshot, stagedRegionIds } from "../workers/snapshot/stage.ts"
@@ -330,6 +331,10 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     else if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }
+  trustOrdinaryGuesses(
+    Array.from(store.peers.values(), ({ size }) => size),
+    store.config
+  )
   for (const one of damaged) store.damageDue.push(addHalted(store, one))
   engine.digests?.setBoundaries(() => store.boundaries())
   for (const [error, regionId] of foundByChecks) if (!containReadDamage(store, error, regionId)) return yield* error

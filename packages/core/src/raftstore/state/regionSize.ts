@@ -22,7 +22,7 @@ export class RegionSize {
   keys: number
   /** False after a scan, until the next write. */
   estimated: boolean
-  /** True if the engine has only guessed the size, and no scan has ended since. See `RangeEstimate.isGuess`. */
+  /** True if the engine has only guessed the size, and the region may be far larger. See splitFirst.ts. */
   isGuess = false
   /** Bytes and keys put since the last scan. */
   private grownBytes = 0

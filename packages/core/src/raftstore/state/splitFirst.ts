@@ -14,12 +14,21 @@
 import { findPeerById, isLearner, type PeerId } from "@reefkv/wire"
 import { isOnlyVoter } from "./isOnlyVoter.ts"
 import type { Peer } from "./Peer.ts"
-import type { SplitLimits } from "./regionSize.ts"
+import type { RegionSize, SplitLimits } from "./regionSize.ts"
 
 export const splitWaitMsMax = 60_000
 export const measureWaitMsMax = 5 * splitWaitMsMax
 
 const mayBeOversized = ({ meta, region, size }: Peer): boolean => size.isGuess && isOnlyVoter(region, meta.storeId)
+
+/**
+ * Called with a store's regions at its start. The guesses are shares of the engine's total size, so their mean is
+ * reliable. If it is that of ordinary regions, no learner has to wait for a measurement.
+ */
+export const trustOrdinaryGuesses = (sizes: ReadonlyArray<RegionSize>, limits: SplitLimits): void => {
+  const totalBytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
+  if (totalBytes <= sizes.length * limits.regionSplitBytes) for (const size of sizes) size.isGuess = false
+}
 
 /** True if a learner's snapshot waits until the region is measured. */
 export const awaitsMeasurement = (leader: Peer): boolean => leader.splitWait !== undefined && mayBeOversized(leader)

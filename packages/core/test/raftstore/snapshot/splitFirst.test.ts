@@ -12,6 +12,7 @@ import {
   awaitsMeasurement,
   measureWaitMsMax,
   splitWaitMsMax,
+  trustOrdinaryGuesses,
   waitsForSplit
 } from "../../../src/raftstore/state/splitFirst.ts"
 import { localSchedulerWith, type OneStore, startOneStore } from "../support/oneStore.ts"
@@ -109,10 +110,10 @@ test("if the split never happens, the idle region is sent whole after the maximu
     })
   ))
 
-/** An engine that cannot tell the size of a range, and guesses a size that neither splits nor merges the region. */
+/** An engine that cannot tell the size of a range, and guesses a large size that is still below the limit. */
 const guessing = (engine: EngineService): EngineService => ({
   ...engine,
-  approximateSize: () => ({ bytes: 1_500, keys: 1, isGuess: true })
+  approximateSize: () => ({ bytes: 2_500, keys: 1, isGuess: true })
 })
 const rowsFor = (pieces: number) =>
   Array.from({ length: 2 * pieces }, (_, i) => [`k${100 + i}`, "v".repeat(1_000)] as const)
@@ -196,3 +197,23 @@ test("a merged size is a guess if either part is", () => {
   const sizes = [false, true].map((isGuess) => RegionSize.estimate({ bytes: 1, keys: 1, isGuess }))
   expect(sizes.flatMap((a) => sizes.map((b) => RegionSize.sum(a, b).isGuess))).toEqual([false, true, true, true])
 })
+
+test("guesses are trusted only if their mean is the size of an ordinary region", () => {
+  const afterStart = (guesses: Array<number>) => {
+    const sizes = guesses.map((bytes) => RegionSize.estimate({ bytes, keys: 1, isGuess: true }))
+    trustOrdinaryGuesses(sizes, limits)
+    return sizes.map(({ isGuess }) => isGuess)
+  }
+  expect(afterStart([3_999, 1])).toEqual([false, false])
+  expect(afterStart([4_000, 1])).toEqual([true, true])
+})
+
+test("the regions of a store with ordinary guesses are sent without a measurement", () =>
+  runTest(
+    Effect.gen(function* () {
+      const approximateSize = () => ({ bytes: 1_500, keys: 1, isGuess: true })
+      const { first, isComplete } = yield* grow([], (engine) => ({ ...engine, approximateSize }))
+      yield* first.until("the region has three voters", isComplete)
+      expect(first.events.filter(({ type }) => type === "SplitChecked")).toEqual([])
+    })
+  ))
