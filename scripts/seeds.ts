@@ -6,13 +6,16 @@ import { root, testFiles } from "./tiers.ts"
 /** The text of each file, by its path from the root. */
 export type Sources = ReadonlyMap<string, string>
 
+/** A test of the guide that runs meanwhile writes such a file, and may delete it before it is read here. */
+const guideProgram = /\/example-\d+\.ts$/
+
 /** The tests of the product, their support files, and the suites that packages share. */
 export const testSources = (): Sources =>
   new Map(
     ["{packages,apps}/*/test/**", "{bench,chaos,examples}/test/**", "packages/*/src/testing"]
       .flatMap((folder) => [...new Bun.Glob(`${folder}/*.{ts,tsx}`).scanSync(root)])
       .map((file) => file.replaceAll("\\", "/"))
-      .filter((file) => !file.includes("/node_modules/"))
+      .filter((file) => !file.includes("/node_modules/") && !guideProgram.test(file))
       .map((file) => [file, readFileSync(join(root, file), "utf8")])
   )
 
