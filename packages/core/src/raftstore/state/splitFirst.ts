@@ -23,7 +23,8 @@ const mayBeOversized = ({ meta, region, size }: Peer): boolean => size.isGuess &
 
 /**
  * Called with a store's regions at its start. The guesses are shares of the engine's total size, so their mean is
- * reliable. If it is that of ordinary regions, no learner has to wait for a measurement.
+ * roughly right. If it is that of ordinary regions, no learner waits for a measurement. An oversized region that this
+ * misses is sent before it splits.
  */
 export const trustOrdinaryGuesses = (sizes: ReadonlyArray<RegionSize>, limits: SplitLimits): void => {
   const totalBytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0)
