@@ -7,5 +7,6 @@ export const commits: ReadonlyMap<string, string> = new Map([
   ["0.8", "906a403c"],
   ["0.9", "7d13fa79"],
   ["0.10", "fcf6233d"],
-  ["0.11", "8ea99af8"]
+  ["0.11", "8ea99af8"],
+  ["0.12", "644d2310"]
 ])
