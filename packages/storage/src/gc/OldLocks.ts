@@ -10,6 +10,7 @@ import type { RegionWithLeader, RouterService } from "@reefkv/core"
 import {
   compareBytes,
   epochOf,
+  equalBytes,
   findPeerById,
   kvrpcpb,
   type metapb,
@@ -47,6 +48,15 @@ export type IfLocked = "commit" | "rollback"
 interface Reply {
   readonly regionError: unknown
 }
+
+/**
+ * Selects the locks that name `primary`. A transaction can give up one primary key and continue with another, so the
+ * status at a primary key says nothing about the pessimistic locks that name another.
+ */
+const withPrimary =
+  (primary: Uint8Array, filter: KeyFilter | undefined): KeyFilter =>
+  (key, lock) =>
+    lock !== undefined && equalBytes(lock.primary, primary) && filter?.(key, lock) !== false
 
 export class OldLocks {
   /** How often the locks of a transaction in a region were resolved since the store's start. */
@@ -129,9 +139,10 @@ export class OldLocks {
       filter?: KeyFilter
     ): Effect.fn.Return<boolean> {
       const startVersion = lock.startTs
+      const rollback = { startVersion, forUpdateTs: TIMESTAMP_MAX }
       const reply =
         lock.type === "pessimistic"
-          ? yield* this.send(here, kvPessimisticRollback, { startVersion, forUpdateTs: TIMESTAMP_MAX }, filter)
+          ? yield* this.send(here, kvPessimisticRollback, rollback, withPrimary(lock.primary, filter))
           : yield* this.send(here, kvResolveLock, { startVersion, commitVersion }, filter)
       if (reply !== undefined) this.resolved++
       return reply !== undefined && ("errors" in reply ? reply.errors.length === 0 : reply.error === undefined)

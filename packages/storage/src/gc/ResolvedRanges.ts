@@ -14,6 +14,7 @@ import {
   equalBytes,
   isInJointState,
   KEYSPACE_ID_NONE,
+  mapKey,
   type metapb,
   nextKey,
   type pdpb,
@@ -34,8 +35,8 @@ const locksAtOnce = 2_048
 const transactionsMax = 256
 
 /**
- * One lock that represents its transaction. A transaction's pessimistic locks and its prewritten locks are sampled
- * separately.
+ * One lock that represents its transaction. A transaction has one sample for its prewritten locks, and one for each
+ * primary key that its pessimistic locks name.
  */
 export type LockSample = Pick<LockRecord, "startTs" | "type" | "primary" | "ttlMs">
 
@@ -81,7 +82,8 @@ class RegionLocks {
   }
 }
 
-const nameOf = ({ startTs, type }: LockSample): bigint => (type === "pessimistic" ? -startTs - 1n : startTs)
+const nameOf = ({ primary, startTs, type }: LockSample): bigint | string =>
+  type === "pessimistic" ? `${startTs} ${mapKey(primary)}` : startTs
 
 interface Known {
   readonly locks: RegionLocks

@@ -11,7 +11,12 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
     if (reader.outcome(key, startTs).type === "committed") return
     throw txnLockNotFound(key, startTs)
   }
-  if (commitTs < lock.minCommitTs) throw commitTsExpired(key, lock, commitTs)
+  if (commitTs < lock.minCommitTs) {
+    if (reader.outcome(key, startTs).type !== "committed") throw commitTsExpired(key, lock, commitTs)
+    // A delayed request has locked the key again after its commit. A long value belongs to that commit, and stays.
+    txn.unlock(key)
+    return
+  }
   // A pessimistic lock that was never prewritten is left over from a retried statement. It is removed without a write
   // record.
   if (lock.type !== "pessimistic") {

@@ -42,7 +42,7 @@ export const lockPessimistically = (
   }
   if (mustNotExist || returnValues || checkExistence) memory.onRead(request.forUpdateTs)
   const lock = checkLocks(txn, key, isShared)
-  if (lock === undefined) return lockFree(txn, request, key, mustNotExist, isShared)
+  if (lock === undefined) return lockFree(txn, request, key, mustNotExist, isShared, memory)
   if (lock.type !== "pessimistic") throw aborted(`transaction ${txn.startTs} has already prewritten this key`)
   return lockAgain(txn, request, key, mustNotExist, lock)
 }
@@ -73,7 +73,8 @@ const lockFree = (
   request: kvrpcpb.PessimisticLockRequest,
   key: MvccKey,
   mustNotExist: boolean,
-  isShared: boolean
+  isShared: boolean,
+  memory: TxnMemory
 ): LockedKey => {
   const { reader, startTs } = txn
   const newest = reader.newest(key)
@@ -82,6 +83,7 @@ const lockFree = (
     request.context?.requestSource === RERUN_SOURCE ? firstCommit(txn, key, newer, request.forUpdateTs) : newer
   if (conflicting !== undefined && !isForceLock(request)) throw conflict(txn, request, key, conflicting)
   if (newest !== undefined && newest.commitTs >= startTs) checkNotRolledBack(txn, key)
+  if (conflicting !== undefined) checkNotCommitted(txn, key, conflicting, memory)
 
   const isValueNeeded = request.returnValues || request.checkExistence || conflicting !== undefined
   const put = isValueNeeded || mustNotExist ? reader.newestPut(key) : undefined
@@ -137,6 +139,11 @@ const lockAgain = (
   const hadConflict = isForceLock(request) && request.forUpdateTs < lock.forUpdateTs
   const forUpdateTs = hadConflict ? lock.forUpdateTs : request.forUpdateTs
   const isValueNeeded = request.returnValues || request.checkExistence || hadConflict
+  if (isValueNeeded && forUpdateTs < lock.forUpdateTs) {
+    // Another request has locked the key at a newer version. TiKV would return the outdated value as the locked one.
+    const change = txn.reader.newestChange(key)
+    if (change !== undefined && change.commitTs > forUpdateTs) throw conflict(txn, request, key, change)
+  }
   const put = isValueNeeded || mustNotExist ? txn.reader.newestPut(key, forUpdateTs) : undefined
   if (mustNotExist && put !== undefined) {
     throw put.commitTs > request.forUpdateTs ? conflict(txn, request, key, put) : alreadyExists(key)
@@ -173,4 +180,15 @@ const checkNotRolledBack = ({ reader, startTs }: MvccTxn, key: MvccKey): void =>
   if (own?.commitTs === startTs && (own.write.type === "rollback" || own.write.hasOverlappedRollback)) {
     throw aborted(`transaction ${startTs} was rolled back`)
   }
+}
+
+/**
+ * Throws if the transaction is known to have committed this key, so that a delayed lock request does not make other
+ * writers wait. It searches the versions only if there is a sign of that commit, because each waiter of a hot key would
+ * otherwise read all versions since its start. A lock that escapes this check cannot be prewritten (`checkOwnLock` in
+ * prewrite.ts), and expires.
+ */
+const checkNotCommitted = ({ reader, startTs }: MvccTxn, key: MvccKey, newest: Version, memory: TxnMemory): void => {
+  if (newest.write.startTs !== startTs && !memory.isCommitted(startTs)) return
+  if (reader.outcome(key, startTs).type === "committed") throw aborted(`transaction ${startTs} has already committed`)
 }

@@ -296,9 +296,20 @@ const checkOwnLock = (r: Request, key: MvccKey, { op }: Mutation, action: Action
   }
   if (existing.type !== "pessimistic") return existing
   if (!isPessimistic) throw aborted(`optimistic transaction ${startTs} found its own pessimistic lock`)
-  const expectedTs = r.expectedForUpdateTs?.get(index)
-  if (expectedTs !== undefined && expectedTs !== existing.forUpdateTs) throw pessimisticLockLost(key, startTs)
+  if (!isExpectedLock(r, existing, index)) throw pessimisticLockLost(key, startTs)
   return existing
+}
+
+/**
+ * Returns false if the pessimistic lock is not the one whose value the client has read. A delayed lock request can lock
+ * the key again at a newer version: another transaction's, after the first lock has expired, or this transaction's own.
+ * If the request does not name the lock's `forUpdateTs`, the client must at least have known that version. TiKV checks
+ * only the named locks.
+ */
+const isExpectedLock = ({ expectedForUpdateTs, request }: Request, lock: LockRecord, index: number): boolean => {
+  const expectedTs = expectedForUpdateTs?.get(index)
+  if (expectedTs !== undefined) return expectedTs === lock.forUpdateTs
+  return !lock.hasConflict || lock.forUpdateTs <= request.forUpdateTs
 }
 
 const checkConstraints = (r: Request, key: MvccKey, mutation: Mutation, action: Action, index: number) => {

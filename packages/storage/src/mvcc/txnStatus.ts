@@ -62,16 +62,19 @@ export const checkTxnStatus = (
     txn.unlock(key)
     return status
   }
-  if (lock.secondaries !== undefined && !request.forceSyncCommit) return { type: "locked", lock, isPushed: false }
-
-  if (lock.type === "pessimistic" && lock.hasConflict) {
+  // A delayed request can have locked the key again after the transaction's end. Only that end counts then.
+  const isForced = lock.type === "pessimistic" && lock.hasConflict
+  const isExpired = isLockExpired(lock, currentTs)
+  if (isForced || isExpired) {
     const outcome = txn.reader.outcome(key, txn.startTs)
-    if (outcome.type !== "unknown") {
+    if (outcome.type === "committed" || (isForced && outcome.type === "rolledBack")) {
       txn.unlock(key)
       return outcome
     }
   }
-  if (isLockExpired(lock, currentTs)) {
+  if (lock.secondaries !== undefined && !request.forceSyncCommit) return { type: "locked", lock, isPushed: false }
+
+  if (isExpired) {
     if (lock.type === "pessimistic" && resolvingPessimisticLock) {
       txn.unlock(key)
       return { type: "pessimisticLockExpired" }

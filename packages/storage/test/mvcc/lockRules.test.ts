@@ -52,6 +52,12 @@ const forced = () =>
     .version(70n)
     .lock({ ...pessimistic, forUpdateTs: 70n })
 
+const ended = "transaction 50 has already committed"
+const remembering = (on: MvccRegion) => {
+  on.memory.onCommitted(50n)
+  return on
+}
+
 describe("pessimistic locks", () => {
   check([
     [
@@ -87,6 +93,9 @@ describe("pessimistic locks", () => {
       locking(),
       "transaction 50 was rolled back"
     ],
+    ["a forced lock after the own commit", region().version(65n, own), locking(force), ended],
+    ["the same after a newer commit", remembering(region().version(65n, own).version(70n)), locking(force), ended],
+    ["a commit of another key does not count", remembering(region().version(70n)), locking(force), "old at 70, lock a"],
     ["an older rollback", region().version(49n, rollback).version(55n), locking(), "false, lock a"],
     ["a foreign rollback", region().version(61n, rollback), locking(), "conflict"],
     ["a rerun skips a foreign rollback", region().version(60n).version(61n, rollback), locking(rerun), "false, lock a"],
@@ -103,6 +112,9 @@ describe("pessimistic locks", () => {
     ["a forced duplicate without a conflict", held(), locking(force), "false"],
     ["a forced duplicate repeats its conflict", forced(), locking(force), "old at 70"],
     ["an older request", forced(), locking(), "false"],
+    ["an older request does not get an outdated value", forced(), locking(values), "conflict"],
+    ["an older request does not get an outdated existence", forced(), locking(existence), "conflict"],
+    ["an older request gets an unchanged value", held(), locking({ ...values, forUpdateTs: 59n }), "old"],
     ["a later statement", held(), locking({ forUpdateTs: 61n }), "false, lock a"],
     ["an insert of a held key", region().version(60n).lock(pessimistic), locking({}, insert), "alreadyExist"],
     ["an insert of a held new key", region().lock(pessimistic), locking({}, insert), "false"],
@@ -155,6 +167,14 @@ describe("commit", () =>
     ["below minCommitTs", region().lock({ minCommitTs: 55n }), commit(54n), "commitTsExpired"],
     ["a foreign lock", region().lock({ startTs: 9n }), commit(55n), "txnLockNotFound"],
     ["a duplicate", region().version(55n, own), commit(55n), ""],
+    [
+      "a lock from after the commit is removed, and the committed value stays",
+      region()
+        .version(55n, own)
+        .lock({ ...long, minCommitTs: 70n }),
+      commit(55n),
+      "-lock a"
+    ],
     ["a pessimistic lock", region().lock(pessimistic), commit(55n), "-lock a"],
     ["onto a rollback", region().lock({ rollbacks: [55n] }), commit(55n), "put+rollback a@55, -lock a"],
     [
@@ -295,6 +315,19 @@ describe("the status of a transaction", () =>
     ],
     ["a forced lock", region().lock(conflicted), status({}), "blocks 0"],
     ["a forced lock after the commit", region().version(55n, own).lock(conflicted), status({}), "committed, -lock a"],
+    [
+      "a forced lock after the rollback",
+      region().version(50n, rollback).lock(conflicted),
+      status({}),
+      "rolledBack, -lock a"
+    ],
+    ["an expired prewrite after the commit", region().version(55n, own).lock(long), status(late), "committed, -lock a"],
+    [
+      "an expired async prewrite after the commit",
+      region().version(55n, own).lock({ secondaries: [] }),
+      status(late),
+      "committed, -lock a"
+    ],
     ["a plain lock after the commit", region().version(55n, own).lock(pessimistic), status({}), "blocks 0"]
   ]))
 

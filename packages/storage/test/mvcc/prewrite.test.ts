@@ -27,6 +27,7 @@ const pessimistic = (action: kvrpcpb.PrewriteRequest_PessimisticAction) => ({
 const [locked, unlocked] = [pessimistic(Action.DO_PESSIMISTIC_CHECK), pessimistic(Action.SKIP_PESSIMISTIC_CHECK)]
 const lazy = pessimistic(Action.DO_CONSTRAINT_CHECK)
 const ownLock = { type: "pessimistic", forUpdateTs: 60n } as const
+const lateLock = { ...ownLock, forUpdateTs: 61n, hasConflict: true }
 const asserting = (assertion: kvrpcpb.Assertion, assertionLevel: kvrpcpb.AssertionLevel) => ({
   ...only(Op.Put, { assertion }),
   assertionLevel
@@ -129,6 +130,20 @@ describe("locks", () =>
       const expected = expectedForUpdateTs === 60n ? "lock a" : lost
       return [`a lock that is expected at ${expectedForUpdateTs}`, lock(ownLock), request, expected]
     }),
+    ["a forced lock at a version that the client knows", lock({ ...ownLock, hasConflict: true }), locked, "lock a"],
+    ["a forced lock at a version that the client does not know", lock(lateLock), locked, lost],
+    [
+      "unless the request names that version",
+      lock(lateLock),
+      { ...locked, forUpdateTsConstraints: [{ index: 0, expectedForUpdateTs: 61n }] },
+      "lock a"
+    ],
+    [
+      "a late lock and a late prewrite do not commit twice",
+      () => region().version(61n, { startTs: 50n }).lock(lateLock),
+      { ...locked, ...once },
+      "committed 61"
+    ],
     ["a missing shared lock", region, { ...unlocked, ...only(Op.SharedLock) }, lost],
     ["a held shared lock", () => region().share(50n), { ...locked, ...only(Op.SharedLock) }, "lock a"],
     ["a put on a shared key", () => region().share(9n), {}, "locked"]
