@@ -71,6 +71,10 @@ export class Runner {
     return this.dispatcher.savesRoundTrip(key, feature)
   }
 
+  get isClosed(): boolean {
+    return this.dispatcher.isClosed
+  }
+
   /** Throws if the client refuses all calls. */
   check(): void {
     const refusal = this.refusal()

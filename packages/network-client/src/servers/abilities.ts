@@ -74,8 +74,6 @@ const abilities = {
   asyncCommit: onlyReefKv,
   /** Large requests can commit in one phase. TiKV's own clients never do that, so it is untested there. */
   largeOnePhase: onlyReefKv,
-  /** Pessimistic locks are durable. TiKV keeps them in the leader's memory, and can lose them. */
-  durableLocks: onlyReefKv,
   /**
    * Reads and locks hold back the GC safe point, and a read below it is refused. TiKV answers such a read with whatever
    * versions remain.

@@ -72,6 +72,7 @@ test.each(["V1", "V2"] as const)("the buffer agrees with a map, and has the keys
   const lengthOf = (n: number) => (n % 16 > 0 ? n % 90 : [0, 1_015, 1_019, 1_021, 1_025, 20_000][(n >> 4) % 6]!)
   const buffer = new WriteBuffer(codec)
   const model = new Map<number, { op: string; key: Uint8Array; value: Uint8Array | undefined }>()
+  const firstOps = new Map<number, string>()
   for (let step = 0; step < 4_000; step++) {
     const n = below(2 * sharedKeysMax)
     const key = concatBytes(keyOf(n), new Uint8Array(lengthOf(n)).fill(n))
@@ -79,7 +80,9 @@ test.each(["V1", "V2"] as const)("the buffer agrees with a map, and has the keys
     const value = op === "delete" ? undefined : new Uint8Array(lengthOf(below(1_000))).fill(step)
     expect(buffer.find(key)?.value).toEqual(model.get(n)?.value)
     buffer.set(op, key, value)
-    model.set(n, { op: op === "put" && model.get(n)?.op === "insert" ? "insert" : op, key, value })
+    if (!firstOps.has(n)) firstOps.set(n, op)
+    // Only the first write of a key says whether the stored key must be absent.
+    model.set(n, { op: op === "delete" ? op : firstOps.get(n) === "insert" ? "insert" : "put", key, value })
   }
   expect(model.size).toBeGreaterThan(sharedKeysMax)
   const expected = [...model]

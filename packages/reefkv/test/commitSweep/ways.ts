@@ -83,9 +83,6 @@ export const ways: Readonly<Record<string, Way>> = {
   "presumed absence": { writes: ["a"], presumes: true, shape: onBoth("prewrite:1pc") },
   "locks only": {
     locks: ["a", "x"],
-    shape: {
-      ReefKV: "pessimisticLock txnHeartBeat pessimisticRollback",
-      TiKV: "pessimisticLock batchGet txnHeartBeat pessimisticRollback"
-    }
+    shape: onBoth("pessimisticLock batchGet txnHeartBeat pessimisticRollback")
   }
 }

@@ -222,9 +222,11 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     return (key) =>
       this.started(() => {
         const bytes = toKey(key)
+        // Look into the buffer now, because the body can write the key while this call waits for the lock.
+        const known = this.writes.find(bytes)
         const locked = this.writes.isLocked(bytes) ? Effect.void : this.locks.take([{ key: bytes }])
         return Effect.map(locked, () => {
-          const found = this.writes.find(bytes)?.value
+          const found = (known ?? this.writes.findLocked(bytes))?.value
           return found && own(found)
         })
       })
@@ -233,11 +235,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     return (keys) =>
       this.started(() => {
         const items = keyItems(keys).filter(({ key }) => !this.writes.isLocked(key))
-        const [first, ...others] = items
-        if (first === undefined) return Effect.void
-        // The first key becomes the primary key, and must be locked before other locks refer to it.
-        if (this.holdsLocks) return this.locks.take(items)
-        return Effect.andThen(this.locks.take([first]), this.locks.take(others))
+        return items.length === 0 ? Effect.void : this.locks.take(items)
       })
   }
   get limitCommit(): Transaction["limitCommit"] {
@@ -273,9 +271,9 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       const bytes = toKey(key)
       this.lastRead = bytes
       const known = writes.find(bytes)
-      return known === undefined
-        ? this.readsWith(isolation).get(bytes)
-        : Effect.succeed(known.value && own(known.value))
+      if (known !== undefined) return Effect.succeed(known.value && own(known.value))
+      if (!this.isLocking(writes, bytes)) return this.readsWith(isolation).get(bytes)
+      return Effect.map(this.batchGetIn(writes, [bytes]), ([value]) => value)
     })
   }
   private async getAsyncIn(writes: Buffered, key: Bytes, isolation?: Isolation): Promise<Uint8Array | undefined> {
@@ -283,26 +281,45 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     const bytes = toKey(key)
     this.lastRead = bytes
     const known = writes.find(bytes)
-    return known === undefined ? this.readsWith(isolation).getAsync(bytes) : known.value && own(known.value)
+    if (known !== undefined) return known.value && own(known.value)
+    if (!this.isLocking(writes, bytes)) return this.readsWith(isolation).getAsync(bytes)
+    return Effect.runPromise(this.getIn(writes, bytes), this.parts.routing.runOptions)
   }
   viewNow(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
     this.checkOpen()
     const bytes = checkedKey(key)
     const known = writes.find(bytes)
-    return known === undefined ? this.readsWith(isolation).viewNow(bytes) : { value: known.value }
+    if (known !== undefined) return { value: known.value }
+    return this.isLocking(writes, bytes) ? undefined : this.readsWith(isolation).viewNow(bytes)
   }
   private batchGetIn(writes: Buffered, keys: Iterable<Bytes>, isolation?: Isolation): ReturnType<Snapshot["batchGet"]> {
     return this.started(() => {
       const items = keyItems(keys)
       this.lastRead = items[0]?.key ?? this.lastRead
       const buffered = items.map(({ key }) => writes.find(key))
-      return Effect.map(this.readsWith(isolation).batchGet(items.filter((_, i) => buffered[i] === undefined)), (read) =>
-        items.map(({ key }, i) => {
-          const known = buffered[i]
-          return known === undefined ? read.get(mapKey(key)) : known.value && own(known.value)
+      const unknown = () => items.filter((_, i) => buffered[i] === undefined)
+      const read = () =>
+        Effect.map(this.readsWith(isolation).batchGet(unknown()), (found) =>
+          items.map(({ key }, i) => {
+            const known = buffered[i]
+            return known === undefined ? found.get(mapKey(key)) : known.value && own(known.value)
+          })
+        )
+      const locked = writes === this.writes ? this.bodyLocks?.whenLocked(unknown()) : undefined
+      if (locked === undefined) return read()
+      const locking = items.map(({ key }) => this.isLocking(writes, key))
+      return Effect.andThen(
+        locked,
+        this.started(() => {
+          for (const [i, { key }] of items.entries()) if (locking[i]) buffered[i] ??= this.writes.findLocked(key)
+          return read()
         })
       )
     })
+  }
+  /** True if an earlier call is still locking the key. A read waits for it, and returns the locked value. */
+  private isLocking(writes: Buffered, key: Uint8Array): boolean {
+    return writes === this.writes && this.bodyLocks?.whenLocked([{ key }]) !== undefined
   }
   private scanIn(
     view: BufferView,
@@ -444,7 +461,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   startAt(ts: bigint): bigint {
     return this.start.set(ts)
   }
-  /** The `forUpdateTs` of each lock of the body, recorded only for TiKV. See `CommitPlan.lockedAt`. */
+  /** The `forUpdateTs` of each lock of the body. See `CommitPlan.lockedAt`. */
   get lockedAt(): ReadonlyMap<string, bigint> | undefined {
     return this.bodyLocks?.lockedAt
   }

@@ -58,6 +58,7 @@ const mayHaveKey = (byId: ReadonlyMap<string, unknown>, range: Range): boolean =
   return false
 }
 
+type WriteOp = "put" | "insert" | "delete"
 type IndexById = ReadonlyMap<string, number>
 const indexById = (ids: Iterable<string>): IndexById => new Map(Array.from(ids, (id, index) => [id, index]))
 
@@ -67,6 +68,10 @@ export class WriteBuffer {
    * The locked keys, with the value that each had when it was locked. The value is undefined if the key did not exist.
    */
   private readonly locked = new Map<string, Known>()
+  /** The ids of the keys that were inserted and then deleted. No mutation makes a store check that they did not exist. */
+  private deletedIds: Set<string> | undefined
+  /** The first key that was inserted although the transaction had already written a value to it. */
+  private duplicate: KeyItem | undefined
   /**
    * The sorted ids (`mapKey`) of the keys in `items` and `locked` that have a value. The first scan builds this index.
    */
@@ -100,14 +105,27 @@ export class WriteBuffer {
   }
 
   /** Buffers a write. The key and the value are copied. */
-  set(op: "put" | "insert" | "delete", key: Uint8Array, value: Uint8Array = EMPTY): void {
+  set(op: WriteOp, key: Uint8Array, value: Uint8Array = EMPTY): void {
     const id = mapKey(key)
     this.history?.keep(id, this.known(id), this.version)
     const before = this.items.get(id)
-    const kept = op === "put" && before?.op === "insert" ? before.op : op
     this.blocks ??= new MutationBlocks(this.codec)
-    this.items.set(id, before?.replacedBy(kept, value) ?? this.blocks.add(op, this.locked.has(id), key, value))
+    const item =
+      before?.replacedBy(this.opAfter(id, before, op), value) ?? this.blocks.add(op, this.locked.has(id), key, value)
+    this.items.set(id, item)
     this.onChange(id)
+  }
+
+  /**
+   * Combines a write with the earlier writes of its key. The stored key must be absent exactly if the first of them was
+   * an insert. A later insert depends only on the write before it.
+   */
+  private opAfter(id: string, before: BufferedMutation, op: WriteOp): WriteOp {
+    if (op === "insert" && before.op !== "delete") this.duplicate ??= { key: before.key }
+    const beganWithInsert = before.op === "insert" || this.deletedIds?.delete(id) === true
+    if (op !== "delete") return beganWithInsert ? "insert" : "put"
+    if (beganWithInsert) this.deletedIds = (this.deletedIds ?? new Set<string>()).add(id)
+    return op
   }
 
   setLocked(key: Uint8Array, value: Uint8Array | undefined): void {
@@ -118,6 +136,13 @@ export class WriteBuffer {
   }
   isLocked(key: Uint8Array): boolean {
     return this.locked.has(mapKey(key))
+  }
+  /** Returns the value that the key had when it was locked, whatever the transaction has written to it. */
+  findLocked(key: Uint8Array): Known | undefined {
+    return this.locked.get(mapKey(key))
+  }
+  get lockedCount(): number {
+    return this.locked.size
   }
   get lockedValues(): Iterable<Known> {
     return this.locked.values()
@@ -155,16 +180,30 @@ export class WriteBuffer {
     return this.version === 0 ? undefined : this.known(mapKey(key))
   }
 
+  /** True if there may be an insert that the mutations do not show, because its key was written more than once. */
+  get hasHiddenInserts(): boolean {
+    return this.duplicate !== undefined || this.deletedIds !== undefined
+  }
+
   /**
-   * Finds an insert of a key that existed when it was locked. The client must check this, because stores only check the
-   * inserts of keys that were not locked.
+   * Finds an insert of a key that the transaction had written, or that existed when it was locked. The client must check
+   * this, because stores only check the inserts of keys that were not locked.
    */
   insertOfExisting(): KeyItem | undefined {
-    if (this.locked.size === 0) return undefined
+    if (this.duplicate !== undefined || this.locked.size === 0) return this.duplicate
     for (const [id, item] of this.items) {
-      if (item.op === "insert" && item.isLocked && this.locked.get(id)?.value !== undefined) return item
+      const isInserted = item.op === "insert" || this.deletedIds?.has(id) === true
+      if (isInserted && item.isLocked && this.locked.get(id)?.value !== undefined) return item
     }
     return undefined
+  }
+
+  /** Returns the keys that were inserted without a lock, and then deleted. The commit must read whether they exist. */
+  deletedInserts(): ReadonlyArray<KeyItem> {
+    return [...(this.deletedIds ?? [])].flatMap((id) => {
+      const { isLocked, key } = this.items.get(id) as BufferedMutation
+      return isLocked ? [] : { key }
+    })
   }
 
   /** Returns all mutations in key order. A key that was locked but not written appears as a `lock` mutation. */

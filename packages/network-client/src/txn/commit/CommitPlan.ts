@@ -6,6 +6,7 @@ import type { Mutation } from "../buffer/Mutation.ts"
 import type { CommitLimit } from "../contract/TxnClient.ts"
 import type { Writing } from "../requests/commands.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
+import { windowEndOf } from "./commitWindow.ts"
 
 /** What a serializable transaction has read at `ts`, apart from the single keys that it writes. */
 export interface OnlyRead {
@@ -31,10 +32,12 @@ export interface CommitPlan extends Writing {
    */
   takesTimestamp: boolean
   /**
-   * The highest commit timestamp that the stores may choose, if there is a limit. If they would need a higher one, they
-   * only lock the keys and leave the commit to the client.
+   * The highest commit timestamp that the stores may choose. If they would need a higher one, they only lock the keys
+   * and leave the commit to the client.
    */
-  maxCommitTs: bigint | undefined
+  maxCommitTs: bigint
+  /** No request of this plan has a higher `maxCommitTs`. See commitWindow.ts. */
+  readonly windowEndTs: bigint
   /**
    * True if the prewrite asks for one-phase or async commit, so that it can commit the transaction by itself. If false,
    * the transaction uses two phases.
@@ -59,9 +62,9 @@ export interface CommitPlan extends Writing {
    */
   readonly guards: Map<string, bigint | undefined> | undefined
   /**
-   * The `forUpdateTs` of each lock that the body took, which the store compares with the lock that it has. This is only
-   * set for TiKV. TiKV can lose a lock, and a delayed duplicate of the lock request could then take it again after
-   * another transaction's write. Source: tikv `actions/prewrite.rs`, `check_lock`.
+   * The `forUpdateTs` of each lock that the body took, which the store compares with the lock that it has. A lock can
+   * expire, and TiKV can also lose it. A delayed duplicate of the lock request could then take it again after another
+   * transaction's write. Source: tikv `actions/prewrite.rs`, `check_lock`.
    */
   readonly lockedAt: ReadonlyMap<string, bigint> | undefined
   /**
@@ -69,6 +72,8 @@ export interface CommitPlan extends Writing {
    * one may have been applied, or may still arrive. See settle.ts.
    */
   hasLostReply: boolean
+  /** Set once a prewrite request has carried only some of the keys. See `protocolOf`. */
+  wasDivided: boolean
 }
 
 /**
@@ -91,11 +96,12 @@ export const isOneSmallRequest = (txn: CommittingTxn, mutations: ReadonlyArray<M
 
 /**
  * Returns the protocol that a prewrite request with `keys` mutations asks for. It is chosen for each request, because a
- * split can divide a one-phase request into several.
+ * split can divide a one-phase request into several. A merge cannot undo that: some keys may have locks by then, and a
+ * one-phase commit would leave those behind.
  */
 export const protocolOf = (plan: CommitPlan, keys: number): "onePhase" | "asyncCommit" | "twoPhase" => {
   if (!plan.mayCommitInPrewrite) return "twoPhase"
-  if (keys === plan.mutations.length) return "onePhase"
+  if (keys === plan.mutations.length && !plan.wasDivided) return "onePhase"
   return plan.allowsAsyncCommit ? "asyncCommit" : "twoPhase"
 }
 
@@ -112,18 +118,21 @@ export const makePlan = (
   const writing = txn.writing(startTs, (mutations[0] as Mutation).key)
   txn.parts.reruns.onCommit(writing.startTs)
   if (newestTs === undefined) txn.parts.routing.pd.onStoreTimestamp?.()
+  const windowEndTs = windowEndOf(txn, writing.startTs, newestTs)
   return {
     ...writing,
     mutations,
     minCommitTs: (newestTs ?? startTs) + 1n,
     takesTimestamp: newestTs === undefined,
-    maxCommitTs: leastLimit(txn.commitLimits),
+    maxCommitTs: leastLimit(windowEndTs, txn.commitLimits),
+    windowEndTs,
     mayCommitInPrewrite: isSmall(mutations),
     allowsAsyncCommit: isKnownToHave(txn.parts.routing, "asyncCommit"),
     checksReads: false,
     guards: txn.rerunLock?.guardsOf(mutations, txn.writes),
     lockedAt: txn.lockedAt,
-    hasLostReply: false
+    hasLostReply: false,
+    wasDivided: false
   }
 }
 
@@ -139,10 +148,10 @@ export const withReadCheck = (plan: CommitPlan, onlyRead: OnlyRead | undefined, 
   onlyRead
 })
 
-/** Returns the lowest timestamp of the limits, if there are any. */
-const leastLimit = (limits: ReadonlyArray<CommitLimit>): bigint | undefined => {
-  let least: bigint | undefined
+/** Returns the lowest of `ts` and the timestamps of the limits. */
+const leastLimit = (ts: bigint, limits: ReadonlyArray<CommitLimit>): bigint => {
+  let least = ts
   // A store takes 0n for no limit. The limit 1n has passed just as well.
-  for (const { timestamp } of limits) if (least === undefined || timestamp < least) least = timestamp || 1n
+  for (const { timestamp } of limits) if (timestamp < least) least = timestamp || 1n
   return least
 }

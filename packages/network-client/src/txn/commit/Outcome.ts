@@ -52,7 +52,7 @@ export const notCommitted = (error: KvError): KvError => {
 export const outcomeUnknown = ({ code, message }: KvError): KvError => {
   // Remove the claim that nothing was written. It holds for the failed request, but an earlier request may have
   // written.
-  const why = message.replace(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
+  const why = message.replaceAll(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
   return new KvError({
     reason: "undetermined",
     code,

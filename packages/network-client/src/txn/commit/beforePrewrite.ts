@@ -1,4 +1,5 @@
 /** The cases in which a commit ends without a prewrite. Only the body's pessimistic locks must then be removed. */
+import { mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
@@ -6,8 +7,8 @@ import { isLastAttempt } from "../call/Call.ts"
 import { conflictAt, existsAlready, refusalOf } from "../contract/txnErrors.ts"
 import { heartBeatCommand } from "../requests/commands.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
-import { mayLoseLocks, staleView } from "./commitConditions.ts"
-import { committed, conflict, failed, type Outcome, timeIsOver } from "./Outcome.ts"
+import { staleView } from "./commitConditions.ts"
+import { committed, conflict, failed, notCommitted, type Outcome, timeIsOver } from "./Outcome.ts"
 
 /**
  * A commit with more keys than this does not check whether reruns are queued for them. The check would cost more than
@@ -31,9 +32,25 @@ export const endWithoutPrewrite = (
     return Effect.succeed(conflict(txn.parts.reruns.conflictAt(key, error)))
   }
   const existing = txn.writes.insertOfExisting()
-  if (existing === undefined) return undefined
-  return Effect.map(thenUnlock(txn, staleView(txn)), (stale) => stale ?? failed(existsAlready(existing.key)))
+  return existing && failAsExisting(txn, existing.key)
 }
+
+const failAsExisting = (txn: CommittingTxn, key: Uint8Array): Effect.Effect<Outcome, KvError> =>
+  Effect.map(thenUnlock(txn, staleView(txn)), (stale) => stale ?? failed(existsAlready(key)))
+
+/**
+ * Checks the inserts that a later delete has replaced, and returns the outcome if one of those keys exists. Reading the
+ * snapshot is enough, because the prewrite of the delete conflicts with any later write.
+ */
+export const checkDeletedInserts = Effect.fnUntraced(function* (
+  txn: CommittingTxn
+): Effect.fn.Return<Outcome | undefined, KvError> {
+  const items = txn.writes.deletedInserts()
+  const read = Effect.flatMap(txn.timestamp, (ts) => txn.readsAt(ts).batchGet(items))
+  const found = yield* Effect.onError(Effect.mapError(read, notCommitted), () => Effect.sync(() => txn.unlock()))
+  const existing = items.find(({ key }) => found.has(mapKey(key)))
+  return existing && (yield* failAsExisting(txn, existing.key))
+})
 
 type Obstacle = { readonly type: "DeadlinePassed" } | { readonly type: "RerunQueued"; readonly key: Uint8Array }
 
@@ -70,11 +87,6 @@ export const thenUnlock = <A, E>(txn: CommittingTxn, work: Effect.Effect<A, E>):
 const commitLocksOnly = (txn: CommittingTxn, locks: ReadonlyArray<Mutation>): Effect.Effect<Outcome, KvError> => {
   // A single locked read is consistent by itself, so it does not matter whether its lock was lost.
   const stillLocked = locks.length === 1 ? Effect.succeed(committed) : checkPrimaryLock(txn, (locks[0] as Mutation).key)
-  const needsValidation =
-    txn.recorded !== undefined ||
-    (mayLoseLocks(txn) && locks.length > 1) ||
-    (txn.isolation === "serializable" && txn.commitLimits.length > 0)
-  if (!needsValidation) return stillLocked
   return Effect.flatMap(staleView(txn), (stale) => (stale === undefined ? stillLocked : Effect.succeed(stale)))
 }
 

@@ -27,7 +27,7 @@ const checkedReads = (
     return { startKey: start, endKey: end }
   }
   const leadTs = minCommitTs + absenceLead
-  const latestTs = maxCommitTs !== undefined && maxCommitTs < leadTs ? maxCommitTs : leadTs
+  const latestTs = maxCommitTs < leadTs ? maxCommitTs : leadTs
   const emptyRanges = emptyAt(latestTs).map(encoded)
   return {
     maxCommitTs: emptyRanges.length === 0 ? maxCommitTs : latestTs,
@@ -80,6 +80,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
     "prewrite",
     items,
     ({ context }, taken, isRetryRequest) => {
+      if (taken.length < plan.mutations.length) plan.wasDivided = true
       const protocol = protocolOf(plan, taken.length)
       const isOnePhase = protocol === "onePhase"
       const useAsyncCommit = protocol === "asyncCommit"
@@ -95,7 +96,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         // Send 0n if reads must be validated, because readers cannot push a lock without a `minCommitTs`. Each push
         // would repeat the validation, so with busy readers the commit might never finish.
         minCommitTs: plan.checksReads ? 0n : plan.minCommitTs,
-        maxCommitTs: (checked ?? plan).maxCommitTs ?? 0n,
+        maxCommitTs: (checked ?? plan).maxCommitTs,
         forUpdateTs: plan.forUpdateTs ?? 0n,
         pessimisticActions: plan.forUpdateTs === undefined ? [] : checksOf(plan, taken),
         forUpdateTsConstraints: plan.guards || plan.lockedAt ? expectedLocksOf(plan, taken) : [],

@@ -4,7 +4,6 @@
  */
 import { Effect, Result } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
-import { isKnownToHave } from "../../servers/abilities.ts"
 import { conflictAt } from "../contract/txnErrors.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { checkReads } from "./checkReads.ts"
@@ -41,24 +40,21 @@ export const renewLimits = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns true if a lock that the body has taken may have been lost. Releasing a rerun lock can remove such a lock.
- * Also, TiKV keeps pessimistic locks in memory, and loses them when a leader fails.
+ * Returns true if the body may have seen data from two points in time. Without locks it has seen one snapshot, and a
+ * single locked read is consistent by itself. Two locked reads are not, because a lock can expire in between.
  */
-export const mayLoseLocks = (txn: CommittingTxn): boolean =>
-  txn.hasTwoTimestamps || !isKnownToHave(txn.parts.routing, "durableLocks")
+const mayBeStale = ({ commitLimits, holdsLocks, isolation, recorded, writes }: CommittingTxn): boolean =>
+  holdsLocks &&
+  (writes.lockedCount > 1 || recorded !== undefined || (isolation === "serializable" && commitLimits.length > 0))
 
 /**
  * Validates the reads of a transaction that ends without a prewrite, because it only locked keys or its body failed.
- * Locking a key returns its newest value, so the body may have seen data from two points in time. A serializable
- * transaction must not report a result or an error that is based on such a view. Without locks the body has seen one
- * snapshot, which is always consistent.
- *
- * A transaction that may have lost a lock is validated at either isolation level.
+ * The transaction must not report a result or an error that is based on an inconsistent view.
  */
 export const staleView = Effect.fnUntraced(function* (
   txn: CommittingTxn
 ): Effect.fn.Return<Conflict | undefined, KvError> {
-  if (!txn.holdsLocks || (txn.isolation !== "serializable" && !mayLoseLocks(txn))) return undefined
+  if (!mayBeStale(txn)) return undefined
   yield* txn.settleReads()
   const ts = yield* txn.parts.timestamp(txn.deadlineMs)
   const limits = yield* renewLimits(txn, ts)

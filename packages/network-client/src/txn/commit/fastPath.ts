@@ -34,6 +34,7 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
   if (
     txn.holdsLocks ||
     txn.hasTwoTimestamps ||
+    txn.writes.hasHiddenInserts ||
     obstacleTo(txn, mutations, sinceMs) !== undefined ||
     !isOneSmallRequest(txn, mutations) ||
     (checksReads && onlyRead === undefined)

@@ -12,6 +12,7 @@ import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { prewriteCommand } from "./commitCommands.ts"
 import { renewLimits } from "./commitConditions.ts"
+import { windowEndOf } from "./commitWindow.ts"
 import { answered, type FirstRound } from "./PrewriteRound.ts"
 import { planAfterOnePhase } from "./settle.ts"
 
@@ -51,14 +52,23 @@ export const prewriteInOnePhase = Effect.fnUntraced(function* (
 ): Effect.fn.Return<FirstRound | undefined, KvError> {
   const { deadlineMs, parts } = txn
   const { codec, runner } = parts.routing
-  const minCommitTs = (yield* parts.timestamp(deadlineMs)) + 1n
+  const newestTs = yield* parts.timestamp(deadlineMs)
+  const minCommitTs = newestTs + 1n
+  const windowEndTs = windowEndOf(txn, inTwoPhases.startTs, newestTs)
   // Renew the commit limits first. The body of a large transaction often outlasts them, and the store would then
   // decline.
   const limits = yield* renewLimits(txn, minCommitTs)
   // If the renewal fails, fall back to two phases. The second phase checks the limits again, and reports the conflict.
   if (limits.type === "Conflict") return undefined
-  const maxCommitTs = limits.lowestTs
-  const plan = { ...inTwoPhases, minCommitTs, maxCommitTs, mayCommitInPrewrite: true, allowsAsyncCommit: false }
+  const lowestTs: bigint = limits.lowestTs ?? windowEndTs
+  const plan: CommitPlan = {
+    ...inTwoPhases,
+    minCommitTs,
+    maxCommitTs: lowestTs < windowEndTs ? lowestTs : windowEndTs,
+    windowEndTs,
+    mayCommitInPrewrite: true,
+    allowsAsyncCommit: false
+  }
   const { command, taken } = prewriteCommand(codec, plan.mutations, plan)
   const sent = yield* Effect.result(runner.runUntil(command, txn.answerDeadlineMs))
   const next = planAfterOnePhase(plan, inTwoPhases)

@@ -6,7 +6,8 @@
  *
  * 1. The repeated request succeeds. Prewrite and commit are idempotent, so nothing is left to settle.
  * 2. No reply arrives in time. The request fails with the reason `undetermined`, and so does the transaction. The next
- *    client that meets a lock finishes the transaction one way or the other (locks/clearLocks.ts).
+ *    client that meets a lock finishes the transaction one way or the other (locks/clearLocks.ts). A read after
+ *    that failure is final (commitWindow.ts).
  * 3. A store refuses or declines the repeated request. That proves nothing about the first request, which may have been
  *    applied or may still arrive. The functions of this file then ask the stores.
  */
@@ -16,6 +17,7 @@ import { refusalOf } from "../contract/txnErrors.ts"
 import { checkSecondaryLocksCommand, getCommand, type Kind, plainRead } from "../requests/commands.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommitParts, CommittingTxn } from "./CommittingTxn.ts"
+import { afterWindow } from "./commitWindow.ts"
 import { type CommitDecision, type Decision, outcomeUnknown, undetermined } from "./Outcome.ts"
 import type { NeedsSecondPhase, PrewriteFailure, Progress } from "./PrewriteRound.ts"
 
@@ -62,13 +64,15 @@ export const settlePrewrite = (
   plan: CommitPlan,
   result: NeedsSecondPhase | PrewriteFailure
 ): Effect.Effect<Decision | NotCommitted> => {
-  if (result.type !== "NeedsSecondPhase") {
+  const giveUp = (error: KvError): Effect.Effect<Decision> => {
     txn.stopHeartBeats()
-    if (result.error.reason === "undetermined") return Effect.succeed(undetermined(result.error))
+    return Effect.map(afterWindow(txn, plan, error), undetermined)
   }
-  return Effect.catch(checkAllKeys(txn.parts, plan, txn.answerDeadlineMs), (error) =>
-    Effect.succeed(undetermined(error))
-  )
+  if (result.type !== "NeedsSecondPhase") {
+    if (result.error.reason === "undetermined") return giveUp(result.error)
+    txn.stopHeartBeats()
+  }
+  return Effect.catch(checkAllKeys(txn.parts, plan, txn.answerDeadlineMs), giveUp)
 }
 
 /**

@@ -23,7 +23,7 @@ export const storesTakeTimestamp = (
   items: ReadonlyArray<KeyItem>,
   onlyRead: OnlyRead | undefined
 ): boolean =>
-  !timestamps.hasWaitingMoment &&
+  !timestamps.needsScheduler &&
   items.every(({ key }) => routing.runner.savesRoundTrip(key, StoreFeature.commitTimestamp)) &&
   // The ranges of absence conditions depend on the time of the commit, so the client needs its own timestamp if there
   // are any.

@@ -1,14 +1,19 @@
 /**
  * The pessimistic locks that a transaction's function (its body) takes in one attempt, with `getForUpdate` and `lock`.
  * The first locked key becomes the primary key.
+ *
+ * The body can start several calls at once. They run concurrently, except that a call waits:
+ *
+ * - for earlier calls that lock one of its keys, so that each key is locked once and has one value;
+ * - until the primary key is locked. Each lock names that key, and expires without the heartbeats that it gets.
  */
 import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { Effect } from "effect"
+import { codeOfText } from "@reefkv/wire/internal"
+import { Deferred, Effect } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import type { Isolation } from "../../contract/options.ts"
-import { isKnownToHave } from "../../servers/abilities.ts"
 import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
 import { conflictAt, isAboutRequest, refusalOf } from "../contract/txnErrors.ts"
@@ -45,13 +50,15 @@ export class BodyLocks {
   primary: Uint8Array | undefined
   /** The newest timestamp at which the body has locked keys, from its first lock request on. */
   forUpdateTs: bigint | undefined
-  /**
-   * The `forUpdateTs` of each lock, by `mapKey`. It is only recorded for TiKV, which can lose locks (see `CommitPlan`).
-   */
+  /** The `forUpdateTs` of each lock, by `mapKey`. See `CommitPlan.lockedAt`. */
   lockedAt: Map<string, bigint> | undefined
   private readonly txn: LockingAttempt
   private readonly clearLocks: ClearLocks
   private first: QueueWait | undefined
+  /** For each key that a call is still locking, by `mapKey`, the end of the last such call. */
+  private readonly pending = new Map<string, Deferred.Deferred<void>>()
+  /** The end of the request for the key that is to become the primary key, while it runs. */
+  private primaryAsked: Deferred.Deferred<void> | undefined
 
   constructor(txn: LockingAttempt, clearLocks: ClearLocks) {
     this.txn = txn
@@ -60,6 +67,48 @@ export class BodyLocks {
 
   /** Locks the keys, and puts their values into the buffer. */
   take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
+    return Effect.suspend(() => {
+      const { pending } = this
+      const earlier = this.whenLocked(items)
+      const ids = items.map(({ key }) => mapKey(key))
+      const ended = Deferred.makeUnsafe<void>()
+      for (const id of ids) pending.set(id, ended)
+      const taken =
+        earlier === undefined ? this.takeMissing(items) : Effect.flatMap(earlier, () => this.takeMissing(items))
+      return Effect.onExit(taken, () => {
+        for (const id of ids) if (pending.get(id) === ended) pending.delete(id)
+        return Deferred.succeed(ended, undefined)
+      })
+    })
+  }
+
+  /**
+   * Returns a wait for the calls that are now locking any of the keys, or undefined if there are none. The wait also
+   * ends if such a call fails.
+   */
+  whenLocked(items: ReadonlyArray<KeyItem>): Effect.Effect<void> | undefined {
+    const { pending } = this
+    if (pending.size === 0) return undefined
+    const calls = new Set(items.flatMap(({ key }) => pending.get(mapKey(key)) ?? []))
+    return calls.size === 0 ? undefined : Effect.forEach(calls, Deferred.await, { discard: true })
+  }
+
+  private takeMissing(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
+    const missing = items.filter(({ key }) => !this.txn.writes.isLocked(key))
+    if (missing.length === 0) return Effect.void
+    if (this.primary !== undefined) return this.request(missing)
+    const goOn = () => this.takeMissing(missing)
+    if (this.primaryAsked !== undefined) return Effect.flatMap(Deferred.await(this.primaryAsked), goOn)
+    const asked = Deferred.makeUnsafe<void>()
+    this.primaryAsked = asked
+    const primary = Effect.onExit(this.request(missing.slice(0, 1)), () => {
+      this.primaryAsked = undefined
+      return Deferred.succeed(asked, undefined)
+    })
+    return missing.length === 1 ? primary : Effect.flatMap(primary, goOn)
+  }
+
+  private request(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
     const { txn } = this
     return Effect.flatMap(txn.timestamp, (startTs) => {
       this.forUpdateTs ??= startTs
@@ -125,7 +174,6 @@ export class BodyLocks {
       txn.writes.setLocked(key, value && own(value))
       // If the key was locked at a newer version than requested, the transaction must commit after that version.
       if (conflictTs > (this.forUpdateTs ?? startTs)) this.forUpdateTs = conflictTs
-      if (isKnownToHave(txn.parts.routing, "durableLocks")) continue
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
@@ -145,6 +193,8 @@ export class BodyLocks {
         if (error.deadlock !== undefined) {
           const key = txn.parts.routing.codec.decodeKey(error.deadlock.lockKey)
           txn.conflict = txn.lostTo(error.deadlock.lockTs, key, "is in a deadlock with other transactions")
+        } else if (codeOfText(error.abort) === "history-collected") {
+          txn.conflict = conflictAt(undefined, `began too long ago: ${error.abort}`)
         } else if (txn.holdsLocks && !isAboutRequest(error)) {
           txn.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
         }
@@ -153,7 +203,8 @@ export class BodyLocks {
       // A write conflict means that the key was written after the request's `forUpdateTs`. Retry with a newer
       // timestamp.
       if (errors.some(({ conflict }) => conflict !== undefined)) {
-        this.forUpdateTs = yield* txn.parts.timestamp(txn.deadlineMs)
+        const ts = yield* txn.parts.timestamp(txn.deadlineMs)
+        if (ts > (this.forUpdateTs ?? 0n)) this.forUpdateTs = ts
       }
       const held = yield* wait.heldOf(errors.flatMap(({ locked }) => locked ?? []))
       if (held !== undefined) yield* wait.pass(held)

@@ -49,7 +49,7 @@ export class RegionSweeps {
     const request =
       lock.lockType === kvrpcpb.Op.PessimisticLock
         ? Effect.map(
-            runner.run(unlockRegionCommand(key, lock.lockVersion), timeoutMs),
+            runner.run(unlockRegionCommand(key, lock.lockVersion, lock.lockForUpdateTs), timeoutMs),
             ({ reply }) => reply.value.errors.length === 0
           )
         : Effect.map(

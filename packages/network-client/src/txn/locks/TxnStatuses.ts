@@ -83,8 +83,10 @@ export class TxnStatuses {
         }
         const end = yield* endOfAsyncCommit(parts, primary, deadlineMs)
         if (end !== undefined) {
-          setBounded(this.ends, lock.lockVersion, end)
-          return yield* Effect.as(removeIfAllowed(parts, [primary], end, deadlineMs), end)
+          // Remember the end only once the primary key has it. Until then the transaction's own client can roll it back
+          // there, and the other keys must follow.
+          if (yield* removeIfAllowed(parts, [primary], end, deadlineMs)) setBounded(this.ends, lock.lockVersion, end)
+          return end
         }
         options.forceSyncCommit = true
       }

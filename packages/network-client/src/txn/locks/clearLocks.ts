@@ -16,7 +16,7 @@
  * the background. Readers do not wait for that, but read past the locks. Writers wait only if they need many of the
  * keys.
  */
-import type { kvrpcpb } from "@reefkv/wire"
+import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { TxnRequests } from "../requests/TxnRequests.ts"
@@ -52,6 +52,15 @@ export type ClearLocks = (
   /** If true, transactions that are still running are ended too. */
   isForced?: boolean
 ) => Effect.Effect<Cleared, KvError>
+
+/**
+ * Groups the locks whose fate one status decides. A transaction that has not prewritten can give up one primary key and
+ * continue with another, so the status at a primary key says nothing about the locks that name another.
+ */
+const groupsOf = (locks: ReadonlyArray<kvrpcpb.LockInfo>): ReadonlyArray<ReadonlyArray<kvrpcpb.LockInfo>> =>
+  [...Map.groupBy(locks, ({ lockVersion }) => lockVersion).values()].flatMap((ofTxn) =>
+    ofTxn.some(isPrewritten) ? [ofTxn] : [...Map.groupBy(ofTxn, ({ primaryLock }) => mapKey(primaryLock)).values()]
+  )
 
 export const makeClearLocks = (parts: TxnRequests): ClearLocks => {
   const statuses = new TxnStatuses(parts)
@@ -98,7 +107,7 @@ export const makeClearLocks = (parts: TxnRequests): ClearLocks => {
     const ignored: Array<bigint> = []
     const committed: Array<bigint> = []
     let held: kvrpcpb.LockInfo | undefined
-    for (const ofTxn of Map.groupBy(locks, ({ lockVersion }) => lockVersion).values()) {
+    for (const ofTxn of groupsOf(locks)) {
       // Prefer a prewritten lock, because a pessimistic lock may name an outdated primary key.
       const lock = ofTxn.find(isPrewritten) ?? (ofTxn[0] as kvrpcpb.LockInfo)
       const status = yield* statuses.of(lock, asker)

@@ -58,7 +58,7 @@ export class ReadTimestamp {
    * snapshot waits for its timestamp, because this timestamp could then be the lower one (Timestamps.ts).
    */
   get mayComeFromStore(): boolean {
-    return this.acceptsAny && !this.parts.timestamps.hasWaitingMoment
+    return this.acceptsAny && !this.parts.timestamps.needsScheduler
   }
   /** True if no call has requested the timestamp yet, and a store may obtain it. */
   get allowsFirstRead(): boolean {

@@ -70,7 +70,7 @@ export const makeReads = (
     },
     newestNow: (key) => {
       runner.check()
-      if (parts.timestamps.hasWaitingMoment) return undefined
+      if (parts.timestamps.needsScheduler) return undefined
       const values = lookUpNow(routing, { keys: [key] }, newest)?.values
       return values?.length === 1 ? { value: values[0] } : undefined
     },

@@ -8,13 +8,13 @@
  *   2. The program calls `get`, which reads at timestamp 10.
  *   3. Another client commits at 11, and the watch gets 12. Neither the read nor the watch sees that commit.
  *
- * So while a moment waits, no call takes a timestamp from a store or reads without a timestamp (`hasWaitingMoment`). A
+ * So while a moment waits, no call takes a timestamp from a store or reads without a timestamp (`needsScheduler`). A
  * timestamp from the scheduler is given to the oldest waiting moment that began before it was requested, and the
  * original requester asks again. A healthy scheduler answers in order, so only a fault causes such an extra request.
  */
 import { Effect, Scheduler } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
-import type { PdClient } from "../../pd/PdClient.ts"
+import type { TimestampSource } from "./TimestampFloor.ts"
 
 interface Moment {
   /** Moments are numbered from 1, in the order of their calls. */
@@ -25,7 +25,7 @@ interface Moment {
   next: Moment | undefined
 }
 
-type Source = Pick<PdClient, "timestamp" | "timestampAtOnce">
+type Source = TimestampSource & { readonly isActive?: boolean }
 
 /**
  * Runs an Effect without yielding to other fibers. It wraps the steps between a program's call and `takeForMoment`,
@@ -52,6 +52,11 @@ export class Timestamps {
 
   get hasWaitingMoment(): boolean {
     return this.oldest !== undefined
+  }
+
+  /** True if no call may take a timestamp from a store, or read without one. See also TimestampFloor.ts. */
+  get needsScheduler(): boolean {
+    return this.hasWaitingMoment || this.pd.isActive === true
   }
 
   /** Obtains a timestamp from the scheduler that is above the timestamps of all moments that began before this call. */

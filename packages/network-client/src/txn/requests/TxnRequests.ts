@@ -6,11 +6,13 @@ import type { BatchCommand, RegionReply } from "../../routing/Command.ts"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { type Batch, runBatch } from "../../routing/runBatch.ts"
 import { type Backoff, backoffs } from "../../time/backoff.ts"
+import { TimestampFloor } from "./TimestampFloor.ts"
 import { Timestamps } from "./Timestamps.ts"
 
 export class TxnRequests {
   readonly routing: Routing
   readonly timestamps: Timestamps
+  readonly floor: TimestampFloor
   /**
    * This client's transactions whose locks are being committed or rolled back in the background, indexed by start
    * timestamp. Each Deferred yields true if all locks were removed.
@@ -22,7 +24,8 @@ export class TxnRequests {
 
   constructor(routing: Routing, random: (typeof Random.Random)["Service"], finish: TxnRequests["finish"]) {
     this.routing = routing
-    this.timestamps = new Timestamps(routing.pd)
+    this.floor = new TimestampFloor(routing.pd, routing.runner)
+    this.timestamps = new Timestamps(this.floor)
     this.random = random
     this.finish = finish
   }

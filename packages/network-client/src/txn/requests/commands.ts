@@ -372,12 +372,16 @@ export const resolveRegionCommand = (key: Uint8Array, startVersion: bigint, comm
     onLocks
   )
 
-/** As `unlockCommand`, for all pessimistic locks of the transaction in the region of `key`. */
-export const unlockRegionCommand = (key: Uint8Array, startVersion: bigint) =>
+/**
+ * As `unlockCommand`, for the whole region of `key`. `lockedAt` is the `forUpdateTs` of a lock that has ended, or 0n if
+ * it is unknown. Later locks stay, because the transaction may still be running with another primary key.
+ */
+export const unlockRegionCommand = (key: Uint8Array, startVersion: bigint, lockedAt: bigint) =>
   commandFor(
     "pessimisticRollback",
     key,
-    ({ context }) => kvrpcpb.PessimisticRollbackRequest.create({ context, startVersion, forUpdateTs: TIMESTAMP_MAX }),
+    ({ context }) =>
+      kvrpcpb.PessimisticRollbackRequest.create({ context, startVersion, forUpdateTs: lockedAt || TIMESTAMP_MAX }),
     onLocks
   )
 

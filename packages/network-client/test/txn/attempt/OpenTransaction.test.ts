@@ -210,6 +210,8 @@ describe("an attempt", () => {
     t.on("prewrite", () => {
       t.time.nowMs = 200
       open.onDue()
+      // The store committed in time, and only its reply is late.
+      return { onePcCommitTs: t.issued[0] + 1n }
     })
     const body = (txn) => {
       open = txn

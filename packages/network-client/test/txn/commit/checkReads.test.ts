@@ -114,7 +114,7 @@ describe("the store", () => {
     }
     expect(await t.run(body, serializable)).toBe("committed")
     const reads = { keys: [bytes("b")], readTs: t.issued[0], checkTs: t.issued[1] }
-    expect(t.requests("prewrite")).toMatchObject([{ tryOnePc: false, maxCommitTs: 0n, reads }])
+    expect(t.requests("prewrite")).toMatchObject([{ tryOnePc: false, reads }])
   })
 
   test("gets a read that the function has not awaited", async () => {

@@ -173,14 +173,14 @@ describe("a round", () => {
     ).toMatchObject({ reason })
   })
 
-  test("expects the function's locks, and on TiKV their timestamps", async () => {
+  test("expects the function's locks, with their timestamps", async () => {
     for (const isTikv of [false, true]) {
       const t = scripted({ isTikv })
       await t.run(locking(t, "b", writing("a", "b")))
       expect(t.requests("prewrite")[0]).toMatchObject({
         forUpdateTs: t.issued[0],
         pessimisticActions: [Action.DO_CONSTRAINT_CHECK, Action.DO_PESSIMISTIC_CHECK],
-        forUpdateTsConstraints: isTikv ? [{ index: 1, expectedForUpdateTs: t.issued[0] }] : []
+        forUpdateTsConstraints: [{ index: 1, expectedForUpdateTs: t.issued[0] }]
       })
     }
   })

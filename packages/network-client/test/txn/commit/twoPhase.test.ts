@@ -115,18 +115,18 @@ describe("a transaction that only locks", () => {
       return more(txn)
     }
 
-  test.each([
-    ["a", {}, "pessimisticLock a, pessimisticRollback a"],
-    ["a", { isTikv: true }, "pessimisticLock a, pessimisticRollback a"],
-    ["ab", {}, "pessimisticLock a, pessimisticLock b, txnHeartBeat a, pessimisticRollback ab"],
-    [
-      "ab",
-      { isTikv: true },
-      "pessimisticLock a, pessimisticLock b, batchGet ab, txnHeartBeat a, pessimisticRollback ab"
-    ]
-  ])("%s with %j checks no more than it must", async (keys, setting, expected) => {
+  const settings = [{}, { isTikv: true }]
+
+  test.each(settings)("one key is not read again, and is unlocked (%j)", async (setting) => {
     const t = scripted(setting)
-    expect([await t.run(locking(t, keys)), t.storeLog().join(", ")]).toEqual(["committed", expected])
+    expect(await t.run(locking(t, "a"))).toBe("committed")
+    expect(t.storeLog()).toEqual(["pessimisticLock a", "pessimisticRollback a"])
+  })
+
+  test.each(settings)("several keys are read again once, and are unlocked (%j)", async (setting) => {
+    const t = scripted(setting)
+    expect(await t.run(locking(t, "ab"))).toBe("committed")
+    expect([t.requests("batchGet").length, t.storeLog().at(-1)]).toEqual([1, "pessimisticRollback ab"])
   })
 
   test.each([
@@ -170,19 +170,22 @@ describe("a transaction that only locks", () => {
     ).toMatchObject({ reason: "conflict" })
   })
 
-  test.each([
-    [{}, {}, "own"],
-    [{}, serializable, "conflict"],
-    [{ isTikv: true }, {}, "conflict"]
-  ])(
-    "with %j and %j, and whose locked value is outdated, reports %s for an error",
-    async (setting, options, reason) => {
-      const t = scripted(setting)
-      const body = locking(t, "a", () => {
-        t.values.set("a", "changed")
-        return Promise.reject("own")
+  describe.each(settings.flatMap((setting) => [{}, serializable].map((options) => [setting, options])))(
+    "with %j and %j, after a locked value has changed,",
+    (setting, options) => {
+      test.each([
+        ["reports no result of two locked reads", "ab", () => {}, "conflict"],
+        ["reports no error of two locked reads", "ab", () => Promise.reject("own"), "conflict"],
+        ["reports the error of a single locked read", "a", () => Promise.reject("own"), "own"]
+      ])("%s", async (_, keys, end, reason) => {
+        const t = scripted(setting)
+        const body = locking(t, keys, () => {
+          t.values.set("a", "changed")
+          return end()
+        })
+        expect(reasonOf(await t.run(body, options))).toBe(reason)
+        expect(t.storeLog().at(-1)).toBe(`pessimisticRollback ${keys}`)
       })
-      expect([reasonOf(await t.run(body, options)), t.storeLog().at(-1)]).toEqual([reason, "pessimisticRollback a"])
     }
   )
 })

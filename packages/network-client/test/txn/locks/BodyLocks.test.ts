@@ -74,12 +74,12 @@ test.each([
   expect(sent("pessimisticLock")).toMatchObject([{ minCommitTs: ts }])
 })
 
-test.each(["ReefKV", "TiKV"])("a newer version raises forUpdateTs, which only TiKV needs by key (%s)", (servers) => {
+test.each(["ReefKV", "TiKV"])("a newer version raises forUpdateTs, which is recorded by key (%s)", (servers) => {
   const { answers, locks, run, take } = setUp(scriptedStores({ servers }))
   answers.pessimisticLock = inTurn(grantedAt(0n), grantedAt(tsAt(5)), grantedAt(0n))
   for (const letter of "abc") run(take(letter))
   const lockedAt = new Map([startTs, tsAt(5), tsAt(5)].map((ts, i) => [mapKey(bytes("abc"[i])), ts]))
-  expect([locks.forUpdateTs, locks.lockedAt]).toEqual([tsAt(5), servers === "TiKV" ? lockedAt : undefined])
+  expect([locks.forUpdateTs, locks.lockedAt]).toEqual([tsAt(5), lockedAt])
 })
 
 test("forUpdateTs is set by the first lock request, so that the commit counts as pessimistic", () => {
@@ -89,11 +89,52 @@ test("forUpdateTs is set by the first lock request, so that the commit counts as
   expect(locks.forUpdateTs).toBe(startTs)
 })
 
-test("if two requests lock the same key, the higher timestamp is recorded, as in the store", () => {
-  const { answers, locks, run, take } = setUp(scriptedStores({ servers: "TiKV" }), { hasRerunLock: true })
-  answers.pessimisticLock = inTurn({ afterMs: 9 }, grantedAt(tsAt(5)))
-  run(Effect.all([take("a"), take("a")], { concurrency: 2 }))
-  expect([...locks.lockedAt.values()]).toEqual([tsAt(5)])
+describe("concurrent calls", () => {
+  const atOnce = (...calls) => Effect.all(calls.map(Effect.result), { concurrency: "unbounded" })
+  const requestsOf = (sent) =>
+    sent("pessimisticLock").map(({ atMs, keys, primaryLock }) => `${keys.join("")} of ${text(primaryLock)} at ${atMs}`)
+
+  test("name one primary key, and run side by side once it is locked", () => {
+    const { answers, run, sent, take } = setUp()
+    answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
+    run(atOnce(take("a"), take("b"), take("c")))
+    expect(requestsOf(sent)).toEqual(["a of a at 0", "b of a at 9", "c of a at 9"])
+  })
+
+  test("request each key only once", () => {
+    const { answers, run, sent, take } = setUp()
+    run(take("p"))
+    answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
+    run(atOnce(take("a"), take("ab"), take("b"), take("c")))
+    expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0", "c of p at 0", "b of p at 9"])
+  })
+
+  test("choose the next key as the primary key if the first is refused", () => {
+    const { answers, run, sent, take } = setUp()
+    answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, grantedAt(0n), grantedAt(0n))
+    run(atOnce(take("a"), take("b"), take("c")))
+    expect(requestsOf(sent)).toEqual(["a of a at 0", "b of b at 9", "c of b at 9"])
+  })
+
+  test("go on if an earlier call is interrupted", () => {
+    const { answers, fork, run, take, txn } = setUp()
+    answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, grantedAt(0n))
+    const earlier = fork(take("a"))
+    run(
+      atOnce(
+        take("a"),
+        Effect.sync(() => earlier.interruptUnsafe())
+      )
+    )
+    expect(txn.writes.isLocked(bytes("a"))).toBe(true)
+  })
+})
+
+test("a first lock below the GC safe point is a conflict, so that the transaction runs again", () => {
+  const { answers, run, take, txn } = setUp()
+  const abort = "the data at timestamp 1 was garbage collected"
+  answers.pessimisticLock = inTurn(refusedWith(keyError({ abort })))
+  expect([run(Effect.flip(take("a"))).reason, txn.conflict.reason]).toEqual(["conflict", "conflict"])
 })
 
 describe("a refused request", () => {
@@ -179,20 +220,6 @@ describe("the first lock request of a transaction", () => {
     stores.fork(setUp(stores).take("a"))
     stores.locks.stopWaiting()
     stores.advance()
-    expect(stores.times()).toEqual([0, 0])
-  })
-
-  test("stops waiting when another request of its transaction gets a lock", () => {
-    const stores = behindAnother()
-    const { take } = setUp(stores)
-    stores.run(Effect.all([take("a"), take("b")], { concurrency: 2 }))
-    expect(stores.times()).toEqual([0, 0, 0])
-  })
-
-  test("is the only one that waits", () => {
-    const stores = behindAnother()
-    const { take } = setUp(stores)
-    for (const _ of [1, 2]) stores.fork(take("a"))
     expect(stores.times()).toEqual([0, 0])
   })
 
