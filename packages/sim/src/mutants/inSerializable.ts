@@ -137,8 +137,8 @@ export const inSerializable: MutantsByName = {
     what: "a transaction that locks keys and writes nothing does not check its reads",
     workload,
     in: "commitLocksOnly",
-    from: "if (!needsValidation)",
-    to: "if (true)"
+    from: "staleView(txn)",
+    to: "Effect.undefined"
   },
   "check-ignores-locks": {
     what: "the check reads past the locks of other transactions, which may commit before its timestamp",

@@ -170,7 +170,8 @@ export const inTransactions: MutantsByName = {
     what: "a transaction commits before the timestamp of a reader that has ignored its lock",
     workload: "scenario/txn/commit-after-an-ignored-lock",
     in: "commitKey",
-    from: "if (commitTs < lock.minCommitTs) throw commitTsExpired(key, lock, commitTs)"
+    from: "commitTs < lock.minCommitTs",
+    to: "false"
   },
   "lost-prewrite-not-settled": {
     what: "a client calls a transaction failed while an unanswered prewrite can still commit it",

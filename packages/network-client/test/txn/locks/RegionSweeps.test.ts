@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { RegionSweeps } from "../../../src/txn/locks/RegionSweeps.ts"
 import { denied, lockAt, otherTs, pessimistic, scriptedStores, unreachable } from "../scriptedStores.ts"
@@ -23,6 +24,15 @@ test("calls share a running sweep only for the same transaction and kind of lock
   expect(takeLog()).toEqual(["resolveLock", "pessimisticRollback", "resolveLock"])
   run(sweeps.start([locks[0]], 0n))
   expect(takeLog()).toEqual(["resolveLock"])
+})
+
+test.each([
+  [7n, 7n],
+  [0n, TIMESTAMP_MAX]
+])("a sweep from a pessimistic lock at %p keeps the locks after %p", (lockForUpdateTs, forUpdateTs) => {
+  const { run, sent, sweeps } = setUp()
+  run(sweeps.start([lockAt("a", { ...pessimistic, lockForUpdateTs })], 0n))
+  expect(sent("pessimisticRollback")).toMatchObject([{ keys: [], forUpdateTs }])
 })
 
 test("at most 32 sweeps run at once", () => {

@@ -147,6 +147,14 @@ describe("an async commit", () => {
     expect(sent("resolveLock")).toMatchObject([{ keys: ["p"], startVersion: otherTs, commitVersion }])
   })
 
+  test("does not count as committed if its own client has rolled back the primary key first", () => {
+    const { answers, ask, failureOf, statusOf } = setUp()
+    answers.checkTxnStatus = inTurn(expired, {})
+    answers.checkSecondaryLocks = () => secondary(30n)
+    answers.resolveLock = () => ({ error: keyError({ txnLockNotFound: {} }) })
+    expect([failureOf(ask()).reason, statusOf()]).toEqual(["refused", rolledBack])
+  })
+
   test("is not decided if a secondary key cannot be checked", () => {
     const { answers, ask, failureOf, sent } = setUp()
     answers.checkTxnStatus = () => expired

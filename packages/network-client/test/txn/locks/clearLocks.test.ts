@@ -1,7 +1,17 @@
 import { describe, expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
-import { denied, keyError, lockAt, numbered, otherTs, pessimistic, scriptedStores } from "../scriptedStores.ts"
+import {
+  bytes,
+  denied,
+  keyError,
+  lockAt,
+  numbered,
+  otherTs,
+  pessimistic,
+  scriptedStores,
+  text
+} from "../scriptedStores.ts"
 
 const [writer, reader, deadlineMs] = [undefined, 50n, 10_000]
 const gone = { ignored: [], committed: [], held: undefined }
@@ -20,6 +30,14 @@ test("a prewritten lock names the primary key, because that of a pessimistic loc
   const { clearLocks, run, takeLog } = scriptedStores()
   run(clearLocks([lockAt("a", { ...pessimistic, primaryLock: Uint8Array.of(1) }), lockAt("b")], writer, deadlineMs))
   expect(takeLog()).toEqual(["checkTxnStatus p", "pessimisticRollback a", "resolveLock b"])
+})
+
+test("the end of one primary key removes no pessimistic lock that names another", () => {
+  const { answers, clearLocks, run, sent } = scriptedStores()
+  const locks = [lockAt("a", { ...pessimistic, primaryLock: bytes("q") }), lockAt("b", pessimistic)]
+  answers.checkTxnStatus = ({ primaryKey }) => (text(primaryKey) === "q" ? {} : { lockTtl: 1 })
+  expect(run(clearLocks(locks, writer, deadlineMs)).held).toBe(locks[1])
+  expect(sent("pessimisticRollback")).toMatchObject([{ keys: ["a"] }])
 })
 
 test("a leftover pessimistic lock is removed", () => {
