@@ -102,7 +102,10 @@ export interface KvTransaction extends KvSnapshot {
   allowTimeFor(keys: number, bytes: number): void
   /** Sets the value of a key. All writes are applied together when the transaction commits. */
   put(key: Bytes, value: Bytes): void
-  /** Works like `put` for a new key. If the key exists, the transaction fails with the reason `exists`. */
+  /**
+   * Works like `put` for a new key. If the key exists, the transaction fails with the reason `exists`. The transaction's
+   * own earlier writes count, so a key that it has deleted can be inserted.
+   */
   insert(key: Bytes, value: Bytes): void
   delete(key: Bytes): void
   /**

@@ -23,7 +23,7 @@ const exampleCounts = {
   [guide("live")]: 1,
   [guide("simulate")]: 1,
   [guide("sql")]: 2,
-  [guide("transactions")]: 3,
+  [guide("transactions")]: 4,
   [guide("watches")]: 1
 }
 const examples = Object.keys(exampleCounts).flatMap((path) =>

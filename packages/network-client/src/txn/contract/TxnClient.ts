@@ -75,7 +75,7 @@ export interface Transaction extends Snapshot {
   readonly allowTimeFor: (keys: number, bytes: number) => void
   /** Sets the value of a key. Writes are buffered in this process until the transaction commits. */
   readonly put: (key: Bytes, value: Bytes) => void
-  /** A put of a new key: if the key exists at the commit, the transaction fails with `exists`. */
+  /** A put of a new key. If the key exists, as the transaction sees it at this call, the commit fails with `exists`. */
   readonly insert: (key: Bytes, value: Bytes) => void
   readonly delete: (key: Bytes) => void
   /**
@@ -99,8 +99,8 @@ export interface TxnClientService {
    * Runs `body` and commits what it wrote. After a conflict with another transaction it runs `body` again, so `body` should have
    * no other effects. If `body` fails or is interrupted, nothing is written. At `timeoutMs` a running `body` is interrupted.
    *
-   * Fails with `conflict` if there is no time or attempt left. After `undetermined` the transaction may have committed, or may
-   * commit later.
+   * Fails with `conflict` if there is no time or attempt left. After `undetermined` the transaction may have committed or not.
+   * A later read through this client gives the final answer.
    */
   readonly transaction: <A, E, R>(
     body: (txn: Transaction) => Effect.Effect<A, E, R>,
