@@ -14,7 +14,8 @@ const releases = [
   ["0.8", "906a403c"],
   ["0.9", "7d13fa79"],
   ["0.10", "fcf6233d"],
-  ["0.11", "8ea99af8"]
+  ["0.11", "8ea99af8"],
+  ["0.12", "644d2310"]
 ]
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300

@@ -3,7 +3,7 @@ import { test } from "bun:test"
 import { hasCommit } from "./checkout.ts"
 import { cannotRun, startRelease } from "./runningCluster.ts"
 
-const releases = ["906a403c", "7d13fa79", "fcf6233d", "8ea99af8"]
+const releases = ["906a403c", "7d13fa79", "fcf6233d", "8ea99af8", "644d2310"]
 
 test.skipIf(cannotRun || !releases.every(hasCommit)).each(releases)(
   "no request fails while a cluster of %s is upgraded, and partly rolled back",

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import * as current from "../../src/index.ts"
 import { checkoutOf, hasCommit } from "./checkout.ts"
 
-const releases = ["8d504068", "ba76eb20", "906a403c", "7d13fa79", "fcf6233d", "8ea99af8"]
+const releases = ["8d504068", "ba76eb20", "906a403c", "7d13fa79", "fcf6233d", "8ea99af8", "644d2310"]
 const cases = releases.flatMap((release) => ["owner", "guest"].map((role) => [role, release]))
 
 test.skipIf(!releases.every(hasCommit)).each(cases)(

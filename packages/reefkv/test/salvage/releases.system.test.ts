@@ -38,6 +38,8 @@ const lockCounts = {
 }
 
 test.each([
+  ["644d2310/nodes-killed", "node-1"],
+  ["644d2310/cluster-rocksdb-killed", "store-2"],
   ["8ea99af8/nodes-killed", "node-1"],
   ["8ea99af8/cluster-rocksdb-killed", "store-2"],
   ["fcf6233d/nodes-killed", "node-1"],
