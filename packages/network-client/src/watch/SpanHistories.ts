@@ -10,7 +10,10 @@ import { compareBytes, compareEnds, type metapb } from "@reefkv/wire"
 import type { Range } from "../contract/keys.ts"
 import type { Span } from "./ChangeOrder.ts"
 
-/** The maximum number of positions in one request. A span has several after regions have merged. */
+/**
+ * The maximum number of positions in one request. A span has several after regions have merged. Do not lower it: a store
+ * takes a shorter list for complete (InitialScans.ts).
+ */
 const positionsMax = 64
 
 /** What is known about one stream to a store. */

@@ -54,9 +54,9 @@ export interface Registration {
   readonly wantsRangeDeletions: boolean
   /**
    * The Raft log positions that the client received earlier and has sent back with this registration. It is undefined
-   * if the client wants no positions.
+   * if the client wants no positions. `replacePositions` changes it together with the client's copy.
    */
-  readonly seen?: ReadonlyArray<metapb.LogPosition> | undefined
+  seen?: ReadonlyArray<metapb.LogPosition> | undefined
   /** Returns the region's current log position. It is set once the registration receives the region's writes. */
   position?: (() => metapb.LogPosition | undefined) | undefined
   /** The index of the last position that the client got. */
@@ -150,6 +150,17 @@ export class FeedStream {
     registration.phase = "live"
     const entries = [Event_Row.create({ type: Event_LogType.INITIALIZED })]
     this.pushWithPosition(registration, { case: "entries", value: Event_Entries.create({ entries }) }, historyKept)
+  }
+
+  /**
+   * Replaces the client's positions before the initial scan. The event repeats the client's own timestamp, so it
+   * resolves nothing. `sentIndex` stays unset, because INITIALIZED must have a position too.
+   */
+  replacePositions(registration: Registration, position: metapb.LogPosition): void {
+    const { regionId, requestId, sinceTs } = registration
+    registration.seen = [position]
+    const event = { case: "resolvedTs", value: sinceTs } as const
+    this.enqueue({ event: Event.create({ regionId, requestId, event, position }), bytes: 0 })
   }
 
   resolved(registration: Registration, ts: bigint): void {

@@ -27,6 +27,10 @@ import type { CommitsSince, CommitTally, RecentCommits } from "./RecentCommits.t
 const scansMax = 8
 /** A scan is aborted, and releases its snapshot, if its client's queue stays full for this long. */
 const scanPatienceMs = 5_000
+/** The maximum number of registrations whose positions are judged at once, ahead of their scans. */
+const earlyChecksMax = 8
+/** Clients cut their list of positions to this length, so a full list may lack some. See SpanHistories.ts. */
+const positionsMax = 64
 
 export interface InitialScansParts {
   readonly config: StorageConfig
@@ -56,6 +60,7 @@ interface Attached {
 export class InitialScans {
   private readonly parts: InitialScansParts
   private readonly scans = Semaphore.makeUnsafe(scansMax)
+  private readonly earlyChecks = Semaphore.makeUnsafe(earlyChecksMax)
   /** The Effect that closes the snapshot, for each scan in progress. */
   private readonly snapshots = new Map<Registration, Effect.Effect<void>>()
 
@@ -74,11 +79,69 @@ export class InitialScans {
       this.snapshots.set(registration, Effect.void)
       return Effect.ensuring(this.scan(registration, regionEpoch), closeSnapshot)
     })
+    const queuedScan = this.scans.withPermits(1)(scan)
+    const checkedScan = Effect.flatMap(
+      this.earlyChecks.withPermits(1)(Effect.suspend(() => this.checkEarly(registration, regionEpoch))),
+      (error) => (error === undefined ? queuedScan : Effect.succeed(error))
+    )
+    const steps = registration.seen?.length
+      ? Effect.flatMap(
+          this.scans.withPermitsIfAvailable(1)(scan),
+          Option.match({ onSome: Effect.succeed, onNone: () => checkedScan })
+        )
+      : queuedScan
     this.parts.fork(
-      Effect.map(this.scans.withPermits(1)(scan), (error) => {
+      Effect.map(steps, (error) => {
         if (error !== undefined) this.parts.end(registration, () => feedErrorOf(regionId, error))
       })
     )
+  }
+
+  /** Advances the positions of a registration that must wait for other scans. */
+  private readonly checkEarly = Effect.fnUntraced(
+    { self: this },
+    function* (
+      registration: Registration,
+      epoch: metapb.RegionEpoch | undefined
+    ): Effect.fn.Return<errorpb.Error | undefined> {
+      if (isOver(registration)) return undefined
+      const error = yield* this.confirmLeader(registration.regionId, epoch)
+      return error ?? (yield* this.betweenPasses(() => this.advancePositions(registration)))
+    }
+  )
+
+  /**
+   * Gives a returning client this leader's position, if that hides nothing from a later verdict (docs/feed-history.md).
+   * The leadership can move on during a long scan, and the next leader could not prove the client's older position.
+   */
+  private advancePositions(registration: Registration): undefined {
+    const { regionId, seen = [], sinceTs, stream, version } = registration
+    const { ledAt, router } = this.parts
+    const status = router.region(regionId)
+    if (isOver(registration) || status?.role !== "leader" || epochOf(status.region).version !== version) return
+    if (seen.length >= positionsMax || ledAt(regionId, sinceTs)) return
+    const history = router.history?.(regionId)
+    const position = history?.position()
+    if (history === undefined || position === undefined) return
+    // The client needs its position of the same term to notice a virtual machine that was set back.
+    if (seen.some((one) => one.regionId === regionId && one.term === position.term)) return
+    if (seen.every((one) => history.judge(one, false) === "kept")) stream.replacePositions(registration, position)
+  }
+
+  private confirmLeader(
+    regionId: RegionId,
+    epoch: metapb.RegionEpoch = { confVer: 0, version: 0 }
+  ): Effect.Effect<errorpb.Error | undefined> {
+    const header = { regionId, epoch, peer: undefined, term: 0, deadlineMs: 0 }
+    const read = this.parts.router.readEffect({ header, keys: [], replicaRead: false }, () => undefined)
+    return Effect.map(read, (error) => error && toErrorpb(error))
+  }
+
+  private betweenPasses<A>(run: () => A): Effect.Effect<A | errorpb.Error> {
+    return Effect.callback((resume) => {
+      const isAccepted = this.parts.router.betweenPasses(() => resume(Effect.succeed(run())))
+      if (!isAccepted) resume(Effect.succeed(regionError.serverIsBusy("the store's loop has too much to do")))
+    })
   }
 
   /** Sends what has changed since the client's timestamp. Returns the error that ends the registration. */
@@ -91,9 +154,8 @@ export class InitialScans {
       const { config, router } = this.parts
       const { form, range, regionId, sinceTs, stream } = registration
       if (registration.phase === "over") return undefined
-      const header = { regionId, epoch: epoch ?? { confVer: 0, version: 0 }, peer: undefined, term: 0, deadlineMs: 0 }
-      const checked = yield* router.readEffect({ header, keys: [], replicaRead: false }, () => undefined)
-      if (checked !== undefined) return toErrorpb(checked)
+      const refusal = yield* this.confirmLeader(regionId, epoch)
+      if (refusal !== undefined) return refusal
       // The read above guarantees that this store has applied every acknowledged range deletion. A later deletion will
       // end the registration.
       const history = registration.wantsRangeDeletions ? this.parts.deletedRanges.since(sinceTs, range) : "intact"
@@ -102,10 +164,7 @@ export class InitialScans {
         this.parts.end(registration, () => cdcpb.Error.create(error))
         return undefined
       }
-      const attached = yield* Effect.callback<Attached | errorpb.Error>((resume) => {
-        const isAccepted = router.betweenPasses(() => resume(Effect.succeed(this.attach(registration))))
-        if (!isAccepted) resume(Effect.succeed(regionError.serverIsBusy("the store's loop has too much to do")))
-      })
+      const attached = yield* this.betweenPasses(() => this.attach(registration))
       if (!("view" in attached)) return attached
       const { region, view } = attached
       const clipped = {
@@ -177,6 +236,7 @@ export class InitialScans {
     registration.position = history?.position
     this.parts.observe(registration, status.region)
     const isKept = verdicts?.every((verdict) => verdict === "kept") === true
+    this.advancePositions(registration)
     return { view: snapshot.view, region: status.region, commitsSince: this.parts.recentCommits?.capture(), isKept }
   }
 }
