@@ -39,7 +39,8 @@ const lockCounts = {
 
 test.each([
   ["644d2310/nodes-killed", "node-1"],
-  ["644d2310/cluster-rocksdb-killed", "store-2"],
+  // Store 2 of this sample was killed before it had the last transaction. The other two stores have it.
+  ["644d2310/cluster-rocksdb-killed", "store-1"],
   ["8ea99af8/nodes-killed", "node-1"],
   ["8ea99af8/cluster-rocksdb-killed", "store-2"],
   ["fcf6233d/nodes-killed", "node-1"],
