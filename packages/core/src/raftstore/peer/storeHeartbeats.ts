@@ -6,6 +6,7 @@
 import { EngineError } from "@reefkv/engine"
 import { type metapb, pdpb } from "@reefkv/wire"
 import { Cause, Option, Result } from "effect"
+import type { PendingCleanup } from "../contract/CleanupMeter.ts"
 import type { SchedulerError } from "../contract/SchedulerClient.ts"
 import { highestIdOf, type Registration } from "../disk/register.ts"
 import { slowScoreOf } from "../health/Health.ts"
@@ -24,8 +25,27 @@ export const onStoreHeartbeatDue = (store: StoreState): void => {
   else heartbeatStore(store)
 }
 
-const cleanupOf = (store: StoreState, stats: ReturnType<typeof readStats>): pdpb.CleanupReport | undefined => {
+/** An idle store counts its pending cleanup at about this many regions per second, or once in `cleanupAgeMsMax`. */
+const countedRegionsPerSecond = 200
+const cleanupAgeMsMax = 10_000
+
+/**
+ * Counting visits every region, which would be most of the work of an idle store with thousands of regions. So the count
+ * is reused until a write, an election or a moved replica changes it. Only the effects of time, such as an expiry or a
+ * finished search, are reported late.
+ */
+const pendingCleanupOf = (store: StoreState): PendingCleanup | undefined => {
+  const { cleanup, counters, nowMs } = store
+  const changes = counters.entriesApplied + counters.snapshotsApplied + counters.peersDestroyed
+  if (cleanup?.changes === changes && nowMs < cleanup.untilMs) return cleanup.work
   const work = store.services.readCleanup()
+  const ageMs = Math.min(cleanupAgeMsMax, (1_000 * store.peers.size) / countedRegionsPerSecond)
+  store.cleanup = work && { work, changes, untilMs: nowMs + ageMs }
+  return work
+}
+
+const cleanupOf = (store: StoreState, stats: ReturnType<typeof readStats>): pdpb.CleanupReport | undefined => {
+  const work = pendingCleanupOf(store)
   return work && { ...work, reclaimableBytes: stats.reclaimableBytes ?? 0, fileBytes: stats.sizeBytes }
 }
 

@@ -22,7 +22,7 @@ import {
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
 import { encodeFirstEntry } from "../codec/commandCodec.ts"
-import type { ReadCleanup } from "../contract/CleanupMeter.ts"
+import type { PendingCleanup, ReadCleanup } from "../contract/CleanupMeter.ts"
 import type { ReadCpu } from "../contract/CpuMeter.ts"
 import type { RecoveryDue } from "../contract/Recovery.ts"
 import type { WriteObserver, WriteTrace } from "../contract/Router.ts"
@@ -174,6 +174,8 @@ export class StoreState {
    */
   isDiskProbeDue = false
   lastHeartbeat: pdpb.StoreStats | undefined
+  /** The last count of pending cleanup, which the heartbeats of an idle store repeat (peer/storeHeartbeats.ts). */
+  cleanup: { readonly work: PendingCleanup; readonly changes: number; readonly untilMs: number } | undefined
   /** Set when a graceful stop has begun. */
   stopping: GracefulStop | undefined
   /** Other stores that announced their stop, each with the tick at which the announcement expires. */

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import type { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { CleanupMeter } from "../../../src/raftstore/contract/CleanupMeter.ts"
 import type { StoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
 import { startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
@@ -118,6 +119,35 @@ test("the store's heartbeat: regions, used space that grows, and traffic", () =>
       })
     })
   ))
+
+test("an idle store with many regions seldom counts its cleanup, but reports a write's effect at once", () => {
+  let [counts, gcKeys] = [0, 0]
+  const count = () => {
+    counts++
+    return { gcKeys, gcRegions: 0, rawExpiryRegions: 0 }
+  }
+  return runTest(
+    Effect.gen(function* () {
+      const { store, ofStore } = yield* reporting({ storeHeartbeatIntervalMs: 100 })
+      const reported = () => ofStore.at(-1)?.cleanup?.gcKeys
+      const splitKeys = Array.from({ length: 199 }, (_, i) => bytes(`m${100 + i}`))
+      yield* store.admin("m", { type: "split", splitKeys })
+      yield* store.until("all regions are led", () => store.router.regions().every(({ role }) => role === "leader"))
+      yield* store.forMs(1_000)
+      counts = 0
+      yield* store.forMs(3_000)
+      expect(counts).toBe(3)
+
+      gcKeys = 1
+      yield* store.until("the count is repeated without a write", () => reported() === 1, 1_200)
+      gcKeys = 2
+      yield* store.write("a", "v")
+      const heartbeats = ofStore.length
+      yield* store.until("the next heartbeat", () => ofStore.length > heartbeats)
+      expect(reported()).toBe(2)
+    }).pipe(Effect.provideService(CleanupMeter, count))
+  )
+})
 
 test("a new leader of the scheduler gets a heartbeat of each region at once", () =>
   runTest(
