@@ -7,6 +7,8 @@ import type { Worker, WorkerOptions } from "node:worker_threads"
 
 const preloadFlag = /^(-r|--require|--import)(=|$)/
 const loaderFlag = /^--(experimental[-_])?loader(=|$)/
+const conditionFlag = /^(-C|--conditions)(=|$)/
+const symlinkFlag = /^--(no[-_])?preserve[-_]symlinks([-_]main)?(=|$)/
 /** Matches the Plug'n'Play files that Yarn and pnpm write. */
 const plugAndPlayFile = /[=/\\]\.pnp\.(c?js|loader\.mjs)$/
 
@@ -15,14 +17,14 @@ const argumentPattern = /(?:"(?:\\.|[^"\\])*"|[^ ])+/gs
 const unquoted = (argument: string): string => argument.replaceAll('"', "")
 
 /**
- * Groups the arguments into options. A preload or loader flag is grouped with the next argument if that argument names
- * its module.
+ * Groups the arguments into options. A preload, loader or condition flag is grouped with the next argument if that
+ * argument is its value.
  */
 const optionsOf = (args: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<string>> => {
   const options: Array<ReadonlyArray<string>> = []
   for (let at = 0; at < args.length; ) {
     const flag = unquoted(args[at]!)
-    const length = (preloadFlag.test(flag) || loaderFlag.test(flag)) && !flag.includes("=") ? 2 : 1
+    const length = [preloadFlag, loaderFlag, conditionFlag].some((one) => one.test(flag)) && !flag.includes("=") ? 2 : 1
     options.push(args.slice(at, at + length))
     at += length
   }
@@ -31,19 +33,32 @@ const optionsOf = (args: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray<str
 
 const isPreload = ([flag = ""]: ReadonlyArray<string>): boolean => preloadFlag.test(unquoted(flag))
 const isPlugAndPlay = (option: ReadonlyArray<string>): boolean => plugAndPlayFile.test(unquoted(option.join("=")))
+const findsModules = (option: ReadonlyArray<string>): boolean =>
+  isPlugAndPlay(option) || [symlinkFlag, conditionFlag].some((flag) => flag.test(unquoted(option[0]!)))
 
 /**
- * Returns the command-line flags for a thread, which are only the Plug'n'Play options. Other flags, such as
- * `--input-type`, are not meant for a thread.
+ * Returns the command-line flags for a thread, which are only those that decide how modules are found. Other flags,
+ * such as `--input-type`, are not meant for a thread.
  */
 export const threadArguments = (execArgv: ReadonlyArray<string>): Array<string> =>
-  optionsOf(execArgv).filter(isPlugAndPlay).flat()
+  optionsOf(execArgv).filter(findsModules).flat()
 
 export const withoutPreloads = (nodeOptions: string): string =>
   optionsOf(nodeOptions.match(argumentPattern) ?? [])
     .filter((option) => !isPreload(option) || isPlugAndPlay(option))
     .flat()
     .join(" ")
+
+/**
+ * Returns true if the program has replaced `process.env` by an ordinary object. Only the real environment converts an
+ * assigned number to a string.
+ */
+const isEnvReplaced = (nodeOptions: string): boolean => {
+  Reflect.set(process.env, "NODE_OPTIONS", 0)
+  const isReal = process.env["NODE_OPTIONS"] === "0"
+  Reflect.set(process.env, "NODE_OPTIONS", nodeOptions)
+  return !isReal
+}
 
 interface ThreadOptions extends Pick<WorkerOptions, "resourceLimits" | "workerData"> {
   /**
@@ -56,10 +71,22 @@ interface ThreadOptions extends Pick<WorkerOptions, "resourceLimits" | "workerDa
 export const startThread = (program: URL | string, { runsApplicationCode, ...options }: ThreadOptions): Worker => {
   // Loaded lazily, because Node takes 5 ms to load this module, and a small store never starts a thread.
   const threads = process.getBuiltinModule("node:worker_threads")
-  const start = () => new threads.Worker(program, { ...options, execArgv: threadArguments(process.execArgv) })
+  const start = (more?: WorkerOptions) =>
+    new threads.Worker(program, { ...options, ...more, execArgv: threadArguments(process.execArgv) })
   // NODE_OPTIONS is not read on Deno, which could prompt for permission.
   const nodeOptions = process.versions["deno"] === undefined ? process.env["NODE_OPTIONS"] : undefined
   if (nodeOptions === undefined || runsApplicationCode) return start()
+  if (isEnvReplaced(nodeOptions)) {
+    // By default a `Worker` copies the real environment, which this object cannot change.
+    const startWith = (NODE_OPTIONS: string) => start({ env: { ...process.env, NODE_OPTIONS } })
+    try {
+      return startWith(withoutPreloads(nodeOptions))
+    } catch (error) {
+      // Node refuses process-wide flags in the `env` option. They apply to the thread anyway.
+      if ((error as NodeJS.ErrnoException).code !== "ERR_WORKER_INVALID_EXEC_ARGV") throw error
+      return startWith(threadArguments(nodeOptions.match(argumentPattern) ?? []).join(" "))
+    }
+  }
   // Change the variable temporarily, because the `Worker` constructor copies the environment. If the `env` option were
   // used instead, Node would refuse process-wide flags such as --use-openssl-ca.
   process.env["NODE_OPTIONS"] = withoutPreloads(nodeOptions)

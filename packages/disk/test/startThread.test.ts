@@ -17,3 +17,8 @@ test("of the command line, a thread gets only the flags of Plug'n'Play", () => {
   const others = ["--import", "./a.mjs", "--input-type=module", "-e", "require('./.pnp.cjs')"]
   expect(threadArguments([...others, ...kept])).toEqual(kept)
 })
+
+test("a thread also gets the flags that decide how Node finds modules", () => {
+  const kept = ["--preserve-symlinks", "--preserve-symlinks-main", "-C", "development", "--conditions=test"]
+  expect(threadArguments(["--inspect", ...kept, "--title=app"])).toEqual(kept)
+})

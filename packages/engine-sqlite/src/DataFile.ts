@@ -54,7 +54,8 @@ export class DataFile {
         db,
         options.checkpointWorker ?? defaults.checkpointWorker,
         () => this.endRead(),
-        options.workerCacheBytes ?? defaults.workerCacheBytes
+        options.workerCacheBytes ?? defaults.workerCacheBytes,
+        options.onThreadLost
       )
     try {
       this.begin = db.prepare("BEGIN")

@@ -1,7 +1,7 @@
 /**
  * Manages the worker thread for one file, and tracks its pending requests. The thread starts at the first request. If
- * the thread cannot start or exits, the pending requests and all later requests run on the calling thread. A shortage
- * of file descriptors only postpones the start.
+ * the thread cannot start or exits, the pending requests and all later requests run on the calling thread, and the
+ * store gets a warning. A shortage of file descriptors only postpones the start.
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
@@ -39,7 +39,10 @@ export class FileWorker {
   private readonly file: Omit<WorkerFile, "statements">
   private readonly here: FileServant
   private readonly beforeHere: () => void
+  private readonly warn: ((message: string) => void) | undefined
   private worker: Worker | undefined
+  /** True once the thread has been asked to end. */
+  private isClosing = false
   private enabled: boolean
   private nextId = 1
   /**
@@ -63,8 +66,10 @@ export class FileWorker {
     db: Database,
     enabled: boolean,
     beforeHere: () => void = () => undefined,
-    cacheBytes = defaults.workerCacheBytes
+    cacheBytes = defaults.workerCacheBytes,
+    warn?: (message: string) => void
   ) {
+    this.warn = warn
     this.file = { path, cacheBytes }
     this.beforeHere = beforeHere
     this.here = new FileServant(db, path, writerStatements)
@@ -123,6 +128,7 @@ export class FileWorker {
       done()
       return
     }
+    this.isClosing = true
     const request = { type: "close", id: this.nextId++ } as const
     this.underWay.set(request.id, { request, done })
     worker.ref()
@@ -137,7 +143,7 @@ export class FileWorker {
     }
     const program = findProgram()
     if (program === undefined) {
-      this.enabled = false
+      this.giveUp("its program checkpointWorker.js is missing")
       return undefined
     }
     try {
@@ -148,13 +154,13 @@ export class FileWorker {
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
       const worker = startThread(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
-      worker.on("error", () => this.onLost(worker))
-      worker.on("exit", () => this.onLost(worker))
+      worker.on("error", (error) => this.onLost(worker, error))
+      worker.on("exit", (code) => this.onLost(worker, `exit code ${code}`))
       // The thread must not keep the process alive if the store is not closed.
       worker.unref()
       this.worker = worker
-    } catch {
-      this.enabled = false
+    } catch (error) {
+      this.giveUp(error)
     }
     return this.worker
   }
@@ -166,10 +172,16 @@ export class FileWorker {
     waiting?.done(answer)
   }
 
-  private onLost(worker: Worker): void {
+  private giveUp(why: unknown): void {
+    this.enabled = false
+    if (this.isClosing) return
+    this.warn?.(`the storage thread of ${this.file.path} does not run, so its work blocks the event loop: ${why}`)
+  }
+
+  private onLost(worker: Worker, why: unknown): void {
     if (this.worker !== worker) return
     this.worker = undefined
-    this.enabled = false
+    this.giveUp(why)
     const left = [...this.underWay.values()]
     this.underWay.clear()
     // Run all remaining requests before delivering the first answer, which may cause new requests.

@@ -41,6 +41,8 @@ export interface SqliteOptions {
    * the calling thread. Default true.
    */
   readonly checkpointWorker?: boolean
+  /** Called if a worker thread cannot start, or ends before its file is closed. Default: a warning in the log. */
+  readonly onThreadLost?: (message: string) => void
   /**
    * Sync on the runtime's thread pool, so that the calling thread is not blocked. Callers on simulated time set this to
    * false, because they need the result in the same event-loop tick. Default true.

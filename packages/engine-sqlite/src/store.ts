@@ -26,12 +26,14 @@ const directory = (options: SqliteOptions, roles: ReadonlyArray<FileRole>) =>
   )
 
 const attempt = <A>(options: SqliteOptions, open: (options: SqliteOptions) => A): Effect.Effect<A, EngineError> =>
-  BlockingSyncs.use((blockingSyncs) =>
-    Effect.try({
-      try: () => open({ blockingSyncs, ...options }),
+  Effect.flatMap(Effect.context<never>(), (context) => {
+    const blockingSyncs = Context.get(context, BlockingSyncs)
+    const onThreadLost = (message: string): void => void Effect.runForkWith(context)(Effect.logWarning(message))
+    return Effect.try({
+      try: () => open({ blockingSyncs, onThreadLost, ...options }),
       catch: (cause) => toEngineError(cause, "opening the store", options.directory)
     })
-  )
+  })
 
 const engine = (options: SqliteOptions, { memtables }: OpenedDirectory) =>
   Effect.acquireRelease(

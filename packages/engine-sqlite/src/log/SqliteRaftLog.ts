@@ -133,7 +133,7 @@ class SqliteRaftLogState {
       throw cause
     }
     const hasWorker = options.checkpointWorker ?? defaults.checkpointWorker
-    this.makeWorker = () => new FileWorker(path, file.db, hasWorker)
+    this.makeWorker = () => new FileWorker(path, file.db, hasWorker, undefined, undefined, options.onThreadLost)
     this.worker = new LogWorker(path, this.makeWorker(), hasWorker && this.syncsOnThread, this.mayBlock)
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
     this.reclaimer = new LogReclaimer({

@@ -391,6 +391,19 @@ withNewNodes("a preload runs only in the application's thread, and every thread 
   expect([...readFileSync(runs, "utf8")].sort()).toEqual(["a", "b", "c", "d"])
 })
 
+withNewNodes("a preload runs once although the program has replaced process.env", (path) => {
+  writeFileSync(join(user, "replacedEnv.mjs"), 'process.env = { ...process.env }\nawait import("./threads.mjs")')
+  for (const flag of ["--no-deprecation", "--title=user"]) {
+    const runs = join(mkdtempSync(join(root, "preload-")), "runs")
+    writeFileSync(join(user, "count.cjs"), `require("node:fs").appendFileSync(${JSON.stringify(runs)}, "x")`)
+    const env = { ...process.env, NODE_OPTIONS: `${flag} --require ./count.cjs` }
+    const command = [path, "replacedEnv.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1)]
+    const { stdout } = Bun.spawnSync(command, { cwd: user, env, stderr: "inherit", timeout: answerTimeoutMs })
+    expect(stdout.toString()).toBe("storage true\nsql 1\nnode written\noptions kept true\n")
+    expect(readFileSync(runs, "utf8")).toBe("x")
+  }
+})
+
 /** A map also lists the sources whose code was split off into another module. */
 const sourcesOf = (path: string): ReadonlyArray<string> => {
   if (!existsSync(`${path}.map`)) return []
