@@ -51,8 +51,11 @@ const likeTikv = Effect.fnUntraced(function* (part, setTimer) {
   return { front, pd: forServers({ ...pd, ...Object.fromEntries(direct) }, servers) }
 })
 
-export const makeWorld = async (servers: Servers, { takesTimestamps = false }) => {
-  const virtual = await virtualStore({ historyMs: Number.POSITIVE_INFINITY })
+export const makeWorld = async (
+  servers: Servers,
+  { takesTimestamps = false, historyMs = Number.POSITIVE_INFINITY }
+) => {
+  const virtual = await virtualStore({ historyMs })
   const { clock, run } = virtual
   const [part] = virtual.parts
   const setTimer = (ms: number, ring: () => void) => {
@@ -116,6 +119,8 @@ export const makeWorld = async (servers: Servers, { takesTimestamps = false }) =
     run,
     clock,
     block: virtual.block,
+    part,
+    codec: form.txnCodec,
     deliver,
     encoded,
     decoded: (key: Uint8Array): string => new TextDecoder().decode(form.txnCodec.decodeKey(key)),

@@ -1,0 +1,22 @@
+/** The part of the late-request sweep that CI runs. See README.md. */
+import { expect, test } from "bun:test"
+import { seedRange } from "../../../../../scripts/testSeed.ts"
+import { runPlan } from "./runPlan.ts"
+import { casesPassed, changes, drawn, everyArrival } from "./searches.ts"
+import { ways } from "./ways.ts"
+
+test.each(Object.keys(ways))(
+  "%s: each request is delayed to each later step",
+  async (way) => {
+    const { broken, outcome, prewrites, requests } = await runPlan({ way, late: [] })
+    expect([broken, outcome, prewrites.join()]).toEqual([[], "committed", ways[way].prewrite ?? ""])
+    for (const request of requests.filter(changes)) {
+      expect(await casesPassed(everyArrival({ way, late: [{ request, fate: "delayed" }] }))).toBeGreaterThan(1)
+    }
+  },
+  120_000
+)
+
+test("drawn pairs of late requests with a disturbance keep the rules", async () => {
+  for (const seed of seedRange(1_000, { fixed: 40 })) expect(await casesPassed(drawn(seed))).toBeGreaterThan(0)
+}, 900_000)

@@ -1,0 +1,9 @@
+/** `bun findPlanted.ts NAME` prints the rules that a planted bug breaks. A bug needs a process of its own. */
+import { plant } from "../../../../sim/src/mutants/plant.ts"
+import { plantedBugs } from "./plantedBugs.ts"
+
+const bug = plantedBugs.find(({ name }) => name === process.argv[2])
+if (bug === undefined) throw new Error(`no planted bug is named ${process.argv[2]}`)
+plant(bug)
+const { runCase } = await import("./runCase.ts")
+console.log((await runCase(bug)).join("\n"))
