@@ -21,9 +21,9 @@ import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
 
 /**
  * The rows to stage per event-loop tick, which takes about 2 ms. A memtable with fewer rows is committed on the calling
- * thread.
+ * thread. Tests lower the limit.
  */
-const rowsPerYield = 512
+export const commitLimits = { rowsPerYield: 512 }
 /**
  * The maximum number of attempts at a commit. A commit is retried if it conflicts with a checkpoint that changes
  * RocksDB's own memtables.
@@ -85,7 +85,7 @@ export class MemTableCommit {
     }
     this.staged = 0
     this.commits++
-    this.advance(threaded ? rowsPerYield : Number.POSITIVE_INFINITY)
+    this.advance(threaded ? commitLimits.rowsPerYield : Number.POSITIVE_INFINITY)
   }
 
   /** Stages about `count` rows now. Later event-loop ticks do the rest. */
@@ -112,7 +112,7 @@ export class MemTableCommit {
     this.isScheduled = true
     setImmediate(() => {
       this.isScheduled = false
-      this.advance(rowsPerYield)
+      this.advance(commitLimits.rowsPerYield)
     })
   }
 
@@ -121,7 +121,7 @@ export class MemTableCommit {
     this.attempt = undefined
     try {
       beforeCommit()
-      if (threaded && (this.staged > rowsPerYield || rows.stalled)) {
+      if (threaded && (this.staged > commitLimits.rowsPerYield || rows.stalled)) {
         stage.commitLater((cause) => (cause === undefined ? onCommitted(tombstones) : this.onRefused(stage, cause)))
         return
       }
@@ -151,7 +151,7 @@ function* fill(
   filter.clearIfStale()
   rows.setStamp(tombstones.number)
   // A sweep reads two rows for each operation.
-  const opsPerYield = rowsPerYield / 2
+  const opsPerYield = commitLimits.rowsPerYield / 2
   for (let left = sweepOps; left > 0 && rangesOf(tombstones) > 0; left -= opsPerYield) {
     const ops = Math.min(left, opsPerYield)
     tombstones = sweep(rows, stage, tombstones, ops, swept)

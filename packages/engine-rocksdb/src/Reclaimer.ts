@@ -16,8 +16,8 @@ import { blobsOf, fileEndsOf, rowsInFiles } from "./fileFacts.ts"
 import type { Rows } from "./Rows.ts"
 import { toEngineError } from "./rocksdbError.ts"
 
-/** Reclaiming less than this is not worth a pass. */
-const worthBytes = 4 * 1024 * 1024
+/** Reclaiming less than this is not worth a pass. Tests lower the limit. */
+export const passLimits = { worthBytes: 4 * 1024 * 1024 }
 /**
  * Two intervals, both in idle steps. The deletions in the files are counted every `lookSteps`. A store counts as quiet
  * after `quietSteps` with hardly any writes.
@@ -119,7 +119,7 @@ export class Reclaimer {
     // of the lowest level on its own.
     const dropsLeft = hasDeadRows && this.hasLeftDeletions && rows.property("rocksdb.num-snapshots") === 0
     const movesBlobs =
-      (dropsLeft || garbageBytes > Math.max(worthBytes, 2 * share * liveBytes)) &&
+      (dropsLeft || garbageBytes > Math.max(passLimits.worthBytes, 2 * share * liveBytes)) &&
       availableBytes - this.reserveBytes / 2 > liveBytes
     if (!(hasDeadRows || movesBlobs)) return undefined
     Object.assign(this.since, { puts: 0, deletes: 0, deletedBytes: 0 })
@@ -134,8 +134,8 @@ export class Reclaimer {
     this.quiet = { writes, steps: writes - this.quiet.writes < 100 ? this.quiet.steps + 1 : 0 }
     const looks = this.idleSteps++ % lookSteps === 0
     const fileBytes = rows.fileBytes() + this.parts.journalBytes()
-    if (fileBytes < worthBytes) return false
-    if (deletedBytes > Math.max(worthBytes, fileBytes * share)) return true
+    if (fileBytes < passLimits.worthBytes) return false
+    if (deletedBytes > Math.max(passLimits.worthBytes, fileBytes * share)) return true
     const replacing = this.quiet.steps > quietSteps ? writes : deletes
     if (replacing > 0 && replacing > (rows.property("rocksdb.estimate-num-keys") + replacing) * share) return true
     // Occasionally count the deletions in the files. This finds deletions made by an earlier process, and deletions

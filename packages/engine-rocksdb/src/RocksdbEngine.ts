@@ -58,7 +58,7 @@ import { RocksdbView, type State } from "./RocksdbView.ts"
 import { Rows } from "./Rows.ts"
 import { fatalReadOf, isDefect, isSyncFailure, toEngineError } from "./rocksdbError.ts"
 import { Snapshots } from "./Snapshots.ts"
-import { rangesOf } from "./Sweeper.ts"
+import { rangesOf, sweepLimits } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 
@@ -80,11 +80,6 @@ const journalShare = 7 / 8
  * journal is flushed early to keep it small too.
  */
 const journalBytesMin = 4 * 1024 * 1024
-/**
- * The size of a background sweep step, which takes about 10 ms. It sweeps as much as a write with this many operations
- * would.
- */
-const sweepOps = 1024
 /** Above this number of range tombstones, writes help to sweep, because each read and write searches them. */
 const rangesMax = 2048
 
@@ -298,7 +293,7 @@ class RocksdbEngineState {
       memtable,
       lastBatch,
       tombstones,
-      sweepOps: helpOps + (sweeps ? sweepOps : 0),
+      sweepOps: helpOps + (sweeps ? sweepLimits.opsPerStep : 0),
       swept: since,
       threaded: this.threaded,
       beforeCommit: () => this.snapshots.beforeCommit(),

@@ -11,8 +11,13 @@ import type { Rows, Stage } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 import type { Tombstones } from "./tombstoneRecords.ts"
 
-/** The minimum number of rows that one sweep reads, which takes about 50 µs. */
-const rowsPerWrite = 64
+/** Tests lower these limits, so that a sweep stops at every possible row. */
+export const sweepLimits = {
+  /** The minimum number of rows that one sweep reads, which takes about 50 µs. */
+  rowsPerWrite: 64,
+  /** A background step sweeps as much as a write with this many operations would, which takes about 10 ms. */
+  opsPerStep: 1024
+}
 /** Starting to sweep a range costs as much as reading this many rows. */
 const rangeCost = 8
 /** Reading this many bytes of values costs as much as a row. */
@@ -35,7 +40,7 @@ export interface Swept {
 export const sweep = (rows: Rows, stage: Stage, tombstones: Tombstones, ops: number, swept: Swept): Tombstones => {
   const count = rangesOf(tombstones)
   if (count === 0) return tombstones
-  let budget = Math.max(ops * 2, rowsPerWrite * Math.max(1, count / rangesUsual))
+  let budget = Math.max(ops * 2, sweepLimits.rowsPerWrite * Math.max(1, count / rangesUsual))
   const families: Record<ColumnFamily, RangeTombstones> = { ...tombstones.families }
   for (const cf of allFamilies) {
     while (budget > 0 && families[cf].list.length > 0) {

@@ -4,7 +4,7 @@ import { closedError, isShortage } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { checkPages, isUnreadableInCheck } from "./checkPages.ts"
 import type { DataFile } from "./DataFile.ts"
-import { checkedHereBytesMax, sizeWithLog } from "./space/fileSpace.ts"
+import { sizeWithLog, spaceLimits } from "./space/fileSpace.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
 import { failureOf } from "./workerProtocol.ts"
@@ -156,7 +156,8 @@ export class FileHealth {
     }
     if (!file.opened.db.open) return Effect.fail(this.reopenFailure ?? closedError("engine", path))
     if (this.pageDamage !== undefined) return Effect.fail(this.pageDamage)
-    if (sizeWithLog(path) <= checkedHereBytesMax) return Effect.try({ try: () => checkPages(path), catch: toError })
+    if (sizeWithLog(path) <= spaceLimits.checkedHereBytesMax)
+      return Effect.try({ try: () => checkPages(path), catch: toError })
     return Effect.callback((resume) => {
       this.pageChecks++
       file.copier.request({ type: "checkPages" }, (answer) => {

@@ -17,7 +17,7 @@ import { countedTransaction, counterName } from "../commitCounter.ts"
 import { deleteInfo, setInfo } from "../generated/statements.ts"
 import { busyTimeoutMs } from "../options.ts"
 import { readInfo } from "../readInfo.ts"
-import { sizeOf, worthBytes } from "../space/fileSpace.ts"
+import { sizeOf, spaceLimits } from "../space/fileSpace.ts"
 import { isSqliteOrFileError } from "../sqliteError.ts"
 import { checkpointFully, isSyncFailure } from "../WriteAheadLog.ts"
 import { markName } from "./neededRecord.ts"
@@ -120,7 +120,7 @@ export class JournalMark {
   }
 
   private checkpoint(db: Database.Database): void {
-    if (!this.file.mayCheckpointHere() || sizeOf(`${this.file.path}-wal`) > worthBytes) {
+    if (!this.file.mayCheckpointHere() || sizeOf(`${this.file.path}-wal`) > spaceLimits.worthBytes) {
       this.needsCheckpoint = false
       this.file.checkpointLater()
       return

@@ -12,7 +12,7 @@
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"
 import type { FileWorker } from "../FileWorker.ts"
-import { sizeOf, worthBytes } from "../space/fileSpace.ts"
+import { sizeOf, spaceLimits } from "../space/fileSpace.ts"
 import { failureOf } from "../workerProtocol.ts"
 
 type Done = (failure: unknown) => void
@@ -110,7 +110,8 @@ export class LogWorker {
   }
 
   private isSmall(): boolean {
-    this.usesPool &&= sizeOf(this.path) <= worthBytes && sizeOf(`${this.path}-wal`) <= worthBytes
+    this.usesPool &&=
+      sizeOf(this.path) <= spaceLimits.worthBytes && sizeOf(`${this.path}-wal`) <= spaceLimits.worthBytes
     return this.usesPool
   }
 

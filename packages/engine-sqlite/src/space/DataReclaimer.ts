@@ -36,8 +36,8 @@ import {
   isWorthShrinking,
   sizeOf,
   sizeWithLog,
-  spaceOf,
-  worthBytes
+  spaceLimits,
+  spaceOf
 } from "./fileSpace.ts"
 
 const mib = 1024 * 1024
@@ -49,9 +49,9 @@ export const shrinkLimits = {
    * With more free space than this, copying the file is faster than `incremental_vacuum`, which searches the free list
    * for each page.
    */
-  searchedBytesMax: 1024 * mib
+  searchedBytesMax: 1024 * mib,
+  stepBytes: 4 * mib
 }
-const shrinkStepBytes = 4 * mib
 /** True if copying is faster than `incremental_vacuum`: either the free list is very long, or little data is left. */
 const isCopyQuicker = ({ freeBytes, usedBytes }: FileSpace): boolean =>
   freeBytes > Math.min(shrinkLimits.searchedBytesMax, Math.max(64 * mib, 2 * usedBytes))
@@ -166,7 +166,7 @@ export class DataReclaimer {
     // otherwise flush many tiny memtables.
     if (active.isEmpty || this.memtable.steps++ === 0) return false
     const deleted = this.deletedAtStep - this.memtable.deletedBefore
-    if (deleted > (isShort ? worthBytes : Math.max(worthBytes, usedBytes / 8))) return true
+    if (deleted > (isShort ? spaceLimits.worthBytes : Math.max(spaceLimits.worthBytes, usedBytes / 8))) return true
     if (journal.sizeBytes > smallBytes && active.operations > writesPerKeyMax * active.keys) return true
     return this.memtable.steps > memtableStepsMax && usedBytes + journal.sizeBytes > smallBytes
   }
@@ -209,13 +209,14 @@ export class DataReclaimer {
     if (draftBytes > 0 && hasRoom) return { type: "copyNext" }
     if (draftBytes > 0) return { type: "dropDraft" }
     // While a snapshot blocks the checkpoint, further steps would free nothing and only fill the write-ahead log.
-    if (sizeOf(`${this.parts.path}-wal`) > 4 * shrinkStepBytes && this.parts.file().readers.openSnapshots > 0)
+    if (sizeOf(`${this.parts.path}-wal`) > 4 * shrinkLimits.stepBytes && this.parts.file().readers.openSnapshots > 0)
       return undefined
-    const isDue = isWorthShrinking(space) || freeBytes > (this.isShrinking ? 0 : isShort ? worthBytes : Infinity)
+    const isDue =
+      isWorthShrinking(space) || freeBytes > (this.isShrinking ? 0 : isShort ? spaceLimits.worthBytes : Infinity)
     if (!isDue) return undefined
     if (usedBytes <= shrinkLimits.vacuumBytesMax && (!isIncremental || freeBytes > usedBytes)) return { type: "vacuum" }
     if ((!isIncremental || isCopyQuicker(space)) && hasRoom && isWorthShrinking(space)) return { type: "copyNext" }
-    return isIncremental ? { type: "shrink", bytes: shrinkStepBytes } : undefined
+    return isIncremental ? { type: "shrink", bytes: shrinkLimits.stepBytes } : undefined
   }
 
   private copyNext(): Reclaim {

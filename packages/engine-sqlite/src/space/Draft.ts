@@ -29,7 +29,8 @@ export const removeDraft = (path: string): void => {
   for (const suffix of ["", "-wal", "-shm"]) rmSync(draftPath(path) + suffix, { force: true })
 }
 
-const stepBytes = 2 * 1024 * 1024
+/** The budget of one step of the copy. Tests lower it. */
+export const copyLimits = { stepBytes: 2 * 1024 * 1024 }
 /** The fixed cost of copying a row, expressed in bytes of a step's budget. */
 const rowBytes = 256
 /**
@@ -208,7 +209,7 @@ export class Draft {
   ): string {
     const families = Object.keys(this.statements.families) as Array<ColumnFamily>
     const [first = families[0], hex = ""] = position?.split(":") ?? []
-    const left = { bytes: stepBytes }
+    const left = { bytes: copyLimits.stepBytes }
     for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
       for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
         const next = this.copyRows(part, left)

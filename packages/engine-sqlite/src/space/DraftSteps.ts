@@ -21,7 +21,7 @@ import { createFile, createFileLater, dataRole } from "../storeFile.ts"
 import { type Done, failureOf, type Work, type WorkerAnswer } from "../workerProtocol.ts"
 import { pagesPosition } from "./checkDraft.ts"
 import { draftPath } from "./Draft.ts"
-import { checkedHereBytesMax, sizeWithLog } from "./fileSpace.ts"
+import { sizeWithLog, spaceLimits } from "./fileSpace.ts"
 import { syncBeforeReplacing } from "./replaceByDraft.ts"
 
 export interface DraftStepsParts {
@@ -125,7 +125,8 @@ export class DraftSteps {
       // While the store closes, do not start a thread for a short step, because starting it would take most of the time
       // allowed for the close.
       const isShort = !file().worker.threaded && this.checkFrom !== pagesPosition
-      const send = isShort || sizeWithLog(draftPath(path)) <= checkedHereBytesMax ? "requestWithoutStart" : "request"
+      const send =
+        isShort || sizeWithLog(draftPath(path)) <= spaceLimits.checkedHereBytesMax ? "requestWithoutStart" : "request"
       const answer = yield* besideChecks(
         Effect.callback<WorkerAnswer>((resume) =>
           file().copier[send]({ type: "checkDraft" }, (given) => resume(Effect.succeed(given)))

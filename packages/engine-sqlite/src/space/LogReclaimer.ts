@@ -16,10 +16,10 @@ import {
   isWorthShrinking,
   shrink,
   sizeOf,
+  spaceLimits,
   spaceOf,
   truncateLog,
-  vacuum,
-  worthBytes
+  vacuum
 } from "./fileSpace.ts"
 
 const mib = 1024 * 1024
@@ -131,7 +131,7 @@ export class LogReclaimer {
     }
     // Rows of `raft.db` can be deleted only after a move has written the marks of their groups.
     const hasRowsToDelete =
-      file.hasCompactedRows && this.stepsSinceChange >= recentSteps && sizeOf(file.path) > worthBytes
+      file.hasCompactedRows && this.stepsSinceChange >= recentSteps && sizeOf(file.path) > spaceLimits.worthBytes
     const isFull = journal.length >= Math.max(changeBytes, flush.changedGroups * changeBytesPerGroup)
     if (this.stepsSinceChange === 0 || !(isFull || current > bytesMax || hasRowsToDelete)) return false
     flush.startNext()

@@ -33,11 +33,13 @@ export const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry:
 
 export const sizeWithLog = (path: string): number => sizeOf(path) + sizeOf(`${path}-wal`)
 
-/**
- * A file up to this size is checked on the calling thread, because that takes less of its time than starting a worker
- * thread.
- */
-export const checkedHereBytesMax = 2 * mib
+/** Tests lower these limits, to reach them with little data. */
+export const spaceLimits = {
+  /** Reclaiming less than this is not worth a thread and several syncs. */
+  worthBytes: mib,
+  /** A file up to this size is checked on the calling thread, because that is quicker than starting a worker thread. */
+  checkedHereBytesMax: 2 * mib
+}
 
 /** The size of the volume that has this file. */
 export const capacityOf = (path: string): number => {
@@ -45,19 +47,16 @@ export const capacityOf = (path: string): number => {
   return blocks * bsize
 }
 
-/** Reclaiming less than this is not worth a thread and several syncs. */
-export const worthBytes = mib
-
 /**
  * True if enough of the file is free to justify shrinking it. A little free space is kept, because the next writes
  * would only make the file grow again.
  */
 export const isWorthShrinking = ({ freeBytes, usedBytes }: FileSpace): boolean =>
-  freeBytes > Math.max(worthBytes, usedBytes / 4)
+  freeBytes > Math.max(spaceLimits.worthBytes, usedBytes / 4)
 
 /** True if the write-ahead log should be truncated. SQLite leaves the log at the size of its largest transaction. */
 export const isLogOversized = (path: string, { usedBytes }: FileSpace): boolean =>
-  sizeOf(`${path}-wal`) > Math.max(worthBytes, usedBytes / 8)
+  sizeOf(`${path}-wal`) > Math.max(spaceLimits.worthBytes, usedBytes / 8)
 
 /**
  * True if a shrink step has dropped pages, but the file has not been truncated yet. This happens if the following

@@ -19,9 +19,9 @@ import { OpsWriter } from "./opsCodec.ts"
 
 /**
  * The size of one message to the worker. Encoding a piece takes the calling thread about a millisecond, and writing it
- * takes the worker about ten.
+ * takes the worker about ten. Tests lower it.
  */
-const pieceBytes = 512 * 1024
+export const flushLimits = { pieceBytes: 512 * 1024 }
 /**
  * The number of pieces in flight. One is written while the next is queued, so that the worker never waits for the
  * calling thread.
@@ -38,7 +38,7 @@ const piecesPerPart = 2
  * threads have garbage-collected it, which the worker rarely does.
  */
 export const makePieceBuffers = (): ReadonlyArray<SharedArrayBuffer> =>
-  Array.from({ length: piecesAhead }, () => new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
+  Array.from({ length: piecesAhead }, () => new SharedArrayBuffer((flushLimits.pieceBytes * 9) / 8))
 
 export interface MemTableFlushOptions {
   readonly buffers: ReadonlyArray<SharedArrayBuffer>
@@ -80,7 +80,7 @@ function* piecesOf({ buffers, memtable: { families } }: MemTableFlushOptions): G
         if (writes.isForgotten(write)) continue
         writer.copy(cf, writes, write)
         keys++
-        if (writer.length < pieceBytes) continue
+        if (writer.length < flushLimits.pieceBytes) continue
         yield { ops: writer.written(), share: keys / allKeys }
         writer = writers[++sent % piecesAhead]!
         writer.reset()

@@ -28,10 +28,9 @@ type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 
 /**
  * Deleted ranges with more rows or bytes than this are cleared in steps, so that the write-ahead log stays small.
- * Deleting a long value does not write it to that log.
+ * Deleting a long value does not write it to that log. Tests lower the limits.
  */
-const clearRowsMax = 8192
-const clearBytesMax = 64 * 1024 * 1024
+export const clearLimits = { rows: 8192, bytes: 64 * 1024 * 1024 }
 
 /** The SQL of queries/data.ts. */
 export type WriterStatements = RowStatements & {
@@ -95,7 +94,7 @@ export class MemTableWriter {
   }
 
   private firstOf(ops: ReadonlyArray<WriteOp>): ReadonlyArray<WriteOp> | undefined {
-    const left = { rows: clearRowsMax, bytes: clearBytesMax }
+    const left = { ...clearLimits }
     for (const [i, op] of ops.entries()) {
       if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
       const { cf, start } = op

@@ -14,18 +14,12 @@ import {
   type PlainEngine,
   writeNow
 } from "./PlainEngine.ts"
+import { drawRanges, neighbourKey, randomFrom } from "./randomKeys.ts"
 
 const { keyBytesMax, valueBytesMax } = engineLimits
 /** Users always get this seed, so that their tests give the same result on every run. */
 export const usersSeed = 20261229
 
-/** Returns a seeded generator of random integers from 0 up to, but excluding, its argument. */
-const randomFrom =
-  (state: number) =>
-  (below: number): number => {
-    state = (Math.imul(state, 1664525) + 1013904223) >>> 0
-    return Math.floor((state / 2 ** 32) * below)
-  }
 const key = (...bytes: Array<number>): Uint8Array => Uint8Array.of(1, ...bytes)
 /**
  * Returns `length` bytes of a repeating pattern. The period is a prime, so that swapped blocks of a large value are
@@ -117,7 +111,8 @@ class Fixture {
     return subject
   }
 
-  async checkReopened(subject: Subject): Promise<void> {
+  /** Returns the reopened engine. */
+  async checkReopened(subject: Subject): Promise<Subject> {
     await subject.close()
     const next = await this.open(subject.directory)
     next.model = subject.model
@@ -126,6 +121,7 @@ class Fixture {
     } catch (cause) {
       throw new Error(`after sync, close and open: ${String(cause)}`, { cause })
     }
+    return next
   }
 
   /** Opens a crash image, and checks that the engine is in one of `states` and keeps further writes. */
@@ -244,7 +240,7 @@ const cases: Cases = {
   }
 }
 
-const randomCases = (seed: number): Cases => ({
+const randomCases = (seed: number, isDurable: boolean): Cases => ({
   [`random writes, reads and snapshots agree with a sorted array (seed ${seed})`]: (subject) => {
     const random = randomFrom(seed)
     const anyKey = (): Uint8Array =>
@@ -268,6 +264,28 @@ const randomCases = (seed: number): Cases => ({
         model.checkScan(reader, { start, end, limit: 1 + random(20) })
       })
     }
+  },
+  [`rows stay deleted after adjacent and nested range deletes, syncs and restarts (seed ${seed})`]: async (
+    _,
+    fixture
+  ) => {
+    const random = randomFrom(seed)
+    let subject = await fixture.open()
+    for (let round = 0; round < 40; round++) {
+      subject.write(
+        ...Array.from({ length: 1 + random(60) }, () => put(neighbourKey(random), filled(random(300), round)))
+      )
+      const keys = entriesOf(subject.model).map(([one]) => one)
+      for (const { end, start } of drawRanges(random, keys)) {
+        subject.write(removeRange(start, end))
+        if (random(4) === 0) subject.snapshot()
+        if (random(4) === 0) subject.closeSnapshot()
+        if (random(8) === 0) await subject.engine.sync()
+      }
+      subject.check()
+      if (isDurable && random(4) === 0) subject = await fixture.checkReopened(subject)
+    }
+    if (isDurable) await fixture.checkReopened(subject)
   }
 })
 
@@ -318,7 +336,7 @@ export const testEngineWithSeed = (
     throw new TypeError(
       "testEngine takes the result of defineEngine, and { test } with the function of your test runner"
     )
-  const all: Cases = { ...cases, ...randomCases(seed), ...(factory.durable && crashCases) }
+  const all: Cases = { ...cases, ...randomCases(seed, factory.durable), ...(factory.durable && crashCases) }
   for (const [name, body] of Object.entries(all)) {
     runner.test(`engine ${factory.kind}: ${name}`, async () => {
       const fixture = new Fixture(factory)
