@@ -38,13 +38,13 @@ const noKey = new Uint8Array(0)
 export const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a, b)
 /** True if `key` is below the end of a range, whose empty end is +∞. */
 const isBelow = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0 || compare(key, end) < 0
-const isEmpty = (start: Uint8Array, end: Uint8Array): boolean => !isBelow(start, end)
+export const isEmpty = (start: Uint8Array, end: Uint8Array): boolean => !isBelow(start, end)
 
 const nothingRefilled = (): Refilled => ({ low: undefined, high: noKey })
 export const maybeRefilled = (): Refilled => ({ low: noKey, high: noKey })
 
 export class RangeTombstones {
-  /** Sorted, without overlaps. */
+  /** Sorted, without overlaps. No tombstone is empty, so no two have the same start, which is the key of their records. */
   readonly list: ReadonlyArray<RangeTombstone>
 
   constructor(list: ReadonlyArray<RangeTombstone>) {
@@ -75,7 +75,8 @@ export class RangeTombstones {
    * has been swept.
    */
   swept(range: RangeTombstone, from: Uint8Array | undefined): RangeTombstones {
-    return this.replace(range.start, range.end, from === undefined ? [] : [{ ...range, start: from }])
+    const isDone = from === undefined || isEmpty(from, range.end)
+    return this.replace(range.start, range.end, isDone ? [] : [{ ...range, start: from }])
   }
 
   private replace(start: Uint8Array, end: Uint8Array, by: ReadonlyArray<RangeTombstone>): RangeTombstones {

@@ -50,7 +50,7 @@ export const sweep = (rows: Rows, stage: Stage, tombstones: Tombstones, ops: num
       budget = step.budget
     }
   }
-  return { ...tombstones, families }
+  return { number: tombstones.number, families }
 }
 
 const sweepRange = (rows: Rows, stage: Stage, space: number, range: RangeTombstone, budget: number, swept: Swept) => {

@@ -6,7 +6,7 @@
  *    "number"                         →  number (6 bytes)
  */
 import { allFamilies, type ColumnFamily, perFamily } from "@reefkv/engine"
-import { maybeRefilled, type RangeTombstone, RangeTombstones } from "./RangeTombstones.ts"
+import { isEmpty, maybeRefilled, type RangeTombstone, RangeTombstones } from "./RangeTombstones.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { ownSpace, spaceOf } from "./spaces.ts"
 
@@ -14,6 +14,11 @@ import { ownSpace, spaceOf } from "./spaces.ts"
 export interface Tombstones {
   readonly number: number
   readonly families: Readonly<Record<ColumnFamily, RangeTombstones>>
+  /**
+   * The keys of the records of empty tombstones, which releases up to 0.12 could store. They are not in `families`. The
+   * next change deletes them, because such a release would misread a new tombstone that covers one.
+   */
+  readonly emptyRecords?: ReadonlyArray<Uint8Array>
 }
 
 const numberBytes = 6
@@ -31,6 +36,7 @@ const recordKey = (cf: ColumnFamily, { start }: RangeTombstone): Buffer =>
   Buffer.concat([tombstoneName, Uint8Array.of(spaceOf[cf]), start])
 
 export const readTombstones = (rows: Rows): Tombstones => {
+  const emptyRecords: Array<Uint8Array> = []
   const family = (cf: ColumnFamily): RangeTombstones => {
     const list: Array<RangeTombstone> = []
     const prefix = recordKey(cf, { start: noKey } as RangeTombstone)
@@ -40,7 +46,8 @@ export const readTombstones = (rows: Rows): Tombstones => {
       while (cursor.next()) {
         const { key, value } = cursor
         const range = { start: key.subarray(prefix.length), end: value.subarray(numberBytes) }
-        list.push({ ...range, number: numberOf(value), refilled: maybeRefilled() })
+        if (isEmpty(range.start, range.end)) emptyRecords.push(key)
+        else list.push({ ...range, number: numberOf(value), refilled: maybeRefilled() })
       }
     } finally {
       cursor.close()
@@ -48,12 +55,13 @@ export const readTombstones = (rows: Rows): Tombstones => {
     return new RangeTombstones(list)
   }
   const number = rows.get(ownSpace, numberName, undefined)
-  return { number: number === undefined ? 0 : numberOf(number), families: perFamily(family) }
+  return { number: number === undefined ? 0 : numberOf(number), families: perFamily(family), emptyRecords }
 }
 
 /** Adds the differences between two states to a batch. */
 export const stageTombstones = (stage: Stage, before: Tombstones, after: Tombstones): void => {
   if (after.number !== before.number) stage.put(ownSpace, numberName, bytesOf(after.number))
+  for (const key of before.emptyRecords ?? []) stage.delete(ownSpace, key)
   for (const cf of allFamilies) {
     const old = before.families[cf].list
     const now = after.families[cf].list

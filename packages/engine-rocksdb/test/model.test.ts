@@ -1,0 +1,30 @@
+/** The model test with tiny limits. `REEFKV_SEEDS` sets the number of seeds. */
+import { test } from "bun:test"
+import { openFilesIn, runModel } from "@reefkv/engine/internal/testing"
+import { runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
+import { seedRange } from "../../../scripts/testSeed.ts"
+import { makeRocksdbEngine } from "../src/index.ts"
+import { lowerRocksdbLimits, tinyRocksdbOptions } from "../src/internal/testing.ts"
+import { newPath } from "./temporary.ts"
+
+for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 100), { fixed: 8 })) {
+  test(
+    `the engine agrees with the model, finishes its background work, and leaves nothing open (seed ${seed})`,
+    () =>
+      runScoped(
+        Effect.flatMap(newPath, (directory) =>
+          runModel({
+            seed,
+            open: Effect.fnUntraced(function* (random) {
+              const limits = lowerRocksdbLimits(random)
+              yield* Effect.addFinalizer(() => Effect.sync(() => limits[Symbol.dispose]()))
+              return yield* makeRocksdbEngine({ directory, ...tinyRocksdbOptions(random), syncThread: random(2) === 0 })
+            }),
+            leftovers: () => openFilesIn(directory)
+          })
+        )
+      ),
+    300_000
+  )
+}
