@@ -83,15 +83,20 @@ export interface FoundFile {
 
 /**
  * Reads the journal files that have a header, without changing them. Throws EngineError if a file belongs to another
- * store or format version, or if records were lost.
+ * store or format version, or if records after `contained` were lost.
  */
-export const readJournalFiles = (path: string, format: RecordFormat, pairId: string): ReadonlyArray<FoundFile> =>
+export const readJournalFiles = (
+  path: string,
+  format: RecordFormat,
+  pairId: string,
+  contained: number
+): ReadonlyArray<FoundFile> =>
   sides.flatMap((side) => {
     const file = journalPath(path, side)
     if (!isPresent(file)) return []
     const bytes = readFileSync(file)
     const head = format.readHead(bytes, pairId, file)
-    return head === undefined ? [] : [{ side, bytes, head, records: format.readRecords(bytes, head, file) }]
+    return head === undefined ? [] : [{ side, bytes, head, records: format.readRecords(bytes, head, file, contained) }]
   })
 
 /** Describes each file that is missing or too short to have a head. */

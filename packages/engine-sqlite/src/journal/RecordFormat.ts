@@ -14,7 +14,8 @@
  *
  * Reading stops at the first record that is incomplete or out of sequence, because a crash leaves such a record. A
  * corrupt record looks the same. It is recognized only if a later record says that it was durable, and the store must
- * then refuse to open.
+ * then refuse to open. Records that the SQLite file already contains do not count here: a power loss can keep the first
+ * append to a reused file but not its new head, which leaves the old head in front of partly overwritten old records.
  */
 import { crc32 } from "@reefkv/checksum"
 import { damagedFile, EngineError } from "@reefkv/engine"
@@ -170,13 +171,17 @@ export class RecordFormat {
     return { number, content: bytes.subarray(contentAt, end), next: this.aligned(end) }
   }
 
-  /** Returns all records of a file. Throws EngineError if a record that was durable is corrupt. */
-  readRecords(bytes: Buffer, head: JournalHead, path: string): ReadonlyArray<StoredRecord> {
+  /**
+   * Returns all records of a file. Throws EngineError if a record that was durable is corrupt, unless the file has no
+   * record after `contained`, the last record in the SQLite file.
+   */
+  readRecords(bytes: Buffer, head: JournalHead, path: string, contained: number): ReadonlyArray<StoredRecord> {
     const records: Array<StoredRecord> = []
     for (let at = this.recordsAt, expected = head.first; ; ) {
       const record = this.readRecord(bytes, at, head)
       if (record === undefined || record.number !== (expected ?? record.number)) {
-        if (expected !== undefined && this.wasDurable(bytes, at, head, expected)) throw this.damagedRecord(path)
+        if (expected !== undefined && this.wasDurable(bytes, at, head, expected, contained))
+          throw this.damagedRecord(path)
         return records
       }
       records.push(record)
@@ -213,15 +218,16 @@ export class RecordFormat {
     return { records, isCut: rest.length >= 4 && rest.readUInt32LE(0) === salt }
   }
 
-  /** True if a record after byte `at` says that record `number` was durable. */
-  private wasDurable(bytes: Buffer, at: number, head: JournalHead, number: number): boolean {
+  /** True if a record after byte `at`, with a number above `contained`, says that record `number` was durable. */
+  private wasDurable(bytes: Buffer, at: number, head: JournalHead, number: number, contained: number): boolean {
     if (!this.options.isOverwritten) return false
     const mark = Buffer.alloc(4)
     mark.writeUInt32LE(head.salt)
     // Search for the salt with `indexOf`, which is much faster than a loop. Most of the file may lie after its last
     // record.
     for (let later = bytes.indexOf(mark, at); later >= 0; later = bytes.indexOf(mark, later + 1)) {
-      if (later % this.alignment !== 0 || this.readRecord(bytes, later, head) === undefined) continue
+      const record = later % this.alignment === 0 ? this.readRecord(bytes, later, head) : undefined
+      if (record === undefined || record.number <= contained) continue
       if (bytes.readDoubleLE(later + this.durableAt) >= number) return true
     }
     return false

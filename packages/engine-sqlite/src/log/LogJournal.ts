@@ -209,7 +209,7 @@ export const readLogJournal = (
   last: number,
   needed: number
 ): ReadonlyArray<JournalRecord> => {
-  const files = readJournalFiles(path, logFormat, pairId)
+  const files = readJournalFiles(path, logFormat, pairId, last)
   // A file is started only after all earlier records are durable, so its head proves that those records must exist.
   const durable = Math.max(needed, ...files.map(({ head }) => (head.first ?? 0) - 1))
   const found = files.flatMap(({ records }) => records.filter(({ number }) => number > last))

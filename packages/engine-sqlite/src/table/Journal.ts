@@ -200,7 +200,7 @@ export interface JournalMemTable {
  * version.
  */
 export const readJournal = (path: string, pairId: string, last: number, needed = 0): ReadonlyArray<JournalMemTable> => {
-  const files = readJournalFiles(path, format, pairId).map((file) => ({
+  const files = readJournalFiles(path, format, pairId, last).map((file) => ({
     ...file,
     records: file.records.filter(({ number }) => number > last)
   }))
