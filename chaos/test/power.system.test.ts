@@ -5,7 +5,13 @@ import { tracedTest } from "./tracedTest.ts"
 
 const options = { seed: "test", states: 3 }
 
-for (const scenario of ["control/sqlite-full", "sqlite/first-open", "rocksdb/first-open"]) {
+for (const scenario of [
+  "control/sqlite-full",
+  "sqlite/first-open",
+  "rocksdb/first-open",
+  "sqlite/reused-journals",
+  "rocksdb/tiny-limits"
+]) {
   tracedTest(`${scenario} loses nothing in a power loss`, async () => {
     const { errors, states } = await play(scenario, options)
     expect(errors).toEqual([])

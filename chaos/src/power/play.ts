@@ -33,7 +33,12 @@ const remove = (path: string): void => rmSync(path, { recursive: true, force: tr
 /** A seed does not repeat the timing of threads. So after an error the failed states stay, as they were before their check. */
 export const play = async (scenario: string, options: PlayOptions): Promise<Outcome> => {
   const home = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-power-")))
-  const sandbox = { home, root: join(home, "disk"), addresses: freeAddresses(addressesOfThreeNodes) }
+  const sandbox = {
+    home,
+    root: join(home, "disk"),
+    addresses: freeAddresses(addressesOfThreeNodes),
+    seed: options.seed
+  }
   const { failures, states } = await checkStates(scenario, sandbox, options).catch((cause: unknown) => {
     throw new Error(`${cause instanceof Error ? cause.message : cause} (the files are in ${home})`, { cause })
   })

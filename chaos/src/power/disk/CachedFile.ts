@@ -98,7 +98,7 @@ export class CachedFile {
     const left = new Bytes(this.durable.content)
     const keptSizes = kept === "sectors" && rng.chance(0.5) ? rng.below(length + 1) : length
     const sectorBytes = rng.pick([512, pageBytes])
-    const staleShare = kept === "sectors" ? rng.pick([1, 0.5, 0.1]) : 0
+    const changesAt = kept === "sectors" ? this.drawOrder(rng) : () => length
     /** For each sector, how many of the changes have reached it. */
     const reached = new Map<number, number>()
     let limit = Number.POSITIVE_INFINITY
@@ -109,12 +109,29 @@ export class CachedFile {
       if (data === undefined || kept === "sizes") continue
       const end = Math.min(at + data.length, left.size, limit)
       for (let sector = at - (at % sectorBytes); sector < end; sector += sectorBytes) {
-        const changes = reached.get(sector) ?? (rng.chance(staleShare) ? rng.below(length + 1) : length)
+        const changes = reached.get(sector) ?? changesAt(sector)
         reached.set(sector, changes)
         const [from, to] = [Math.max(at, sector), Math.min(end, sector + sectorBytes)]
         if (i < changes && from < to) left.write(from, data.subarray(from - at, to - at))
       }
     }
     return left.content
+  }
+
+  /**
+   * Draws the order in which the device has written. Returns a function that tells how many changes have reached the
+   * sector at an offset. Independent sectors would rarely leave several neighbours all stale, such as the two copies of
+   * a head. So the device may also have written only the sectors on one side of some byte.
+   */
+  private drawOrder(rng: Rng): (sector: number) => number {
+    const { length } = this.pending
+    const order = rng.pick(["any", "any", "ascending", "descending"])
+    if (order === "any") {
+      const staleShare = rng.pick([1, 0.5, 0.1])
+      return () => (rng.chance(staleShare) ? rng.below(length + 1) : length)
+    }
+    const { at, data } = rng.pick(this.pending)
+    const border = at + rng.below((data?.length ?? 0) + 1)
+    return (sector) => (sector < border === (order === "ascending") ? length : 0)
   }
 }

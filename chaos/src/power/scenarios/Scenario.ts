@@ -1,4 +1,5 @@
 /** A program that loses power, and what must hold afterwards. Its parts run in processes of their own (`program.ts`). */
+import type { Loss } from "../disk/Disk.ts"
 
 export interface Sandbox {
   /** The folder that loses power. */
@@ -7,6 +8,8 @@ export interface Sandbox {
   readonly home: string
   /** Free addresses on the loopback. All processes of a scenario get the same. */
   readonly addresses: ReadonlyArray<string>
+  /** The seed of the run, for steps that make random choices. */
+  readonly seed: string
 }
 
 /** Records that the database has acknowledged something. The name has no spaces, and the default number is 1. */
@@ -30,6 +33,8 @@ export interface Scenario {
   readonly share?: number
   /** The power fails only at these kinds of events (`kindOf`). */
   readonly focus?: RegExp
+  /** What the power loss can leave. By default, each of `losses`. */
+  readonly losses?: ReadonlyArray<Loss>
   /** The power fails only before the acknowledgement of this name, and at the very end. */
   readonly until?: string
   /** A kind of event that must occur, as proof that the steps reach what the scenario is about. */

@@ -3,11 +3,12 @@ import { cluster } from "./cluster.ts"
 import { controls } from "./controls.ts"
 import { embedded, shrinking } from "./embedded.ts"
 import type { Scenario, Scenarios } from "./Scenario.ts"
+import { tinyLimits } from "./tinyLimits.ts"
 
 const groups: Readonly<Record<string, Scenarios>> = {
   control: controls,
-  sqlite: { ...embedded("sqlite"), ...cluster("sqlite") },
-  rocksdb: { ...embedded("rocksdb"), ...cluster("rocksdb") },
+  sqlite: { ...embedded("sqlite"), ...cluster("sqlite"), ...tinyLimits("sqlite") },
+  rocksdb: { ...embedded("rocksdb"), ...cluster("rocksdb"), ...tinyLimits("rocksdb") },
   shrink: shrinking,
   backup: backups
 }
