@@ -17,7 +17,7 @@
  * because of its caches.
  *
  * The SQLite store never flushes its journals to its database files here, so the lengths of the journals show where
- * each write ends. The crash tests of engine-sqlite cover shorter sequences with flushes.
+ * each write ends. replayTiny.ts replays the same calls with flushes.
  */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -42,6 +42,7 @@ import { Effect, Exit, Scope } from "effect"
 import { journalOf, lengthOf, logDatabaseBytes, logJournalOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 import { replayRocksdb } from "./replayRocksdb.ts"
+import { replayTiny, tinyRocksdb, tinySqlite } from "./replayTiny.ts"
 import { flipBoth, verdicts } from "./rotFiles.ts"
 
 export interface Replayed {
@@ -111,7 +112,10 @@ export const replayDisks = (
       all.crashes += one.crashes
       all.copies += one.copies
       all.flips += one.flips
+      const tiny = { directory: join(root, `${name}-tiny`), seed, copies }
+      replayTiny(tinySqlite, calls, tiny)
       if (binding === undefined) continue
+      replayTiny(tinyRocksdb(binding), calls, tiny)
       all.copies += replayRocksdb(binding, calls, { directory: join(root, `${name}-rocksdb`), seed, copies })
     }
     return all

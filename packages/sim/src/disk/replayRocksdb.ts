@@ -17,6 +17,7 @@ import { type Binding, openRocksdbEngine, type RocksdbEngineHandle } from "@reef
 import { batchOf, type DiskCall, Rng } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
 import { journalOf, lengthOf, loseTail } from "./journalFiles.ts"
+import { lostCalls } from "./lostCalls.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 
 /**
@@ -29,25 +30,12 @@ const reopenChance = 0.03
 export const replayRocksdb = (binding: Binding, calls: ReadonlyArray<DiskCall>, options: ReplayOptions): number =>
   new RocksdbReplay(binding, calls, options).run()
 
-/** Returns the writes that a later crash in the run loses. The replay must not flush those writes. */
-const lostWrites = (calls: ReadonlyArray<DiskCall>): ReadonlySet<DiskCall> => {
-  const lost = new Set<DiskCall>()
-  let unsynced: Array<DiskCall> = []
-  for (const call of calls) {
-    if (call.type === "write" && !call.sync) unsynced.push(call)
-    if (call.type === "crash") for (const write of unsynced.slice(call.keepWrites)) lost.add(write)
-    if (call.type === "crash" || call.type === "open" || call.type === "sync" || (call.type === "write" && call.sync)) {
-      unsynced = []
-    }
-  }
-  return lost
-}
-
 class RocksdbReplay {
   private readonly binding: Binding
   private readonly calls: ReadonlyArray<DiskCall>
   private readonly options: ReplayOptions
   private readonly rng: Rng
+  /** The replay must not flush the writes that a crash loses. */
   private readonly lost: ReadonlySet<DiskCall>
   private readonly disk = new MemoryDisk()
   private directory: string
@@ -65,7 +53,7 @@ class RocksdbReplay {
     this.calls = calls
     this.options = options
     this.rng = new Rng(`rocksdb ${options.seed}`)
-    this.lost = lostWrites(calls)
+    this.lost = lostCalls(calls)
     this.directory = join(options.directory, "0")
   }
 
