@@ -179,9 +179,14 @@ const sync = (own: MemTableFile, here: boolean): Effect.Effect<void, EngineError
     const { log } = own.file
     if (log.failed !== undefined) return Effect.fail(log.failed)
     if (own.unsyncedBytes === 0 && !log.busy) return Effect.void
-    // This sync covers all records appended so far.
-    own.unsyncedBytes = 0
-    return here ? log.syncHere : log.sync
+    // Reset the count in the same step that starts the sync. A fiber can yield or be interrupted between two steps, and
+    // another caller would then find nothing to wait for.
+    return Effect.callback<void, EngineError>((resume) => {
+      const done = (error: EngineError | undefined) => resume(error === undefined ? Effect.void : Effect.fail(error))
+      own.unsyncedBytes = 0
+      if (here) done(log.syncNow())
+      else log.start(done)
+    })
   })
 
 /** The batches of one memtable, as read from its journal file. Each batch is encoded as in opsCodec.ts. */

@@ -1,0 +1,28 @@
+import { expect, test } from "bun:test"
+import { watchSyncs } from "@reefkv/disk/testing"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import { Effect, Fiber, Scheduler } from "effect"
+import { makeSqliteEngine } from "../../src/index.ts"
+import { newPath } from "../temporary.ts"
+
+test.each([true, false])(
+  "a sync waits for the disk, wherever an earlier sync has yielded (syncThread: %p)",
+  async (syncThread) => {
+    using syncs = watchSyncs()
+    const count = () => syncs.all.filter(({ path }) => path.endsWith("journal0")).length
+    await runScoped(
+      Effect.gen(function* () {
+        const engine = yield* makeSqliteEngine({ directory: yield* newPath, syncThread })
+        for (let operations = 4; operations < 30; operations++) {
+          yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(operations)), { sync: false })
+          const before = count()
+          const first = Effect.runFork(Effect.provideService(engine.sync, Scheduler.MaxOpsBeforeYield, operations))
+          yield* engine.sync
+          expect(count()).toBeGreaterThan(before)
+          yield* Fiber.join(first)
+        }
+      })
+    )
+  }
+)
