@@ -182,8 +182,11 @@ export class FileWorker {
     if (this.worker !== worker) return
     this.worker = undefined
     this.giveUp(why)
-    const left = [...this.underWay.values()]
+    const all = [...this.underWay.values()]
     this.underWay.clear()
+    const left = all.filter(({ request }) => ["write", "commit", "close"].includes(request.type))
+    // Answer the other requests first. Their callers may read, which they cannot while a flush has its transaction open.
+    for (const one of all) if (!left.includes(one)) one.done(this.answerHere(one.request))
     // Run all remaining requests before delivering the first answer, which may cause new requests.
     const answers = left.map(({ request }) => this.answerHere(request))
     for (const [i, { done }] of left.entries()) done(answers[i]!)

@@ -152,6 +152,7 @@ class SqliteEngineState {
           request: (work, done) => this.digests.request(work, done),
           prepare: () => this.file.worker.prepare()
         },
+        runsHere: () => !this.file.worker.hasThread,
         // A memtable is on the disk three times: in its journal, in the write-ahead log and in the file.
         tableBytes: fittingVolume(capacityBytes, options.tableBytes ?? defaults.tableBytes, defaults.tableBytes),
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,

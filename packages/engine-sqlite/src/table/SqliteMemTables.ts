@@ -42,6 +42,8 @@ const flushAttemptsMax = 3
 
 export interface SqliteMemTablesOptions {
   readonly worker: Pick<FileWorker, "request" | "prepare">
+  /** True while the worker's requests run on the calling thread. Default false. */
+  readonly runsHere?: () => boolean
   readonly tableBytes: number
   /** The first memtable is full at this share of `tableBytes`. Default 1. */
   readonly firstShare?: number
@@ -163,7 +165,8 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
       onProgress: (share) => {
         this.progress = share
         onCheckpointed()
-        this.onFlushProgress()
+        // A flush on this thread holds a transaction on the connection of `latest`, so no caller may resume before its end.
+        if (this.options.runsHere?.() !== true) this.onFlushProgress()
       },
       onEnd: (cause) => {
         if (isUnreadablePage(cause) && attempt < flushAttemptsMax) return this.flushNow(memtable, onEnd, attempt + 1)
