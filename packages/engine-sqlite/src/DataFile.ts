@@ -19,6 +19,8 @@ export interface DataFileOwner {
   /** Returns the error with which reads must fail, or undefined if reads are allowed. */
   readonly refusal: () => EngineError | undefined
   readonly onBadPage?: OnBadPage
+  /** The pool of the file that this one replaces. A fiber that has yielded while taking a snapshot still refers to it. */
+  readonly readers?: ReaderPool | undefined
 }
 
 export class DataFile {
@@ -68,14 +70,16 @@ export class DataFile {
       this.opened.close({ checkpoint: false })
       throw cause
     }
-    this.readers = new ReaderPool({
-      path,
-      cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
-      max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
-      refusal: owner.refusal,
-      onBadPage: owner.onBadPage,
-      memtables: () => owner.memtables().snapshot()
-    })
+    this.readers =
+      owner.readers ??
+      new ReaderPool({
+        path,
+        cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
+        max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
+        refusal: owner.refusal,
+        onBadPage: owner.onBadPage,
+        memtables: () => owner.memtables().snapshot()
+      })
     this.counter = new RowCounter(db, () => owner.memtables().states)
   }
 
@@ -105,6 +109,10 @@ export class DataFile {
     if (!this.opened.db.open) return false
     const found = fileIdentity(this.path)
     return found !== "unknown" && this.identity !== "unknown" && found !== this.identity
+  }
+
+  get hasThread(): boolean {
+    return this.worker.hasThread || this.copier.hasThread
   }
 
   /** Calls `done` when the threads have closed their connections. A later request starts a new thread. */

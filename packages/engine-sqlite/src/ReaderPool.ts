@@ -48,7 +48,7 @@ export class ReaderPool {
   private readonly options: ReaderPoolOptions
   private readonly all: Array<Reader> = []
   private readonly idle: Array<Reader> = []
-  private readonly waiting: Array<() => void> = []
+  private readonly waiting = new Set<() => void>()
   /** The reader that has the latest state of the file. */
   private current: Reader | undefined
   private snapshots = 0
@@ -69,50 +69,47 @@ export class ReaderPool {
     this.current = undefined
   }
 
-  readonly snapshot: Effect.Effect<ReadView, EngineError, Scope.Scope> = Effect.suspend(() => this.tryOrWait(false))
+  readonly snapshot: Effect.Effect<ReadView, EngineError, Scope.Scope> = Effect.suspend(() => this.tryOrWait())
 
+  /** Closes all connections. A later snapshot opens the file that is at the path then. */
   close(): void {
     for (const { db } of this.all) db.close()
     this.all.length = 0
     this.idle.length = 0
     this.current = undefined
-    for (const resume of this.waiting.splice(0)) resume()
+    this.wakeAll()
   }
 
-  private tryOrWait(waited: boolean): Effect.Effect<ReadView, EngineError, Scope.Scope> {
-    const acquire = Effect.suspend(() => this.acquire(waited))
+  private tryOrWait(): Effect.Effect<ReadView, EngineError, Scope.Scope> {
     return Effect.flatMap(
-      Effect.acquireRelease(acquire, (snapshot) => Effect.sync(() => snapshot?.release())),
+      Effect.acquireRelease(
+        Effect.suspend(() => this.acquire()),
+        (snapshot) => Effect.sync(() => snapshot?.release())
+      ),
       (snapshot) =>
-        snapshot === undefined
-          ? Effect.flatMap(this.released(waited), () => this.tryOrWait(true))
-          : Effect.succeed(snapshot.view)
+        snapshot === undefined ? Effect.andThen(this.released, this.snapshot) : Effect.succeed(snapshot.view)
     )
   }
 
-  /** Waits until a connection is released. A snapshot that has already waited once goes to the front of the queue. */
-  private released(waited: boolean): Effect.Effect<void> {
-    return Effect.callback<void>((resume) => {
-      const wake = () => resume(Effect.void)
-      if (waited) this.waiting.unshift(wake)
-      else this.waiting.push(wake)
-      return Effect.sync(() => {
-        const at = this.waiting.indexOf(wake)
-        if (at >= 0) this.waiting.splice(at, 1)
-        // This waiter was woken and interrupted at the same time, so pass the wake-up to the next waiter.
-        else this.waiting.shift()?.()
-      })
-    })
+  /** Waits until a connection is released. That may already have happened, because the fiber can yield after `acquire`. */
+  private readonly released: Effect.Effect<void> = Effect.callback<void>((resume) => {
+    const wake = () => resume(Effect.void)
+    if (this.current?.db.inTransaction || this.idle.length > 0 || this.all.length < this.options.max) wake()
+    else this.waiting.add(wake)
+    return Effect.sync(() => void this.waiting.delete(wake))
+  })
+
+  /** All waiting snapshots need the latest state of the file, so they can share one connection. */
+  private wakeAll(): void {
+    const woken = [...this.waiting]
+    this.waiting.clear()
+    for (const wake of woken) wake()
   }
 
-  /**
-   * Opens a snapshot. Returns undefined if the caller must wait, because all connections are in use or other callers
-   * are already queued.
-   */
-  private acquire(waited: boolean): Effect.Effect<Snapshot | undefined, EngineError> {
+  /** Opens a snapshot. Returns undefined if the caller must wait, because all connections are in use. */
+  private acquire(): Effect.Effect<Snapshot | undefined, EngineError> {
     const refusal = this.options.refusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    if (!waited && this.waiting.length > 0) return Effect.succeed(undefined)
     try {
       const reader = this.current?.db.inTransaction ? this.current : this.begin()
       return Effect.succeed(reader && this.share(reader))
@@ -180,7 +177,7 @@ export class ReaderPool {
         if (reader.db.inTransaction) reader.rollback.run()
         if (this.current === reader) this.current = undefined
         this.idle.push(reader)
-        this.waiting.shift()?.()
+        this.wakeAll()
       }
     }
   }

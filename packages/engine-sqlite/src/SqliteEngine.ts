@@ -35,6 +35,7 @@ import { FileHealth } from "./FileHealth.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
 import { defaults, mayBlock, type SqliteOptions } from "./options.ts"
+import type { ReaderPool } from "./ReaderPool.ts"
 import { readInfo } from "./readInfo.ts"
 import { DataReclaimer } from "./space/DataReclaimer.ts"
 import { draftPath } from "./space/Draft.ts"
@@ -150,7 +151,10 @@ class SqliteEngineState {
       {
         worker: {
           request: (work, done) => this.digests.request(work, done),
-          prepare: () => this.file.worker.prepare()
+          prepare: () => {
+            // A new thread would make the replacement wait, so steady writes could prevent it for good.
+            if (!this.reclaimer.draft.isReplacing) this.file.worker.prepare()
+          }
         },
         runsHere: () => !this.file.worker.hasThread,
         // A memtable is on the disk three times: in its journal, in the write-ahead log and in the file.
@@ -244,8 +248,9 @@ class SqliteEngineState {
     this.background = new BackgroundWork({ path, file, digests, health, journal, memtables, rebuild, reclaimer })
   }
 
-  private openFile(): DataFile {
+  private openFile(readers?: ReaderPool): DataFile {
     return new DataFile(this.path, this.options, {
+      readers,
       memtables: () => this.memtables,
       refusal: () => this.readRefusal(),
       onBadPage: (cf, key) => this.digests.onBadPage(cf, key)
@@ -258,7 +263,7 @@ class SqliteEngineState {
         this.file.close({ checkpoint: true })
         replaceByDraft(this.path, syncs)
       } finally {
-        this.file = repeatingFailedReads(() => this.openFile())
+        this.file = repeatingFailedReads(() => this.openFile(this.file.readers))
         this.view.file = this.file.view
       }
     } catch (cause) {
@@ -458,9 +463,11 @@ class SqliteEngineState {
         const isWritten = refusal === undefined && (yield* Effect.isSuccess(this.memtables.flush()))
         this.file.readers.close()
         if (isWritten) yield* this.background.runFor(this.options.reclaimAtCloseMs ?? 0)
-        yield* Effect.callback<void>((resume) =>
+        yield* Effect.callback<void>((resume) => {
           this.file.endThreads(() => this.journal.close(() => resume(Effect.void)))
-        )
+          // Nothing would end a thread that a late check of pages starts.
+          this.file.copier.startNoThread()
+        })
         try {
           this.file.close({ checkpoint: this.health.failure === undefined })
         } catch (cause) {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, failureReason, hex, reasonOf, runScoped } from "@reefkv/engine/testing"
-import { Effect, Exit, Fiber, Scope } from "effect"
+import { Effect, Exit, Fiber, Scheduler, Scope } from "effect"
 import { makeSqliteEngine } from "../src/index.ts"
 import type { SqliteEngineHandle } from "../src/SqliteEngine.ts"
 import { newPath } from "./temporary.ts"
@@ -116,5 +116,42 @@ test("a connection that has found a family empty sees its rows in the next snaps
       expect(yield* read).toBeUndefined()
       yield* putInFile(engine, 1)
       expect(hex((yield* read)!)).toBe("01")
+    })
+  ))
+
+/** Holds both connections with older states. Returns the effect that releases one. */
+const holdAll = Effect.fnUntraced(function* (engine: SqliteEngineHandle) {
+  const scopes = [yield* Scope.fork(yield* Effect.scope), yield* Scope.fork(yield* Effect.scope)]
+  for (const scope of scopes) yield* Effect.andThen(Scope.provide(engine.snapshot, scope), putInFile(engine, 1))
+  return Scope.close(scopes[0]!, Exit.void)
+})
+const manyTurns = Effect.forEach(Array.from({ length: 40 }), () => Effect.yieldNow)
+
+test("one released connection serves all waiting snapshots", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* openEngine
+      const release = yield* holdAll(engine)
+      for (let i = 0; i < 3; i++) yield* Effect.forkChild(engine.snapshot, { startImmediately: true })
+      yield* Effect.andThen(release, manyTurns)
+      expect(engine.stats().openSnapshots).toBe(4)
+    })
+  ))
+
+test("a snapshot notices a released connection, wherever its fiber has yielded", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* openEngine
+      for (let operations = 4; operations < 30; operations++) {
+        yield* Effect.scoped(
+          Effect.gen(function* () {
+            const release = yield* holdAll(engine)
+            const take = Effect.provideService(Effect.scoped(engine.snapshot), Scheduler.MaxOpsBeforeYield, operations)
+            const fiber = yield* Effect.forkChild(take, { startImmediately: true })
+            yield* Effect.andThen(release, manyTurns)
+            expect(fiber.pollUnsafe()?._tag).toBe("Success")
+          })
+        )
+      }
     })
   ))

@@ -198,8 +198,9 @@ export class DraftSteps {
       }
       yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
       if (!mayBlock && !(yield* synced(() => syncBeforeReplacing(path)))) return "in-use" as const
-      // The draft must not overwrite a file that a user has put there meanwhile.
-      if (this.isInUse() || file().isLost()) return "in-use" as const
+      // Meanwhile a check of pages may have started a thread, whose connection would outlive the file. Nor must the draft
+      // overwrite a file that a user has put there.
+      if (this.isInUse() || file().hasThread || file().isLost()) return "in-use" as const
       replaceFile(mayBlock)
       this.state = "none"
       if (!mayBlock) yield* synced(() => syncDirectoryLater(dirname(path)))

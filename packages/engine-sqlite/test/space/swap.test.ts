@@ -1,0 +1,76 @@
+/** No connection to the old `data.db` may outlive its replacement, whatever callers do meanwhile. */
+import { expect, spyOn, test } from "bun:test"
+import { statSync } from "node:fs"
+import { join } from "node:path"
+import { WriteBatch } from "@reefkv/engine"
+import { overrideLimits } from "@reefkv/engine/internal/testing"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import { Effect, Fiber, Scheduler } from "effect"
+import { DataFile } from "../../src/DataFile.ts"
+import { makeSqliteEngine, type SqliteEngineHandle } from "../../src/index.ts"
+import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
+import { spaceLimits } from "../../src/space/fileSpace.ts"
+import { newPath } from "../temporary.ts"
+
+const noSync = { sync: false }
+const tableBytes = 100_000
+const put = (n: number, length: number) => new WriteBatch().put("default", bytes(n), new Uint8Array(length))
+const copying = () =>
+  overrideLimits([
+    [shrinkLimits, { vacuumBytesMax: 0, searchedBytesMax: 0 }],
+    [spaceLimits, { worthBytes: 0, checkedHereBytesMax: 0 }]
+  ])
+
+/** Fills and empties the file, and reclaims until a copy has replaced it. */
+const shrink = Effect.fnUntraced(function* (engine: SqliteEngineHandle, directory: string) {
+  const fileId = () => statSync(join(directory, "data.db")).ino
+  const before = fileId()
+  yield* Effect.andThen(engine.write(put(1, 500_000), noSync), engine.flush)
+  yield* Effect.andThen(engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync), engine.flush)
+  for (let i = 0; i < 20 && fileId() === before; i++) yield* engine.reclaim
+  expect(fileId()).not.toBe(before)
+})
+
+/** Runs `work` in the first `count` replacements, after the threads have ended. */
+const duringSwaps = (count: number, work: Effect.Effect<void, unknown>) => {
+  const { endThreads } = DataFile.prototype
+  return spyOn(DataFile.prototype, "endThreads").mockImplementation(function (this: DataFile, done) {
+    endThreads.call(this, count-- > 0 ? () => void Effect.runPromise(work).then(done) : done)
+  })
+}
+
+test.each([
+  ["a write to a half-full memtable in each", Infinity, (engine) => engine.write(put(2, tableBytes * 0.51), noSync)],
+  ["a check of pages in one", 1, (engine) => engine.checkPages]
+])("the file is replaced again and again, with %s replacement", async (_, count, work) => {
+  using _limits = copying()
+  await runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, tableBytes, blockingSyncs: false })
+      using _swaps = duringSwaps(
+        count,
+        Effect.suspend(() => work(engine))
+      )
+      for (let round = 0; round < 2; round++) yield* shrink(engine, directory)
+    })
+  )
+})
+
+test("a snapshot whose fiber yields across a replacement does not prevent the next one", async () => {
+  using _limits = copying()
+  await runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, checkpointWorker: false, syncThread: false })
+      for (let operations = 4; operations < 14; operations++) {
+        const take = Effect.provideService(Effect.scoped(engine.snapshot), Scheduler.MaxOpsBeforeYield, operations)
+        const fiber = yield* Effect.forkChild(take, { startImmediately: true })
+        // Without threads, the whole replacement runs before the other fiber continues.
+        if (engine.stats().openSnapshots === 0) Effect.runSync(shrink(engine, directory))
+        yield* Fiber.join(fiber)
+      }
+      yield* shrink(engine, directory)
+    })
+  )
+})
