@@ -10,6 +10,7 @@
 import { closeSync } from "node:fs"
 import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
 import type { EngineError } from "@reefkv/engine"
+import { closedError } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { toEngineError } from "../sqliteError.ts"
 import type { FileNames } from "./FileNames.ts"
@@ -36,6 +37,8 @@ export class LogSync {
   private failedWith: EngineError | undefined
   private averageMs = 0
   isClosing = false
+  /** Set when the descriptors are closed. Their numbers may then belong to other files. */
+  closed: EngineError | undefined
   /** The caller numbers its writes. `written` is the latest write, and `synced` the latest that a sync has covered. */
   written = 0
   synced = 0
@@ -68,6 +71,10 @@ export class LogSync {
 
   /** Like `sync`, with a callback. */
   start(done: Done): void {
+    if (this.closed !== undefined) {
+      done(this.closed)
+      return
+    }
     this.waiting.push(done)
     if (!this.isRunning) this.runOnPool()
   }
@@ -117,7 +124,8 @@ export class LogSync {
 
   /** Syncs on the calling thread; returns the error if it fails. */
   syncNow(): EngineError | undefined {
-    if (this.failedWith !== undefined) return this.failedWith
+    const refusal = this.failedWith ?? this.closed
+    if (refusal !== undefined) return refusal
     try {
       const startedMs = performance.now()
       syncData(this.hereFd)
@@ -139,10 +147,11 @@ export class LogSync {
     return this.failedWith
   }
 
-  /** Closes the descriptors after all requested syncs, then calls `last`. Do not sync afterwards. */
+  /** Closes the descriptors after all requested syncs, then calls `last`. A later sync fails with reason "closed". */
   close(last: () => void): void {
     this.isClosing = true
     const finish = () => {
+      this.closed = closedError("journal", this.path)
       closeSync(this.hereFd)
       closeSync(this.poolFd)
       last()

@@ -183,7 +183,7 @@ const sync = (own: MemTableFile, here: boolean): Effect.Effect<void, EngineError
     // another caller would then find nothing to wait for.
     return Effect.callback<void, EngineError>((resume) => {
       const done = (error: EngineError | undefined) => resume(error === undefined ? Effect.void : Effect.fail(error))
-      own.unsyncedBytes = 0
+      if (log.closed === undefined) own.unsyncedBytes = 0
       if (here) done(log.syncNow())
       else log.start(done)
     })

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
-import { bytes, runScoped } from "@reefkv/engine/testing"
+import { bytes, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Scheduler } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { newPath } from "../temporary.ts"
@@ -25,4 +25,22 @@ test.each([true, false])(
       })
     )
   }
+)
+
+test.each([true, false])(
+  "a sync that a close overtakes reports no failure of the disk (syncThread: %p)",
+  (syncThread) =>
+    runScoped(
+      Effect.gen(function* () {
+        for (let operations = 4; operations < 12; operations++) {
+          const engine = yield* makeSqliteEngine({ directory: yield* newPath, syncThread })
+          yield* engine.write(new WriteBatch().put("default", bytes(1), bytes()), { sync: false })
+          const sync = Effect.provideService(failureReason(engine.sync), Scheduler.MaxOpsBeforeYield, operations)
+          const fiber = yield* Effect.forkChild(sync, { startImmediately: true })
+          yield* engine.close
+          expect(["closed", "did not fail"]).toContain(yield* Fiber.join(fiber))
+          expect(engine.syncFailure()).toBeUndefined()
+        }
+      })
+    )
 )
