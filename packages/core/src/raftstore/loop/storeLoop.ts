@@ -29,11 +29,11 @@
 
 import type { EngineError, GroupAppend } from "@reefkv/engine"
 import { Idleness } from "@reefkv/engine/internal"
-import { Effect, Exit, Result, Scope } from "effect"
+import { Effect, Exit, Scope } from "effect"
 import type { Ready } from "../../raft/index.ts"
 import { applyPeer, failPass, publish } from "../command/apply.ts"
 import { isHashMessage } from "../command/consistency/protocol.ts"
-import { onHashMessage, skipHash, startHash } from "../command/consistency/replica.ts"
+import { onHashMessage, snapshotForHash } from "../command/consistency/replica.ts"
 import { continueStop, startStop } from "../command/gracefulStop.ts"
 import { releaseHeld } from "../command/heldRequests.ts"
 import { isMergeMessage, onMergeMessage } from "../command/merge/messages.ts"
@@ -409,15 +409,7 @@ const hasToCleanUp = (store: StoreState): boolean =>
 const cleanUp = Effect.fnUntraced(function* (store: StoreState) {
   if (store.logDestroys.length > 0) yield* store.services.raftLog.destroy(store.logDestroys.splice(0))
   for (const scope of store.viewsToClose.splice(0)) yield* Scope.close(scope, Exit.void)
-  for (const due of store.hashesDue.splice(0)) {
-    const scope = yield* Scope.make()
-    const view = yield* Scope.provide(store.engine.snapshot, scope).pipe(
-      Effect.onError(() => Scope.close(scope, Exit.void)),
-      Effect.result
-    )
-    if (Result.isSuccess(view)) startHash(store, due, { view: view.success, scope })
-    else skipHash(store, due, view.failure)
-  }
+  for (const due of store.hashesDue.splice(0)) yield* snapshotForHash(store, due)
   // A recovery that fails stays in the list, and `rejectOpenRequests` answers it.
   for (; store.recoveriesDue.length > 0; store.recoveriesDue.shift()) yield* recover(store, store.recoveriesDue[0]!)
 })

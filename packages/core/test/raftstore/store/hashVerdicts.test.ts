@@ -199,3 +199,13 @@ test("a verdict that waits for its commit is not proposed again at each tick", (
       expect(lastIndex()).toBe(before + 1)
     })
   ))
+
+test("a store keeps serving if the snapshot for a hash has to wait", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore({ engine: (engine) => ({ ...engine, snapshot: Effect.never }) })
+      yield* store.admin("a", { type: "consistencyCheck" })
+      expect(yield* store.write("a")).toBe("Written")
+      expect(typesOf(store)).toEqual([])
+    })
+  ))

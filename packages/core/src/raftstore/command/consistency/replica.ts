@@ -5,7 +5,7 @@
 
 import { EngineError } from "@reefkv/engine"
 import { copyBytes, findPeerById, hex, type metapb, raft_serverpb } from "@reefkv/wire"
-import { Cause } from "effect"
+import { Cause, Effect, Exit, Fiber, Scope } from "effect"
 import type { Entry } from "../../../raft/index.ts"
 import type { AdminCommand } from "../../codec/commandCodec.ts"
 import { contain, containReadDamage } from "../../peer/damage.ts"
@@ -48,8 +48,27 @@ export const wantHash = (store: StoreState, peer: Peer, index: number, isPeriodi
   store.hashesDue.push({ peer, region: peer.region, check, isPeriodic })
 }
 
-/** Called in the loop with an engine snapshot that was taken at the end of the pass. */
-export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "view" | "scope">): void => {
+/**
+ * An engine lets a snapshot wait while too many older ones are open. The loop gives up the hash after this time, because
+ * all regions stand still meanwhile, and because the loop itself releases some of those snapshots.
+ */
+const snapshotWaitMsMax = 20
+
+/** Called in the loop at the end of the pass. Takes the engine snapshot, and starts to hash it. */
+export const snapshotForHash = Effect.fnUntraced(function* (store: StoreState, due: HashDue) {
+  const scope = yield* Scope.make()
+  const taking = yield* Effect.forkChild(Scope.provide(store.engine.snapshot, scope), { startImmediately: true })
+  if (taking.pollUnsafe() === undefined) yield* Effect.timeoutOption(Fiber.await(taking), snapshotWaitMsMax)
+  const taken = taking.pollUnsafe()
+  if (taken !== undefined && Exit.isSuccess(taken)) return startHash(store, due, { view: taken.value, scope })
+  yield* Fiber.interrupt(taking)
+  yield* Scope.close(scope, Exit.void)
+  const run = () =>
+    taken === undefined ? endHash(store, due, noHash) : onHashFailed(store, due, Cause.squash(taken.cause))
+  store.mailbox.put({ type: "result", run })
+})
+
+const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "view" | "scope">): void => {
   const { check, isPeriodic, peer, region } = due
   const isWanted = () => store.checks.at(region.id, check.index) === check
   // Give up if the data is no longer at the requested index. That can happen if a message requested the hash, and the
@@ -66,10 +85,6 @@ export const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTa
     else endHash(store, due, answer._tag === "Done" ? answer.value : noHash)
   })
 }
-
-/** Called instead of `startHash` if the engine failed to take a snapshot. */
-export const skipHash = (store: StoreState, due: HashDue, error: EngineError): void =>
-  void store.mailbox.put({ type: "result", run: () => onHashFailed(store, due, error) })
 
 /** A replica that reports no hash counts neither for nor against any hash. */
 const noHash: HashResult = { hash: undefined, busyMs: 0 }
