@@ -67,6 +67,17 @@ const folderRules = [
     ["command"],
     ["loop"]
   ]),
+  ...folders("storage", "packages/storage/src", [
+    ["region"],
+    ["mvcc"],
+    ["command"],
+    ["raw", "txn", "admin"],
+    ["backup", "feed"],
+    ["runner"],
+    ["gc"],
+    ["locks"],
+    ["testing", "internal"]
+  ]),
   ...folders("scheduler", "packages/scheduler/src", [
     ["common"],
     ["config"],

@@ -14,7 +14,7 @@ import type { Transaction } from "../../network-client/src/txn/contract/TxnClien
 import { repeatedKeysMax } from "../../network-client/src/txn/retries/Reruns.ts"
 import { advancing } from "../../network-client/test/clock.ts"
 import { ResolvedTimestamps } from "../../storage/src/command/ResolvedTimestamps.ts"
-import { Runner } from "../../storage/src/command/Runner.ts"
+import { Runner } from "../../storage/src/runner/Runner.ts"
 import { kvResolveLock } from "../../storage/src/txn/resolveLock.ts"
 import { makeEmbeddedClient } from "../src/embedded/index.ts"
 import { makeKv } from "../src/facade/Kv.ts"

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { Watcher } from "../../network-client/src/watch/Watcher.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { interruptFeeds } from "../../reefkv/test/interruptFeeds.ts"
-import { RowChecks } from "../../storage/src/backup/RowChecks.ts"
+import { RowChecks } from "../../storage/src/region/RowChecks.ts"
 import { compare, databases, holdNext, items } from "./setUp.ts"
 
 const start = databases()

@@ -3,6 +3,7 @@ import type { RouterService } from "@reefkv/core"
 import type { EngineService } from "@reefkv/engine"
 import { Context, Effect, type Scope } from "effect"
 import type { Command, CommandRequest } from "./command/Command.ts"
+import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./command/StorageConfig.ts"
 import { rawBatchDelete } from "./raw/batchDelete.ts"
 import { rawBatchGet } from "./raw/batchGet.ts"
 import { rawBatchPut } from "./raw/batchPut.ts"
@@ -15,7 +16,6 @@ import { rawGetKeyTtl } from "./raw/getKeyTtl.ts"
 import { rawPut } from "./raw/put.ts"
 import { rawBatchScan, rawScan } from "./raw/scan.ts"
 import { type Done, makeStorage, type Storage } from "./Storage.ts"
-import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"
 
 export type RawConfig = Omit<
   StorageConfig,

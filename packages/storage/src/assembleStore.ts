@@ -25,11 +25,11 @@ import type { ApiVersion, metapb } from "@reefkv/wire"
 import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import type { DeadlockDetector } from "./command/LockWaits.ts"
+import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./command/StorageConfig.ts"
 import type { TransactionStepSink } from "./command/TransactionSteps.ts"
-import { usualDueKeysBytes } from "./gc/DueKeys.ts"
-import type { OtherStores } from "./gc/OtherStores.ts"
+import { usualDueKeysBytes } from "./runner/DueKeys.ts"
+import type { OtherStores } from "./runner/OtherStores.ts"
 import { makeStorage, type Storage } from "./Storage.ts"
-import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"
 
 /** The storage settings that are not derived from the store's own configuration. */
 export type StorageSettings = Partial<Omit<StorageConfig, "apiVersion" | "keyMaxBytes" | "valueMaxBytes">>

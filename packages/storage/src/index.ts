@@ -1,12 +1,13 @@
+export { splitRegion } from "./admin/splitRegion.ts"
+export { destroyRangeMsMax, unsafeDestroyRange } from "./admin/unsafeDestroyRange.ts"
 export { type AssembledStore, assembleStore, type StorageSettings, type StoreParts } from "./assembleStore.ts"
 export { readBlock } from "./backup/readBlock.ts"
 export type { BatchReply, BatchRequest } from "./command/batchMember.ts"
 export type { Command, CommandRequest } from "./command/Command.ts"
-export { commandOf, everyCommand } from "./command/commands.ts"
 export { KeyLatches } from "./command/KeyLatches.ts"
 export { type DeadlockDetector, lockWaitMsMax } from "./command/LockWaits.ts"
 export type { Needs } from "./command/Needs.ts"
-export type { StorageScheduler } from "./command/Runner.ts"
+export { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./command/StorageConfig.ts"
 export {
   errorText,
   type TransactionStep,
@@ -17,7 +18,6 @@ export {
 export { type WaitForEntry, WaitGraph } from "./command/WaitGraph.ts"
 export type { FeedInput } from "./feed/ChangeFeed.ts"
 export type { FeedOutput } from "./feed/FeedStream.ts"
-export type { OtherStores } from "./gc/OtherStores.ts"
 export { describeStoredKey } from "./mvcc/describeStoredKey.ts"
 export {
   defaultRawConfig,
@@ -39,7 +39,7 @@ export { rawGet } from "./raw/get.ts"
 export { rawGetKeyTtl } from "./raw/getKeyTtl.ts"
 export { rawPut } from "./raw/put.ts"
 export { rawBatchScan, rawScan } from "./raw/scan.ts"
-export { splitRegion } from "./region/splitRegion.ts"
-export { destroyRangeMsMax, unsafeDestroyRange } from "./region/unsafeDestroyRange.ts"
+export { commandOf, everyCommand } from "./runner/commands.ts"
+export type { OtherStores } from "./runner/OtherStores.ts"
+export type { StorageScheduler } from "./runner/Runner.ts"
 export { type Done, makeStorage, type ReplyInstead, type Storage } from "./Storage.ts"
-export { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"

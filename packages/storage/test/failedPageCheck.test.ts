@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import { PageChecks } from "../src/backup/PageChecks.ts"
+import { PageChecks } from "../src/region/PageChecks.ts"
 
 test("a backup learns of a failed check of pages only after the store has saved it", async () => {
   const error = new EngineError({ reason: "corrupt", isUnreadable: true, message: "a page of the map" })

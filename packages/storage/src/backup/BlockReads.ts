@@ -15,10 +15,10 @@ import { epochOf, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import type { BackupRead, WalkPlan } from "../command/Command.ts"
 import type { Reads, Refuse } from "../command/Reads.ts"
+import type { PageChecks, PageVerdict } from "../region/PageChecks.ts"
+import type { RowChecks } from "../region/RowChecks.ts"
 import { answerToFailure } from "../region/readFailure.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
-import type { PageChecks, PageVerdict } from "./PageChecks.ts"
-import type { RowChecks } from "./RowChecks.ts"
 
 export interface BlockReadsParts {
   readonly router: RouterService

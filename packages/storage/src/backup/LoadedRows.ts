@@ -9,10 +9,10 @@ import {
   keyspacePrefix,
   keyText
 } from "@reefkv/wire"
+import { defaultStorageConfig } from "../command/StorageConfig.ts"
+import { checkKeySize, checkValue } from "../command/sizeLimits.ts"
 import { shortValueMaxBytes } from "../mvcc/LockRecord.ts"
 import { encodeWrite } from "../mvcc/WriteRecord.ts"
-import { checkKeySize, checkValue } from "../region/sizeLimits.ts"
-import { defaultStorageConfig } from "../StorageConfig.ts"
 
 interface Family {
   put(key: Uint8Array, value: Uint8Array): void

@@ -2,11 +2,11 @@
 
 import type { ReadView } from "@reefkv/engine"
 import { decodeRawValue, EMPTY, ItemsWriter, isExpired, type KeyRange, nextKey } from "@reefkv/wire"
+import type { StorageConfig } from "../command/StorageConfig.ts"
 import { familyOf, usualFamily } from "../raw/checks.ts"
 import { fromStoredKey } from "../raw/entries.ts"
+import type { RowsRead } from "../region/RowChecks.ts"
 import type { Walk } from "../region/Walk.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
-import type { RowsRead } from "./RowChecks.ts"
 import type { BlockOptions } from "./VersionsWalk.ts"
 
 export class RawWalk implements Walk {

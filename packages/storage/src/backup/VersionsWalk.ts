@@ -27,9 +27,9 @@ import { type LockRecord, lockInfoOf } from "../mvcc/LockRecord.ts"
 import { blocksRead, type MvccRead } from "../mvcc/read.ts"
 import { decodeStoredLock } from "../mvcc/SharedLocks.ts"
 import { decodeWrite, isChange, type WriteRecord } from "../mvcc/WriteRecord.ts"
+import type { RowsRead } from "../region/RowChecks.ts"
 import type { Walk } from "../region/Walk.ts"
 import { LongValues } from "./LongValues.ts"
-import type { RowsRead } from "./RowChecks.ts"
 
 /** The maximum number of locks in one reply. */
 const locksMax = 256

@@ -1,9 +1,9 @@
 /**
  * A storage command as a value: which method of `tikvpb.Tikv` it serves, and a plan made from the request. The plan says
  * what the command needs (keys to read, keys to latch, ranges to walk) and holds pure functions from what was read to
- * writes and a reply. Runner.ts does everything else, the same for every command.
+ * writes and a reply. runner/Runner.ts does everything else, the same for every command.
  *
- * A new command is one file with one value, and a line in `commands.ts`.
+ * A new command is one file with one value, and a line in `runner/commands.ts`.
  */
 
 import type { AdminDone, AdminRequest, RegionStatus, RouterService, WriteCommand } from "@reefkv/core"
@@ -11,17 +11,17 @@ import type { ReadView } from "@reefkv/engine"
 import type { errorpb, KeyRange, kvrpcpb, Method, metapb, RegionId } from "@reefkv/wire"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Effect } from "effect"
-import type { PageVerdict } from "../backup/PageChecks.ts"
-import type { RowsRead } from "../backup/RowChecks.ts"
-import type { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { BlockSummary } from "../mvcc/summary/BlockSummary.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
+import type { PageVerdict } from "../region/PageChecks.ts"
+import type { RowsRead } from "../region/RowChecks.ts"
 import type { Walk } from "../region/Walk.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 import type { ReadAt } from "./CommitTimestamps.ts"
+import type { KnownExpiries } from "./KnownExpiries.ts"
 import type { LeaseReads } from "./LeaseReads.ts"
 import type { Needs } from "./Needs.ts"
+import type { StorageConfig } from "./StorageConfig.ts"
 import type { StepShape } from "./TransactionSteps.ts"
 import type { WaitForEntry } from "./WaitGraph.ts"
 

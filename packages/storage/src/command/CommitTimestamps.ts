@@ -32,8 +32,8 @@ import { Effect, Exit, Schedule } from "effect"
 import { farDistance } from "../mvcc/HighestTimestamp.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 import type { KeyNames } from "./KeyLatches.ts"
+import type { StorageConfig } from "./StorageConfig.ts"
 
 /** Obtains a new timestamp from the scheduler, which is above all that it has issued before. */
 export type TakeTimestamp = Effect.Effect<bigint, unknown>

@@ -4,9 +4,9 @@
  */
 import type { ReadView } from "@reefkv/engine"
 import { appendTimestamp, type cdcpb, type KeyRange, keyOfVersioned, nextKey, timestampOf } from "@reefkv/wire"
-import type { RowsRead } from "../backup/RowChecks.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { decodeWrite, isChange } from "../mvcc/WriteRecord.ts"
+import type { RowsRead } from "../region/RowChecks.ts"
 import { bytesOf, type Change, prewriteIn, type RowForm, rowOf } from "./changes.ts"
 import { CommitTally } from "./RecentCommits.ts"
 

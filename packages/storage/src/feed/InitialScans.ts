@@ -13,10 +13,10 @@ import {
   regionError
 } from "@reefkv/wire"
 import { Effect, Option, Semaphore } from "effect"
-import type { RowChecks } from "../backup/RowChecks.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
+import type { RowChecks } from "../region/RowChecks.ts"
 import { answerToFailure, readFailure } from "../region/readFailure.ts"
 import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 import { ChangeScan } from "./ChangeScan.ts"
 import type { DeletedRanges } from "./DeletedRanges.ts"
 import type { FeedResolver } from "./FeedResolver.ts"

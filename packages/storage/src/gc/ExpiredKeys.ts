@@ -29,11 +29,11 @@ import {
 import { Effect } from "effect"
 import type { FoundKeys, SweepPlan } from "../command/Command.ts"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
-import type { Runner } from "../command/Runner.ts"
+import type { RegionExpiries } from "../command/KnownExpiries.ts"
+import type { StorageClocks, StorageConfig } from "../command/StorageConfig.ts"
+import { sweepBytesMax } from "../command/sizeLimits.ts"
 import type { DataFamily } from "../raw/checks.ts"
-import { sweepBytesMax } from "../region/sizeLimits.ts"
-import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
-import type { RegionExpiries } from "./KnownExpiries.ts"
+import type { Runner } from "../runner/Runner.ts"
 import type { Progress } from "./Progress.ts"
 
 /** The number of entries that one step searches. */

@@ -3,8 +3,8 @@
  * Raft log, so all replicas stay equal.
  *
  * A search reads this store's local data, so it wakes a hibernating region only if it finds garbage. A region is first
- * searched as a whole. From then on, the store lists the keys that can get garbage (DueKeys.ts), and searches only
- * those. So the work follows the writes, and not the size of the data.
+ * searched as a whole. From then on, the store lists the keys that can get garbage (runner/DueKeys.ts), and searches
+ * only those. So the work follows the writes, and not the size of the data.
  *
  * A region without a list is searched as a whole again. Each such search notes the safe point at which the next record
  * will become garbage, and the next search comes when the safe point reaches that value. If the region was written after
@@ -20,11 +20,11 @@ import type { RegionStatus, RouterService } from "@reefkv/core"
 import type { EngineError } from "@reefkv/engine"
 import { compareBytes, EMPTY, epochOf, type metapb, type RegionId } from "@reefkv/wire"
 import { Effect, Exit, Latch } from "effect"
-import type { Runner } from "../command/Runner.ts"
+import { sweepBytesMax } from "../command/sizeLimits.ts"
 import { GarbageWalk } from "../mvcc/garbage.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
-import { sweepBytesMax } from "../region/sizeLimits.ts"
-import type { KeyList } from "./DueKeys.ts"
+import type { KeyList } from "../runner/DueKeys.ts"
+import type { Runner } from "../runner/Runner.ts"
 import type { Progress } from "./Progress.ts"
 
 /** A search is worth its cost if more than one in this many records is garbage. */

@@ -21,13 +21,13 @@ import {
   type RegionId
 } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { Runner } from "../command/Runner.ts"
 import { orUndefined } from "../mvcc/garbage.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
+import type { OtherStores } from "../runner/OtherStores.ts"
+import type { Runner } from "../runner/Runner.ts"
 import { confirmLeaders } from "./checkLeader.ts"
-import type { OtherStores } from "./OtherStores.ts"
 
 const regionsAtOnce = 16
 const locksAtOnce = 2_048

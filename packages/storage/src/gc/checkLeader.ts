@@ -8,7 +8,7 @@
 import type { RegionStatus, RouterService } from "@reefkv/core"
 import { epochOf, isVoter, kvrpcpb, type RegionId, type StoreId, sameEpoch, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { OtherStores } from "./OtherStores.ts"
+import type { OtherStores } from "../runner/OtherStores.ts"
 
 const regionsPerCall = 16_384
 

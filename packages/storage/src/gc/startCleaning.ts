@@ -1,11 +1,11 @@
 /** Starts a store's background cleanup of old versions, old locks and expired raw values. */
 import type { PendingCleanup } from "@reefkv/core/internal"
 import { Clock, Effect, type Scope } from "effect"
-import type { Runner, RunnerParts } from "../command/Runner.ts"
+import { noOtherStores } from "../runner/OtherStores.ts"
+import type { Runner, RunnerParts } from "../runner/Runner.ts"
 import { ExpiredKeys } from "./ExpiredKeys.ts"
 import { GarbageCollector } from "./GarbageCollector.ts"
 import type { OldLocks } from "./OldLocks.ts"
-import { noOtherStores } from "./OtherStores.ts"
 import { Progress } from "./Progress.ts"
 import { ResolvedRanges } from "./ResolvedRanges.ts"
 import { SafePointRounds } from "./SafePointRounds.ts"

@@ -1,6 +1,6 @@
 export { LoadedRows } from "../backup/LoadedRows.ts"
+export { ClientOutage } from "../gc/endExpired.ts"
 export { RecentUses } from "../gc/RecentUses.ts"
-export { ClientOutage } from "../locks/endExpired.ts"
 export { encodeLock } from "../mvcc/LockRecord.ts"
 export { decodeStoredLock } from "../mvcc/SharedLocks.ts"
 export { decodeWrite, encodeWrite, isChange } from "../mvcc/WriteRecord.ts"

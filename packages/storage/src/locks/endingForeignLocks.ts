@@ -10,12 +10,12 @@ import { regionError } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import { keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
-import type { Runner } from "../command/Runner.ts"
+import { expiryTimestamp } from "../gc/endExpired.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { LockSample } from "../gc/ResolvedRanges.ts"
 import type { Fork } from "../region/SlicedReads.ts"
+import type { Runner } from "../runner/Runner.ts"
 import { kvResolveLock } from "../txn/resolveLock.ts"
-import { expiryTimestamp } from "./endExpired.ts"
 
 /** The maximum number of replies that wait for a lock to be resolved. Further requests get ServerIsBusy. */
 const waitingMax = 4_096

@@ -19,10 +19,10 @@ import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect, Exit } from "effect"
 import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
 import { keyFilterOf } from "../command/keyFilter.ts"
-import type { Runner } from "../command/Runner.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
+import type { Runner } from "../runner/Runner.ts"
 import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
 
 /** The maximum number of requests that wait for the outcomes of transactions. Further requests get ServerIsBusy. */

@@ -5,9 +5,9 @@
  */
 import type { WriteCommand } from "@reefkv/core"
 import { type ApiVersion, EMPTY, kvrpcpb, otherVersionAdvice, printable, splitKeyspace } from "@reefkv/wire"
-import { checkKeySize } from "../region/sizeLimits.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
+import { checkKeySize } from "../command/sizeLimits.ts"
 import type { Refused } from "../region/Walk.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 
 export type DataFamily = WriteCommand["cf"]
 

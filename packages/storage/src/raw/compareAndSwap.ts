@@ -5,7 +5,7 @@
  */
 import { EMPTY, equalBytes, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
-import { checkValue } from "../region/sizeLimits.ts"
+import { checkValue } from "../command/sizeLimits.ts"
 import { acceptRequest, checkKey, checkTtl } from "./checks.ts"
 import { deleteEntry, liveValue, putEntry, toStoredKey } from "./entries.ts"
 

@@ -1,7 +1,7 @@
 /** RawPut, with a time to live in seconds where the API version stores one. */
 import { type kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
-import { checkValue } from "../region/sizeLimits.ts"
+import { checkValue } from "../command/sizeLimits.ts"
 import { acceptRequest, checkKey, checkTtl } from "./checks.ts"
 import { putEntry } from "./entries.ts"
 import { planWrites, refusedWrite, writeRefused, writeRegionError } from "./planWrites.ts"

@@ -8,9 +8,9 @@ import {
   splitKeyspace,
   toRegionBound
 } from "@reefkv/wire"
-import { checkBoundSizes } from "../region/sizeLimits.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
+import { checkBoundSizes } from "../command/sizeLimits.ts"
 import type { Refused } from "../region/Walk.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 import { checkKeyspace } from "./checks.ts"
 
 /**

@@ -1,11 +1,11 @@
 /** The checks that a transactional request must pass before the store accesses its region. */
 import { type KeyRange, keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
+import { checkKeySize, checkValue } from "../command/sizeLimits.ts"
 import { aborted } from "../mvcc/KeyFailure.ts"
 import type { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
-import { checkKeySize, checkValue } from "../region/sizeLimits.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 
 /**
  * The error for a request that this store cannot serve, or undefined. Raw values with a TTL and versions of transactions

@@ -6,8 +6,8 @@
 import { compareBytes, kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
-import { storedEnd } from "../region/roundedBounds.ts"
-import { checkBoundSizes } from "../region/sizeLimits.ts"
+import { storedEnd } from "../command/roundedBounds.ts"
+import { checkBoundSizes } from "../command/sizeLimits.ts"
 import { refusalOf } from "./checks.ts"
 
 const { DeleteRangeResponse } = kvrpcpb

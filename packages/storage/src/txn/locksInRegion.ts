@@ -4,10 +4,10 @@ import { decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
 import type { CommandRequest, FoundKeys } from "../command/Command.ts"
 import { type KeyFilter, setKeyFilter } from "../command/keyFilter.ts"
 import type { Needs } from "../command/Needs.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
+import { sweepBytesMax } from "../command/sizeLimits.ts"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
-import { sweepBytesMax } from "../region/sizeLimits.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 
 /** The maximum number of locks in one proposal. Source: tikv `RESOLVE_LOCK_BATCH_SIZE`. */
 const locksAtOnce = 256

@@ -11,13 +11,13 @@ import { PairsField, releasePairs, withEncodedList } from "@reefkv/wire/internal
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
 import { askedRange } from "../command/Needs.ts"
+import { storedEnd } from "../command/roundedBounds.ts"
 import { KeyCount } from "../mvcc/KeyCount.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { readOf } from "../mvcc/read.ts"
 import { ScanWalk } from "../mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
-import { storedEnd } from "../region/roundedBounds.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
 const { ScanResponse } = kvrpcpb

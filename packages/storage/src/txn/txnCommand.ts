@@ -2,12 +2,12 @@
 import { type errorpb, kvrpcpb } from "@reefkv/wire"
 import type { Command, CommandRequest, Environment, Outcome, UnconfirmedCommit } from "../command/Command.ts"
 import type { Needs } from "../command/Needs.ts"
+import type { StorageConfig } from "../command/StorageConfig.ts"
 import { errorText, type TransactionStepName, type TxnResponse } from "../command/TransactionSteps.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
 import { refusalOf } from "./checks.ts"
 
 export interface TxnCommand<Request extends CommandRequest, Response extends TxnResponse> {

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test"
 import { EMPTY, encodeRawValue } from "@reefkv/wire"
 import { PairsField, PairWriter } from "@reefkv/wire/internal"
+import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { PairWalk } from "../../src/raw/walks.ts"
 import { ReplyBudget } from "../../src/region/ReplyBudget.ts"
-import { defaultStorageConfig } from "../../src/StorageConfig.ts"
 
 const nowSeconds = 100
 

@@ -5,6 +5,7 @@ import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import type { kvrpcpb, metapb } from "@reefkv/wire"
 import { kvrpcpb as kv, metapb as meta } from "@reefkv/wire"
 import { Clock, Effect, Exit, Logger, Scope } from "effect"
+import { ClientOutage } from "../../src/gc/endExpired.ts"
 import {
   type Command,
   type CommandRequest,
@@ -15,7 +16,6 @@ import {
   type StorageConfig,
   type TransactionStepSink
 } from "../../src/index.ts"
-import { ClientOutage } from "../../src/locks/endExpired.ts"
 import { MemoryRouter } from "../../src/testing/index.ts"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

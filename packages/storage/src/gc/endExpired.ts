@@ -7,8 +7,8 @@ import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Context, Effect } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { OnExpired } from "../command/ResolvedTimestamps.ts"
-import type { OldLocks } from "../gc/OldLocks.ts"
 import type { Fork } from "../region/SlicedReads.ts"
+import type { OldLocks } from "./OldLocks.ts"
 
 /** The number of regions that are handled concurrently. A skipped region is reported again when it is next resolved. */
 const regionsAtOnce = 64

@@ -1,7 +1,7 @@
 /** The options of storage commands: the API version, the limits, and the clocks. The code that starts a store provides them. */
 import type { ApiVersion } from "@reefkv/wire"
-import type { SummarizedScan } from "./mvcc/ScanWalk.ts"
-import type { BlockLimits } from "./mvcc/summary/Block.ts"
+import type { SummarizedScan } from "../mvcc/ScanWalk.ts"
+import type { BlockLimits } from "../mvcc/summary/Block.ts"
 
 export interface StorageConfig {
   /**

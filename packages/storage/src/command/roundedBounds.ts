@@ -13,12 +13,7 @@ import {
   roundedRegion,
   toRegionBound
 } from "@reefkv/wire"
-import type { Command, CommandRequest, Environment, Plan } from "../command/Command.ts"
-
-export const isRawRequest = <Request extends CommandRequest, Response>(
-  { method }: Command<Request, Response>,
-  request: Request & { readonly isRawKv?: boolean; readonly isRaw?: boolean }
-): boolean => request.isRawKv ?? request.isRaw ?? method.name.startsWith("Raw")
+import type { CommandRequest, Environment, Plan } from "./Command.ts"
 
 export const withExactId = <Request extends CommandRequest>(request: Request): Request => ({
   ...request,

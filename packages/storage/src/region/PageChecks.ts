@@ -4,7 +4,7 @@
  */
 import type { EngineError, EngineService } from "@reefkv/engine"
 import { Effect, Latch } from "effect"
-import type { Fork } from "../region/SlicedReads.ts"
+import type { Fork } from "./SlicedReads.ts"
 
 export type PageVerdict = "intact" | "pending" | EngineError
 

@@ -8,9 +8,9 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { defaultStorageConfig, destroyRangeMsMax, makeStorage, unsafeDestroyRange } from "../src/index.ts"
-import { MemoryRouter } from "../src/testing/index.ts"
-import { bytes, wholeRegion } from "./support/world.ts"
+import { defaultStorageConfig, destroyRangeMsMax, makeStorage, unsafeDestroyRange } from "../../src/index.ts"
+import { MemoryRouter } from "../../src/testing/index.ts"
+import { bytes, wholeRegion } from "../support/world.ts"
 
 const families = ["default", "lock", "write"] as const
 /** The encoded key of a transaction. */

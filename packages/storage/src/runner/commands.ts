@@ -3,7 +3,11 @@
  * embedded store and the simulator are all derived from this table.
  */
 import type { Method } from "@reefkv/wire"
+import { splitRegion } from "../admin/splitRegion.ts"
+import { unsafeDestroyRange } from "../admin/unsafeDestroyRange.ts"
 import { readBlock } from "../backup/readBlock.ts"
+import { type BatchMember, batchMember } from "../command/batchMember.ts"
+import type { Command, CommandRequest } from "../command/Command.ts"
 import { rawBatchDelete } from "../raw/batchDelete.ts"
 import { rawBatchGet } from "../raw/batchGet.ts"
 import { rawBatchPut } from "../raw/batchPut.ts"
@@ -15,8 +19,6 @@ import { rawGet } from "../raw/get.ts"
 import { rawGetKeyTtl } from "../raw/getKeyTtl.ts"
 import { rawPut } from "../raw/put.ts"
 import { rawBatchScan, rawScan } from "../raw/scan.ts"
-import { splitRegion } from "../region/splitRegion.ts"
-import { unsafeDestroyRange } from "../region/unsafeDestroyRange.ts"
 import { kvBatchGet } from "../txn/batchGet.ts"
 import { kvBufferBatchGet } from "../txn/bufferBatchGet.ts"
 import { kvCommit } from "../txn/commit.ts"
@@ -36,8 +38,6 @@ import { kvScan } from "../txn/scan.ts"
 import { kvScanLock } from "../txn/scanLock.ts"
 import { kvTxnHeartBeat } from "../txn/txnHeartBeat.ts"
 import { kvCheckSecondaryLocks, kvCheckTxnStatus } from "../txn/txnStatus.ts"
-import { type BatchMember, batchMember } from "./batchMember.ts"
-import type { Command, CommandRequest } from "./Command.ts"
 
 export type UseCommand<A> = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>,

@@ -6,8 +6,8 @@
 import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
 import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
 import type { Command } from "../command/Command.ts"
-import { roundedRegions } from "./roundedBounds.ts"
-import { checkBoundSizes } from "./sizeLimits.ts"
+import { roundedRegions } from "../command/roundedBounds.ts"
+import { checkBoundSizes } from "../command/sizeLimits.ts"
 
 export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegionResponse> = {
   method: services.Tikv.methods.SplitRegion,

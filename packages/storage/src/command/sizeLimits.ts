@@ -1,6 +1,6 @@
 /** The limits of keys and values, for raw and transactional requests alike. Each check returns the refusal's text, or undefined. */
 import { keyTooLarge, valueTooLarge } from "@reefkv/wire"
-import type { StorageConfig } from "../StorageConfig.ts"
+import type { StorageConfig } from "./StorageConfig.ts"
 
 export const checkKeySize = ({ keyMaxBytes }: StorageConfig, { length }: Uint8Array): string | undefined =>
   length > keyMaxBytes ? keyTooLarge(length, keyMaxBytes) : undefined

@@ -32,8 +32,8 @@ import {
 } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Command, StoreAccess } from "../command/Command.ts"
-import { readFailure } from "./readFailure.ts"
-import { checkBoundSizes } from "./sizeLimits.ts"
+import { checkBoundSizes } from "../command/sizeLimits.ts"
+import { readFailure } from "../region/readFailure.ts"
 
 /** The timeout for emptying all regions, which allows for several elections. Clients retry a call that failed. */
 export const destroyRangeMsMax = 30_000

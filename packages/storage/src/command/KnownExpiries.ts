@@ -1,6 +1,6 @@
 /**
  * Tracks the earliest expiry time in each region that this store leads. The store first learns it from a search
- * (ExpiredKeys.ts). It then updates it from every write, because all writes of a region go through its leader.
+ * (gc/ExpiredKeys.ts). It then updates it from every write, because all writes of a region go through its leader.
  */
 import type { RegionId } from "@reefkv/wire"
 
