@@ -331,7 +331,7 @@ describe("connections and stores", () => {
         cluster.misbehave = first(1, "apply-and-break" as const)
         const error = yield* failure(client.put("a", "3", { resendWrites: false }))
         expect(error.reason).toBe("undetermined")
-        expect(error.message).toContain("may have been applied")
+        expect(error.message).toContain("may have been applied or not, and can still be applied")
         expect(cluster.counted("rawPut")).toBe(1)
       })
     ))

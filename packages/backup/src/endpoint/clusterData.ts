@@ -15,7 +15,8 @@ import type {
   KvError,
   RawClientService,
   Transaction,
-  TxnClientService
+  TxnClientService,
+  WriteOptions
 } from "@reefkv/client"
 import { type OpenCommitFeed, openCommitFeedOf } from "@reefkv/client/internal"
 import {
@@ -62,9 +63,9 @@ export interface KindData<K extends DataKind = Kind> {
   readonly block?: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
   /**
    * Writes the items, and returns the number of values stored. An item without a value deletes its key, and expired
-   * items are skipped.
+   * items are skipped. `onResent` is called if a raw write is sent again, so that its first request may still arrive.
    */
-  readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
+  readonly write: (items: ReadonlyArray<Item>, onResent?: () => void) => Effect.Effect<number, KvError>
   /**
    * Like `write`, but not atomic. An item is stored only if `check` succeeds and no other transaction has written its
    * key since that check.
@@ -171,6 +172,18 @@ const txnData = (txn: TxnClientService): KindData => ({
   }
 })
 
+/** The client resends a write in silence, so the first try forbids that. */
+const reportingResend = (
+  write: (options: WriteOptions) => Effect.Effect<void, KvError>,
+  options: WriteOptions,
+  onResent: () => void
+): Effect.Effect<void, KvError> =>
+  Effect.catch(write({ ...options, resendWrites: false }), (error) => {
+    if (error.reason !== "undetermined") return Effect.fail(error)
+    onResent()
+    return write(options)
+  })
+
 /** Reads and writes raw keys. `family` holds the call options that select a column family. */
 const rawData = (
   raw: RawClientService,
@@ -196,7 +209,9 @@ const rawData = (
         )
       }
     ),
-  write: (items) => {
+  write: (items, onResent) => {
+    const send = (write: (options: WriteOptions) => Effect.Effect<void, KvError>) =>
+      withRetries(onResent === undefined ? write(family) : reportingResend(write, family, onResent))
     const lasting: Array<readonly [Uint8Array, Uint8Array]> = []
     const expiring: Array<readonly [key: Uint8Array, value: Uint8Array, ttlSeconds: number]> = []
     const deleted: Array<Uint8Array> = []
@@ -207,11 +222,11 @@ const rawData = (
     }
     return Effect.as(
       Effect.all([
-        deleted.length === 0 ? Effect.void : withRetries(raw.batchDelete(deleted, family)),
-        lasting.length === 0 ? Effect.void : withRetries(raw.batchPut(lasting, family)),
+        deleted.length === 0 ? Effect.void : send((options) => raw.batchDelete(deleted, options)),
+        lasting.length === 0 ? Effect.void : send((options) => raw.batchPut(lasting, options)),
         Effect.forEach(
           expiring,
-          ([key, value, ttlSeconds]) => withRetries(raw.put(key, value, { ...family, ttlSeconds })),
+          ([key, value, ttlSeconds]) => send((options) => raw.put(key, value, { ...options, ttlSeconds })),
           { concurrency: callsMax, discard: true }
         )
       ]),

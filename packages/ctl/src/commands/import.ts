@@ -4,7 +4,7 @@ import { createReadStream } from "node:fs"
 import * as NodeStream from "@effect/platform-node/NodeStream"
 import { Batch, plural } from "@reefkv/backup/internal/data"
 import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
-import { Effect, Option, Stream } from "effect"
+import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
@@ -12,6 +12,7 @@ import { beforeWrite } from "../clientsForWrite.ts"
 import { switchFlag } from "../flags.ts"
 import { parseImportLine } from "../importLine.ts"
 import { openData } from "../openEndpoint.ts"
+import { ResentKeys } from "../ResentKeys.ts"
 import { print } from "../root.ts"
 import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
 import { importCollection, rowFlags } from "../rowFiles/importCollection.ts"
@@ -61,6 +62,7 @@ export const importLines = Command.make(
     const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
     const reader = new TextReader()
     const batch = new Batch()
+    const resent = new ResentKeys()
     let batchLines = { first: 0, last: 0 }
     let stored = 0
     let expired = 0
@@ -82,10 +84,16 @@ export const importLines = Command.make(
       batchLines = { first: 0, last: 0 }
       if (items.length === 0) return Effect.void
       // `data.write` does not preserve order, so pass only the last line for each key.
-      return data.write([...new Map(items.map((item) => [hex(item.key), item])).values()]).pipe(
+      const distinct = [...new Map(items.map((item) => [hex(item.key), item])).values()]
+      let wasResent = false
+      const onResent = (): void => {
+        wasResent = true
+      }
+      return data.write(distinct, onResent).pipe(
         Effect.andThen(
           Effect.sync(() => {
             stored += items.length
+            resent.onWritten(distinct, wasResent)
           })
         ),
         Effect.mapError(
@@ -132,6 +140,7 @@ export const importLines = Command.make(
     yield* Stream.runForEach(chunksOf(file), (chunk) => store(reader.push(chunk)))
     yield* store(reader.end())
     yield* write
+    if (resent.warning !== undefined) yield* Console.error(`warning: ${resent.warning}`)
     const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out: expires_at is in the past`
     yield* print({ stored, expired }, () => `${plural(stored, "key")} stored${leftOut}`)
   }, Effect.scoped)

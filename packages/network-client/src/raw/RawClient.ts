@@ -12,6 +12,8 @@
  * 2. Client B puts 2.
  * 3. Client A sends its put again, and the value is 1 again.
  *
+ * The first request can also arrive after the second, and so after A's next write.
+ *
  * A compare-and-swap is sent again only if the store said that it was not applied.
  */
 import type { metapb, RegionId } from "@reefkv/wire"

@@ -12,6 +12,8 @@ import type { Locator } from "./Locator.ts"
 
 /** Added to the message if the outcome of a write is not known. */
 export const mayBeApplied = "the write may have been applied or not, so read before you write again"
+/** A read proves nothing about a raw write, because no timestamp limits when a store applies it. */
+const mayStillBeApplied = "the write may have been applied or not, and can still be applied after a later read"
 const SHOWN_BYTES_MAX = 64
 
 /** Returns the command's name as users know it, such as `batchGet` for `rawBatchGet`. */
@@ -36,7 +38,8 @@ export const failureOf = (
 ): KvError => {
   // An earlier attempt may have been applied, whatever the last error is.
   const reason = uncertain ? "undetermined" : because
-  const advice = reason === "undetermined" ? `; ${mayBeApplied}` : ""
+  const advice =
+    reason === "undetermined" ? `; ${command.name.startsWith("raw") ? mayStillBeApplied : mayBeApplied}` : ""
   return new KvError({ reason, code, message: `${callText(command)}: ${what}${advice}` })
 }
 
