@@ -78,6 +78,20 @@ const folderRules = [
     ["locks"],
     ["testing", "internal"]
   ]),
+  ...folders("engine-sqlite", "packages/engine-sqlite/src", [
+    ["contract"],
+    ["file"],
+    ["generated", "schema", "lock"],
+    ["digest"],
+    ["info", "reads"],
+    ["journal", "queries"],
+    ["worker"],
+    ["log", "table"],
+    ["data", "directory", "salvage"],
+    ["space"],
+    ["store"],
+    ["internal"]
+  ]),
   ...folders("scheduler", "packages/scheduler/src", [
     ["common"],
     ["config"],

@@ -93,7 +93,12 @@ const phrases: ReadonlyArray<readonly [released: string | RegExp, current: strin
 
   // Paths of source files, from which pairs/thresholds.ts reads constants.
   [/database\/common\/(?=read\.|PageSize\.)/g, "database/store/"],
-  ["database/common/TimeSlices.", "database/time/TimeSlices."]
+  ["database/common/TimeSlices.", "database/time/TimeSlices."],
+  ["engine-sqlite/PackedRows.", "engine-sqlite/reads/PackedRows."],
+
+  // Paths of source files that the trials import from a checkout.
+  ['inCheckout("engine-sqlite/src/store.ts', 'inCheckout("engine-sqlite/src/store/store.ts'],
+  ['inCheckout("engine-sqlite/src/options.ts', 'inCheckout("engine-sqlite/src/contract/options.ts']
 ]
 
 /** Returns the source of a test with the current wording. Its lines keep their numbers. */

@@ -11,8 +11,8 @@ import * as digests from "../src/queries/digests.ts"
 import * as info from "../src/queries/info.ts"
 import * as logDigests from "../src/queries/logDigests.ts"
 import * as raft from "../src/queries/raft.ts"
-import { family, type Query } from "../src/queries/text.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
+import { family, type Query } from "../src/schema/text.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import { withSharedStatements } from "./sharedStatements.ts"
 
@@ -55,7 +55,7 @@ const modules = {
     ...[data, digests, info, logDigests, raft].flatMap((queries) => Object.entries(queries)).map(functionOf)
   ],
   "migrations.ts": [
-    `${headOf("schema")}\nimport type { Migrations } from "../migrate.ts"`,
+    `${headOf("schema")}\nimport type { Migrations } from "../file/migrate.ts"`,
     `export const dataMigrations: Migrations = ${json(migrationsOf("data.db", dataVersions))}`,
     `export const raftMigrations: Migrations = ${json(migrationsOf("raft.db", raftVersions))}`
   ]

@@ -3,8 +3,8 @@
  * to one file and handles one request at a time. Started by `FileWorker.ts` only.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import { connect } from "./connection.ts"
-import { FileServant, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
+import { connect } from "./file/connection.ts"
+import { FileServant, type WorkerFile, type WorkerRequest } from "./worker/workerProtocol.ts"
 
 if (parentPort === null) throw new Error("checkpointWorker runs as a worker of a store only")
 const port = parentPort

@@ -1,11 +1,11 @@
-export { addRaftLog } from "./addRaftLog.ts"
+export { defaults, type SqliteOptions } from "./contract/options.ts"
+export { addRaftLog } from "./directory/addRaftLog.ts"
+export { peekSqlite } from "./directory/peek.ts"
 export type { SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
-export { defaults, type SqliteOptions } from "./options.ts"
-export { peekSqlite } from "./peek.ts"
-export type { SqliteEngineHandle } from "./SqliteEngine.ts"
 export { cfDefault, cfLock, cfRaft, cfWrite, dataSchema } from "./schema/data.ts"
 export { raftEntry, raftGroup, raftSchema } from "./schema/raft.ts"
 export { storeInfo } from "./schema/storeInfo.ts"
+export type { SqliteEngineHandle } from "./store/SqliteEngine.ts"
 export {
   engineFactory,
   makeSqliteEngine,
@@ -15,4 +15,4 @@ export {
   SqliteRaftLog,
   type SqliteStore,
   sqliteStoreLayer
-} from "./store.ts"
+} from "./store/store.ts"

@@ -7,10 +7,10 @@ import { WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Exit, Fiber } from "effect"
-import { connect } from "../src/connection.ts"
-import { FileWorker } from "../src/FileWorker.ts"
+import { connect } from "../src/file/connection.ts"
+import { OpenFile } from "../src/file/OpenFile.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../src/index.ts"
-import { OpenFile } from "../src/OpenFile.ts"
+import { FileWorker } from "../src/worker/FileWorker.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 afterEach(() => mock.restore())

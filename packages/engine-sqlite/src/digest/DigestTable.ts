@@ -2,7 +2,7 @@
 import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database, Statement } from "better-sqlite3"
-import { wrongContent } from "../corruption.ts"
+import { wrongContent } from "../file/corruption.ts"
 import {
   type FamilyRange,
   familyTags,

@@ -7,7 +7,7 @@
  * Everything in this folder except `DataDigests.ts` runs on the worker thread too, so it must not import Effect.
  */
 import type { ColumnFamily } from "@reefkv/engine"
-import { isCorruptPage, isUnreadablePage } from "../corruption.ts"
+import { isCorruptPage, isUnreadablePage } from "../file/corruption.ts"
 
 export interface Totals {
   /** The number of rows, or `mismatched` or `unknown`. */

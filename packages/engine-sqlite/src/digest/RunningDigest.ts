@@ -10,7 +10,7 @@
 import type { ColumnFamily } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { countCommit, countedTransaction } from "../commitCounter.ts"
+import { countCommit, countedTransaction } from "../file/commitCounter.ts"
 import type { Boundaries } from "./Boundaries.ts"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
 import {

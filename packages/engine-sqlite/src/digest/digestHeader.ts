@@ -1,7 +1,30 @@
 /** The header of the digests, for code that creates or opens a file. */
 import type { Database } from "better-sqlite3"
-import { tableStatements } from "../writerStatements.ts"
-import { type DigestHeader, DigestTable } from "./DigestTable.ts"
+import {
+  allInfo,
+  createDigests,
+  deleteDigests,
+  digestBefore,
+  hasDigests,
+  positionAfter,
+  putDigest,
+  unknownFrom
+} from "../generated/statements.ts"
+import { type DigestHeader, DigestTable, type TableStatements } from "./DigestTable.ts"
+
+/** Returns only the SQL for the table of digests, which is all that opening a file needs. */
+export const tableStatements = (): TableStatements => ({
+  digests: {
+    create: createDigests(),
+    exists: hasDigests(),
+    before: digestBefore(),
+    after: positionAfter(),
+    unknownFrom: unknownFrom(),
+    put: putDigest(),
+    delete: deleteDigests()
+  },
+  allInfo: allInfo()
+})
 
 /** Creates empty, complete digests in a new `data.db` that has no rows. */
 export const addDataDigests = (db: Database): void => {

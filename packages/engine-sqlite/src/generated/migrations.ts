@@ -1,5 +1,5 @@
 /** Generated from src/schema by `bun run generate`; do not edit. */
-import type { Migrations } from "../migrate.ts"
+import type { Migrations } from "../file/migrate.ts"
 
 const sql0 = (): string => "CREATE TABLE IF NOT EXISTS \"__drizzle_migrations\" ( id SERIAL PRIMARY KEY, hash text NOT NULL, created_at numeric )"
 

@@ -3,8 +3,8 @@
  * does not load drizzle.
  */
 
-export { takeLock } from "../lockFile.ts"
+export { sharesOf } from "../contract/options.ts"
+export { peekSqlite } from "../directory/peek.ts"
+export { takeLock } from "../lock/lockFile.ts"
 export { checkLogPages } from "../log/checkLogPages.ts"
-export { sharesOf } from "../options.ts"
-export { peekSqlite } from "../peek.ts"
-export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "../store.ts"
+export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "../store/store.ts"

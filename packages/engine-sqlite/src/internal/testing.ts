@@ -1,12 +1,12 @@
 /** Tiny limits, with which a few kilobytes of data reach every kind of flush, journal switch and shrink. */
 import { overrideLimits, pick, type Random } from "@reefkv/engine/internal/testing"
-import type { SqliteOptions } from "../options.ts"
-import { checkLimits } from "../space/checkDraft.ts"
+import type { SqliteOptions } from "../contract/options.ts"
+import { spaceLimits } from "../file/fileSpace.ts"
 import { shrinkLimits } from "../space/DataReclaimer.ts"
-import { copyLimits } from "../space/Draft.ts"
-import { spaceLimits } from "../space/fileSpace.ts"
-import { flushLimits } from "../table/MemTableFlush.ts"
-import { clearLimits } from "../table/MemTableWriter.ts"
+import { flushLimits } from "../table/flushPieces.ts"
+import { checkLimits } from "../worker/checkDraft.ts"
+import { copyLimits } from "../worker/Draft.ts"
+import { clearLimits } from "../worker/MemTableWriter.ts"
 
 const unlimited = 2 ** 30
 

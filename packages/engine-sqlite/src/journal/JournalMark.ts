@@ -13,14 +13,14 @@
 
 import { syncFile } from "@reefkv/disk/internal"
 import Database from "better-sqlite3"
-import { countedTransaction, counterName } from "../commitCounter.ts"
+import { busyTimeoutMs } from "../contract/options.ts"
+import { countedTransaction, counterName } from "../file/commitCounter.ts"
+import { sizeOf, spaceLimits } from "../file/fileSpace.ts"
+import { isSqliteOrFileError } from "../file/sqliteError.ts"
+import { checkpointFully, isSyncFailure } from "../file/WriteAheadLog.ts"
 import { deleteInfo, setInfo } from "../generated/statements.ts"
-import { busyTimeoutMs } from "../options.ts"
-import { readInfo } from "../readInfo.ts"
-import { sizeOf, spaceLimits } from "../space/fileSpace.ts"
-import { isSqliteOrFileError } from "../sqliteError.ts"
-import { checkpointFully, isSyncFailure } from "../WriteAheadLog.ts"
-import { markName } from "./neededRecord.ts"
+import { markName } from "../info/neededRecord.ts"
+import { readInfo } from "../info/readInfo.ts"
 
 /** The part of a journal that a sync has made durable. */
 export interface DurableRecords {

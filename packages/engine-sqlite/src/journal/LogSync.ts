@@ -12,7 +12,7 @@ import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
 import type { EngineError } from "@reefkv/engine"
 import { closedError } from "@reefkv/engine/internal"
 import { Effect } from "effect"
-import { toEngineError } from "../sqliteError.ts"
+import { toEngineError } from "../file/sqliteError.ts"
 import type { FileNames } from "./FileNames.ts"
 
 /** `syncSmall` syncs on the calling thread while the average sync takes less than this time. */

@@ -10,23 +10,20 @@
  * A header row repeats the progress that `store_info` records. If the header is missing, all digests are invalid, and
  * the next flush of the journal (LogFlush.ts) rewrites them.
  */
-import { damagedFile, EngineError, groupSum } from "@reefkv/engine"
+import { EngineError, groupSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
+import { prepareRows } from "../file/prepareRows.ts"
 import {
   allLogDigests,
   createLogDigests,
   deleteLogDigest,
   deleteLogDigests,
-  hasLogDigests,
-  logDigestHeader,
   putLogDigest,
   putLogDigestHeader
 } from "../generated/statements.ts"
-import { prepareRows } from "../prepareRows.ts"
-import type { Progress } from "../readInfo.ts"
+import { hasLogDigestTable, type LogHeader, readLogHeader } from "../info/readInfo.ts"
 import type { GroupIndex } from "./GroupIndex.ts"
 
-type Header = readonly [lastRecord: number, lastMoved: number, nextSeq: number]
 type Digest = readonly [lastIndex: number, entriesSum: number, stateSum: number]
 
 /** Stored for a group with a mismatch, so that later writes do not make it look intact. */
@@ -37,21 +34,6 @@ const digestOf = (groupId: number, group: GroupIndex): Digest => [
   group.entriesSum(),
   groupSum(groupId, group.truncated, group.firstSeq, group.state)
 ]
-
-const hasTable = (db: Database): boolean => db.prepare(hasLogDigests()).get() !== undefined
-const readHeader = (db: Database): Header | undefined =>
-  hasTable(db) ? prepareRows<Header>(db, logDigestHeader()).get() : undefined
-
-/** Throws EngineError if the page of `store_info` is outdated. Loading the file would then delete entries that it needs. */
-export const checkLogProgress = (
-  db: Database,
-  path: string,
-  { lastMoved, lastRecord, nextSeq = 0 }: Progress
-): void => {
-  const header = readHeader(db)
-  if (header === undefined || (header[0] <= lastRecord && header[1] <= lastMoved && header[2] <= nextSeq)) return
-  throw damagedFile(`the table store_info (it ends at record ${lastRecord}, the digests at record ${header[0]})`, path)
-}
 
 /** Says how a group differs from its digest, or returns undefined. */
 const differenceOf = (groupId: number, group: GroupIndex | undefined, stored: Digest | undefined) => {
@@ -84,7 +66,7 @@ export class LogDigests {
    */
   compare(groups: ReadonlyMap<number, GroupIndex>): void {
     const { db, path } = this
-    this.isComplete = readHeader(db) !== undefined
+    this.isComplete = readLogHeader(db) !== undefined
     if (!this.isComplete) return
     const rows = prepareRows<readonly [number, ...Digest]>(db, allLogDigests()).all()
     const stored = new Map(rows.map(([groupId, ...digest]) => [groupId, digest]))
@@ -100,9 +82,9 @@ export class LogDigests {
    * Writes the digests of the `changed` groups. Call it in the transaction that writes these groups, after `store_info`
    * is written. Call `onCommitted` after the commit.
    */
-  write(groups: ReadonlyMap<number, GroupIndex>, changed: Iterable<number>, header: Header): void {
+  write(groups: ReadonlyMap<number, GroupIndex>, changed: Iterable<number>, header: LogHeader): void {
     const { db, isComplete } = this
-    if (!isComplete) db.exec(hasTable(db) ? deleteLogDigests() : createLogDigests())
+    if (!isComplete) db.exec(hasLogDigestTable(db) ? deleteLogDigests() : createLogDigests())
     const [put, remove] = [db.prepare(putLogDigest()), db.prepare(deleteLogDigest())]
     for (const groupId of isComplete ? changed : groups.keys()) {
       const group = groups.get(groupId)

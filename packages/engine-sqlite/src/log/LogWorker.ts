@@ -11,9 +11,9 @@
  */
 import { closeSync } from "node:fs"
 import { openForSync, syncDataLater } from "@reefkv/disk"
-import type { FileWorker } from "../FileWorker.ts"
-import { sizeOf, spaceLimits } from "../space/fileSpace.ts"
-import { failureOf } from "../workerProtocol.ts"
+import { sizeOf, spaceLimits } from "../file/fileSpace.ts"
+import type { FileWorker } from "../worker/FileWorker.ts"
+import { failureOf } from "../worker/workerProtocol.ts"
 
 type Done = (failure: unknown) => void
 

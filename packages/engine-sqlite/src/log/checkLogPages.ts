@@ -1,10 +1,10 @@
 import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import { checkPages } from "../checkPages.ts"
-import { repeatingFailedReads } from "../corruption.ts"
-import { toEngineError } from "../sqliteError.ts"
-import { filePath, raftRole } from "../storeFile.ts"
+import { checkPages } from "../file/checkPages.ts"
+import { repeatingFailedReads } from "../file/corruption.ts"
+import { toEngineError } from "../file/sqliteError.ts"
+import { filePath, raftRole } from "../info/storeFile.ts"
 
 /**
  * Checks the pages of an open store's `raft.db`, if the store has that file. This covers the free list and the pointer

@@ -15,8 +15,8 @@ import {
   rejoinAdvice
 } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
+import { prepareRows } from "../file/prepareRows.ts"
 import { allGroups, entryHeads } from "../generated/statements.ts"
-import { prepareRows } from "../prepareRows.ts"
 import { type DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 

@@ -5,10 +5,10 @@
 import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { putsAtOnce } from "../digest/DigestedRows.ts"
-import { lengthFactor, packedValueBytesMax } from "../PackedRows.ts"
+import { lengthFactor, packedValueBytesMax } from "../reads/PackedRows.ts"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
+import { build, countParam, family, flag, oneOf, param, statement } from "../schema/text.ts"
 import { bytesOf, weightOf } from "./rowTotals.ts"
-import { build, countParam, family, flag, oneOf, param, statement } from "./text.ts"
 
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 

@@ -6,8 +6,8 @@ import { tableOf } from "../schema/data.ts"
 import { createTable } from "../schema/definitions.ts"
 import { rowDigest } from "../schema/digests.ts"
 import { storeInfo } from "../schema/storeInfo.ts"
+import { build, family, flag, param, statement } from "../schema/text.ts"
 import { bytesOf, weightOf } from "./rowTotals.ts"
-import { build, family, flag, param, statement } from "./text.ts"
 
 const { position, rows } = rowDigest
 

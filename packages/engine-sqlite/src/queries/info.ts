@@ -1,7 +1,7 @@
 /** The statements on `store_info`. */
 import { eq, sql } from "drizzle-orm"
 import { storeInfo } from "../schema/storeInfo.ts"
-import { build, param, statement } from "./text.ts"
+import { build, param, statement } from "../schema/text.ts"
 
 export const allInfo = statement(() => build.select().from(storeInfo))
 

@@ -3,7 +3,7 @@ import { eq, getTableColumns, ne, sql } from "drizzle-orm"
 import { createTable } from "../schema/definitions.ts"
 import { headerId, raftDigest } from "../schema/logDigests.ts"
 import { storeInfo } from "../schema/storeInfo.ts"
-import { build, param, statement } from "./text.ts"
+import { build, param, statement } from "../schema/text.ts"
 
 const { entriesSum, groupId, lastIndex, stateSum } = raftDigest
 

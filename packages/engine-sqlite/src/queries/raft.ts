@@ -1,7 +1,7 @@
 /** The statements on `raft.db`. Parameters and results that are whole rows have the order of the schema's columns. */
 import { between, eq, getTableColumns, gt, sql } from "drizzle-orm"
 import { raftEntry, raftGroup } from "../schema/raft.ts"
-import { build, countParam, param, statement } from "./text.ts"
+import { build, countParam, param, statement } from "../schema/text.ts"
 
 const { data, groupId, index, kind, seq, sum, term } = raftEntry
 

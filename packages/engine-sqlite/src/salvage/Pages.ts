@@ -4,7 +4,7 @@
  * SQLite's recovery extension.
  */
 import { closeSync } from "node:fs"
-import { pageBytes } from "../options.ts"
+import { pageBytes } from "../contract/options.ts"
 import { openIfPresent, readSectors, sizeOf } from "./sectors.ts"
 
 const logHeadBytes = 32

@@ -1,5 +1,5 @@
 /** Decodes one B-tree page of SQLite, any byte of which may be wrong. */
-import { pageBytes } from "../options.ts"
+import { pageBytes } from "../contract/options.ts"
 import type { Pages } from "./Pages.ts"
 
 export type Column = Buffer | string | number | null

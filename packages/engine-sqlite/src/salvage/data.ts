@@ -1,6 +1,6 @@
 /** What can still be read of `data.db` and its journal. */
 import { type ColumnFamily, isSumOfKey, rowSum } from "@reefkv/engine"
-import { dataRole, filePath } from "../storeFile.ts"
+import { dataRole, filePath } from "../info/storeFile.ts"
 import type { Cell } from "./cells.ts"
 import { DigestComparison, type Mismatch, readDigests, type StoredDigests } from "./digests.ts"
 import { type Batches, batchesAfter } from "./journals.ts"

@@ -2,9 +2,10 @@
  * Reads the intact records of the data journal and the Raft log's journal, including records after a corrupt or
  * unreadable record.
  */
+
+import { format } from "../journal/Journal.ts"
 import { journalPath, sides } from "../journal/JournalFiles.ts"
 import type { RecordFormat, StoredRecord } from "../journal/RecordFormat.ts"
-import { format } from "../table/Journal.ts"
 import { readFileSectors } from "./sectors.ts"
 
 /** The number of bytes needed to tell whether a record starts at a position. */

@@ -1,8 +1,8 @@
 /** What can still be read of `raft.db` and its journal. */
 import { entrySum, isSumOfGroupHead, type LogEntry } from "@reefkv/engine"
-import { neededRecord } from "../journal/neededRecord.ts"
+import { neededRecord } from "../info/neededRecord.ts"
+import { filePath, raftRole } from "../info/storeFile.ts"
 import { decodeRecord, logFormat } from "../log/journalRecords.ts"
-import { filePath, raftRole } from "../storeFile.ts"
 import type { Cell } from "./cells.ts"
 import { infoNumber } from "./data.ts"
 import { intactRecords } from "./journals.ts"

@@ -2,9 +2,9 @@
 import { EngineError } from "@reefkv/engine"
 import { compareBytes } from "@reefkv/engine/tree"
 import Database from "better-sqlite3"
+import { migrate } from "../file/migrate.ts"
 import { createLogDigests } from "../generated/statements.ts"
-import { migrate } from "../migrate.ts"
-import { type FileRole, raftRole } from "../storeFile.ts"
+import { type FileRole, raftRole } from "../info/storeFile.ts"
 import { type Cell, type Column, isInterior, readTreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 

@@ -1,6 +1,6 @@
 /** Detects from a damaged store's SQLite files that the store was not closed, even if its journals are gone. */
-import { neededRecord } from "../journal/neededRecord.ts"
-import { dataRole, filePath, raftRole } from "../storeFile.ts"
+import { neededRecord } from "../info/neededRecord.ts"
+import { dataRole, filePath, raftRole } from "../info/storeFile.ts"
 import { infoNumber } from "./data.ts"
 import { Pages } from "./Pages.ts"
 import { findRoots } from "./trees.ts"

@@ -4,7 +4,7 @@
  */
 import { getTableColumns, getTableName, type SQL, sql } from "drizzle-orm"
 import { getTableConfig, type SQLiteColumn, type SQLiteTable } from "drizzle-orm/sqlite-core"
-import { sqlText } from "../queries/text.ts"
+import { sqlText } from "./text.ts"
 import type { Version } from "./versions.ts"
 
 const columnsOf = (table: SQLiteTable): ReadonlyArray<SQLiteColumn> => Object.values(getTableColumns(table))

@@ -3,9 +3,9 @@
  * drizzle's migrator records a migration.
  */
 import type { SQL } from "drizzle-orm"
-import type { FileSchema, Migrations } from "../migrate.ts"
-import { dialect, sqlText } from "../queries/text.ts"
+import type { FileSchema, Migrations } from "../file/migrate.ts"
 import { noTables, statementsBetween } from "./definitions.ts"
+import { dialect, sqlText } from "./text.ts"
 import type { Versions } from "./versions.ts"
 
 /** The statements with which the migrator records `count` migrations in a file that has none. */

@@ -21,14 +21,6 @@ import { dirname } from "node:path"
 import { isPresent } from "@reefkv/disk/internal"
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { FileWorker } from "../FileWorker.ts"
-import { toEngineError } from "../sqliteError.ts"
-import type { Journal } from "../table/Journal.ts"
-import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
-import { type Done, failureOf, type Work } from "../workerProtocol.ts"
-import { Backoff } from "./Backoff.ts"
-import { draftPath } from "./Draft.ts"
-import { type CheckResult, type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
 import {
   awaitsCheckpoint,
   type FileSpace,
@@ -38,7 +30,15 @@ import {
   sizeWithLog,
   spaceLimits,
   spaceOf
-} from "./fileSpace.ts"
+} from "../file/fileSpace.ts"
+import { toEngineError } from "../file/sqliteError.ts"
+import type { Journal } from "../journal/Journal.ts"
+import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
+import { draftPath } from "../worker/Draft.ts"
+import type { FileWorker } from "../worker/FileWorker.ts"
+import { type Done, failureOf, type Work } from "../worker/workerProtocol.ts"
+import { Backoff } from "./Backoff.ts"
+import { type CheckResult, type CopyResult, DraftSteps, type DraftStepsParts } from "./DraftSteps.ts"
 
 const mib = 1024 * 1024
 /** These limits select how a file shrinks. Tests lower them, to exercise each method with little data. */

@@ -6,8 +6,8 @@ import { close, closeSync, constants, fchmodSync, fstatSync, openSync, renameSyn
 import { dirname } from "node:path"
 import { isPresent, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
 import { EngineError } from "@reefkv/engine"
-import { draftPath } from "./Draft.ts"
-import { sizeOf } from "./fileSpace.ts"
+import { sizeOf } from "../file/fileSpace.ts"
+import { draftPath } from "../worker/Draft.ts"
 
 /** Copies the file mode of `data.db` to the draft, because an operator may have changed that mode. */
 const keepMode = (draft: string, path: string): void => {

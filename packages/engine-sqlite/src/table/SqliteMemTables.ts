@@ -1,7 +1,7 @@
 /**
  * Manages the memtables in front of the SQLite file.
  *
- * - The worker flushes a frozen memtable to the file (MemTableFlush.ts), and then runs a checkpoint.
+ * - The worker flushes a frozen memtable to the file (flushPieces.ts), and then runs a checkpoint.
  * - Meanwhile the next memtable may grow to half of `tableBytes`. Each piece that the worker has written admits more
  *   writes, so a write waits for a few pieces at most, not for the whole flush.
  * - After a failed flush, writes continue until the active memtable is full, because the journal keeps them safe.
@@ -10,13 +10,13 @@ import type { EngineError, ReadView, WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
 import { BlockPool, Writes } from "@reefkv/engine/table"
 import { Effect } from "effect"
-import { isUnreadablePage } from "../corruption.ts"
-import type { FileWorker } from "../FileWorker.ts"
-import { failureOf } from "../workerProtocol.ts"
-import type { JournalMemTable } from "./Journal.ts"
-import { flushMemTable, makePieceBuffers } from "./MemTableFlush.ts"
+import { isUnreadablePage } from "../file/corruption.ts"
+import type { JournalMemTable } from "../journal/Journal.ts"
+import { readOps } from "../journal/opsCodec.ts"
+import type { FileWorker } from "../worker/FileWorker.ts"
+import { failureOf } from "../worker/workerProtocol.ts"
+import { flushMemTable, makePieceBuffers } from "./flushPieces.ts"
 import { NumberedMemTable } from "./NumberedMemTable.ts"
-import { readOps } from "./opsCodec.ts"
 
 /**
  * Backpressure during a flush: the size up to which the active memtable accepts writes, as a fraction of `tableBytes`.

@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { allFamilies, EngineError, WriteBatch } from "@reefkv/engine"
 import { copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { BulkLoad } from "../../src/BulkLoad.ts"
+import { BulkLoad } from "../../src/directory/BulkLoad.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
 import {
   allKeys,

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { DigestTable } from "../../src/digest/DigestTable.ts"
 import { RangeChecker, wholeFamily } from "../../src/digest/RangeChecker.ts"
 import { makeSqliteEngine } from "../../src/index.ts"
-import { writerStatements } from "../../src/writerStatements.ts"
+import { writerStatements } from "../../src/worker/writerStatements.ts"
 import { newPath } from "../temporary.ts"
 
 test("a step reads a digest and its rows from one commit, so that a commit in between is not taken for damage", () =>

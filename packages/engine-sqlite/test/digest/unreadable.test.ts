@@ -10,8 +10,8 @@ import { failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { DigestedRows } from "../../src/digest/DigestedRows.ts"
-import { RowSeeks } from "../../src/RowSeeks.ts"
-import { restartWal } from "../../src/WriteAheadLog.ts"
+import { restartWal } from "../../src/file/WriteAheadLog.ts"
+import { RowSeeks } from "../../src/reads/RowSeeks.ts"
 import {
   check,
   dataPath,

@@ -6,10 +6,10 @@ import { WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Exit, Fiber } from "effect"
-import { FileWorker } from "../../src/FileWorker.ts"
+import { peekSqlite } from "../../src/directory/peek.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../../src/index.ts"
-import { peekSqlite } from "../../src/peek.ts"
 import { wasLeftOpen } from "../../src/salvage/wasLeftOpen.ts"
+import { FileWorker } from "../../src/worker/FileWorker.ts"
 import { newPath } from "../temporary.ts"
 
 afterEach(() => mock.restore())

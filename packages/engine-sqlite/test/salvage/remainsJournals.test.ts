@@ -6,10 +6,10 @@ import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { makeSqliteStore } from "../../src/index.ts"
+import { readOps } from "../../src/journal/opsCodec.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { logRemains } from "../../src/salvage/log.ts"
 import { wasLeftOpen } from "../../src/salvage/wasLeftOpen.ts"
-import { readOps } from "../../src/table/opsCodec.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const textOf = (n: number) => `write number ${n}`

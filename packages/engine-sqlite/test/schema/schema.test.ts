@@ -5,12 +5,12 @@ import { join } from "node:path"
 import { allFamilies, columnFamilies } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { integer, sqliteTable } from "drizzle-orm/sqlite-core"
+import { fillFunctions } from "../../src/file/fillFunctions.ts"
+import { migrate } from "../../src/file/migrate.ts"
 import * as statements from "../../src/generated/statements.ts"
-import { migrate } from "../../src/migrate.ts"
-import { fillFunctions } from "../../src/schema/fillFunctions.ts"
+import { dataRole, raftRole } from "../../src/info/storeFile.ts"
 import { migrationsOf } from "../../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../../src/schema/versions.ts"
-import { dataRole, raftRole } from "../../src/storeFile.ts"
 
 const roles = [dataRole, raftRole]
 const releasedVersions = [1, 2, 3]

@@ -6,10 +6,10 @@ import { WriteBatch } from "@reefkv/engine"
 import { overrideLimits } from "@reefkv/engine/internal/testing"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Scheduler } from "effect"
-import { DataFile } from "../../src/DataFile.ts"
+import { DataFile } from "../../src/data/DataFile.ts"
+import { spaceLimits } from "../../src/file/fileSpace.ts"
 import { makeSqliteEngine, type SqliteEngineHandle } from "../../src/index.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
-import { spaceLimits } from "../../src/space/fileSpace.ts"
 import { newPath } from "../temporary.ts"
 
 const noSync = { sync: false }

@@ -4,7 +4,7 @@ import { EngineError, WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { SqliteMemTables } from "../../src/table/SqliteMemTables.ts"
-import type { WorkerAnswer } from "../../src/workerProtocol.ts"
+import type { WorkerAnswer } from "../../src/worker/workerProtocol.ts"
 
 const kib = 1024
 

@@ -10,7 +10,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import fc from "fast-check"
 import { makeSqliteEngine } from "../../src/index.ts"
-import { Journal, readJournal } from "../../src/table/Journal.ts"
+import { Journal, readJournal } from "../../src/journal/Journal.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
 import { newPath } from "../temporary.ts"
 

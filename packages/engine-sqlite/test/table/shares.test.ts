@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { defaults, sharesOf } from "../../src/options.ts"
+import { defaults, sharesOf } from "../../src/contract/options.ts"
 import { sizeMax } from "../../src/table/SqliteMemTables.ts"
 
 test("the shares of a store's caches and memtables add up to its cache size", () => {

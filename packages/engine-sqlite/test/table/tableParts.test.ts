@@ -8,7 +8,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
-import { MemTableWriter } from "../../src/table/MemTableWriter.ts"
+import { MemTableWriter } from "../../src/worker/MemTableWriter.ts"
 import { newPath } from "../temporary.ts"
 
 afterEach(() => mock.restore())

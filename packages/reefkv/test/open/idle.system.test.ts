@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { physicalMsOf } from "@reefkv/wire"
 import { Peer } from "../../../core/src/raftstore/state/Peer.ts"
 import { RegionSize } from "../../../core/src/raftstore/state/regionSize.ts"
-import { FileWorker } from "../../../engine-sqlite/src/FileWorker.ts"
+import { FileWorker } from "../../../engine-sqlite/src/worker/FileWorker.ts"
 import { collection, type Database, queue, unchecked } from "../../src/index.ts"
 import { holdingTime, type VirtualStore, virtualStore } from "../virtualStore.ts"
 

@@ -6,9 +6,9 @@ import { copyRunningStore } from "@reefkv/engine/testing"
 import { awaitCondition, directoryBytes, makeWorkplace } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { WriteBatch } from "../../../engine/src/index.ts"
-import { connect } from "../../../engine-sqlite/src/connection.ts"
+import { connect } from "../../../engine-sqlite/src/file/connection.ts"
 import { makeSqliteEngine } from "../../../engine-sqlite/src/index.ts"
-import { readInfo } from "../../../engine-sqlite/src/readInfo.ts"
+import { readInfo } from "../../../engine-sqlite/src/info/readInfo.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked() })

@@ -91,7 +91,7 @@ const embedded = async (directory: string | undefined, isOwner: boolean, site: S
 }
 
 const asOwner = async (site: Site): Promise<Opened> => {
-  const { engineFactory } = await import(inCheckout("engine-sqlite/src/store.ts"))
+  const { engineFactory } = await import(inCheckout("engine-sqlite/src/store/store.ts"))
   const { layer } = engineFactory
   let engine: SqliteEngineHandle
   engineFactory.layer = (files) =>

@@ -17,6 +17,7 @@ import { writeHandover } from "./handoverSample.ts"
 import { writeMarked } from "./markedSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { writeOutboxes } from "./outboxSample.ts"
+import { placeIn } from "./placeIn.ts"
 import { writeReferences } from "./referencesSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
@@ -33,7 +34,7 @@ const { positionals, values } = parseArgs({
 if (positionals.length !== 1) throw new Error("usage: make.ts CHECKOUT [--opened-by CHECKOUT]")
 const checkout = resolve(positionals[0]!)
 const has = (path: string) => existsSync(join(checkout, path))
-const load = (path: string, root = checkout) => import(join(root, "packages", path))
+const load = (path: string, root = checkout) => import(placeIn(root, path))
 const client = await load("client/src/index.ts")
 const { Effect } = await import(Bun.resolveSync("effect", join(checkout, "packages/client")))
 const hasTransactions = has("packages/reefkv")
@@ -274,7 +275,7 @@ if (has("packages/engine/src/resumedCheck.ts")) {
   })
 }
 
-if (has("packages/engine-sqlite/src/commitCounter.ts")) {
+if (existsSync(placeIn(checkout, "engine-sqlite/src/file/commitCounter.ts"))) {
   await archive("marked", async (directory, pack) => {
     await writeMarked(load, Effect, directory)
     pack(directory)

@@ -17,8 +17,8 @@ export const copies = [
 export const writeMarked = async (load, Effect, directory: string) => {
   const { WriteBatch } = await load("engine/src/index.ts")
   const { savePageCheck } = await load("core/src/raftstore/workers/pageCheck.ts")
-  const { countCommit } = await load("engine-sqlite/src/commitCounter.ts")
-  const { checkLimits } = await load("engine-sqlite/src/space/checkDraft.ts")
+  const { countCommit } = await load("engine-sqlite/src/file/commitCounter.ts")
+  const { checkLimits } = await load("engine-sqlite/src/worker/checkDraft.ts")
   const { shrinkLimits } = await load("engine-sqlite/src/space/DataReclaimer.ts")
   const { keyOf, putRows, withEngine, withSql } = await load("engine-sqlite/test/digestFiles.ts")
   const run = (folder: string, use) => Effect.runPromise(withEngine(folder, use))

@@ -4,7 +4,7 @@ import { defaultStoreConfig } from "../../../../core/src/index.ts"
 import { expiryTiming } from "../../../../database/src/collections/rows/deleteExpired.ts"
 import { regionScale } from "../../../../embedded/src/host/regionSizes.ts"
 import { mergeTiming } from "../../../../embedded/src/host/SmallRegions.ts"
-import { defaults } from "../../../../engine-sqlite/src/options.ts"
+import { defaults } from "../../../../engine-sqlite/src/contract/options.ts"
 import { shrinkLimits } from "../../../../engine-sqlite/src/space/DataReclaimer.ts"
 import { defaultStorageConfig } from "../../../../storage/src/index.ts"
 

@@ -5,9 +5,9 @@ import { inCheckout } from "../product.ts"
 
 export type EngineName = "sqlite" | "rocksdb"
 
-export const sqlite = await import(inCheckout("engine-sqlite/src/store.ts"))
+export const sqlite = await import(inCheckout("engine-sqlite/src/store/store.ts"))
 export const rocksdb = await import(inCheckout("engine-rocksdb/src/store.ts"))
-const sqliteOptions = await import(inCheckout("engine-sqlite/src/options.ts"))
+const sqliteOptions = await import(inCheckout("engine-sqlite/src/contract/options.ts"))
 const rocksdbOptions = await import(inCheckout("engine-rocksdb/src/options.ts"))
 const { shrinkLimits } = await import(inCheckout("engine-sqlite/src/space/DataReclaimer.ts"))
 

@@ -1,0 +1,131 @@
+/**
+ * All connections to `data.db`: for `latest`, for snapshots, and those of the worker threads. They are closed when the
+ * file is replaced.
+ */
+import { fileIdentity } from "@reefkv/disk/internal"
+import type { EngineError } from "@reefkv/engine"
+import type { Statement } from "better-sqlite3"
+import { defaults, type SqliteOptions } from "../contract/options.ts"
+import { OpenFile } from "../file/OpenFile.ts"
+import { dataRole } from "../info/storeFile.ts"
+import { ReaderPool } from "../reads/ReaderPool.ts"
+import { RowCounter } from "../reads/RowCounter.ts"
+import { type OnBadPage, SqliteView } from "../reads/SqliteView.ts"
+import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
+import { FileWorker } from "../worker/FileWorker.ts"
+
+export interface DataFileOwner {
+  readonly memtables: () => Pick<SqliteMemTables, "states" | "snapshot">
+  /** Returns the error with which reads must fail, or undefined if reads are allowed. */
+  readonly refusal: () => EngineError | undefined
+  readonly onBadPage?: OnBadPage
+  /** The pool of the file that this one replaces. A fiber that has yielded while taking a snapshot still refers to it. */
+  readonly readers?: ReaderPool | undefined
+}
+
+export class DataFile {
+  readonly opened: OpenFile
+  readonly view: SqliteView
+  readonly readers: ReaderPool
+  readonly counter: RowCounter
+  worker: FileWorker
+  /**
+   * A second worker, which copies the file and checks its pages. It has its own thread because this work takes long,
+   * and because SQLite cannot make a copy inside a transaction.
+   */
+  copier: FileWorker
+  private readonly owner: DataFileOwner
+  private readonly path: string
+  private readonly identity: ReturnType<typeof fileIdentity>
+  private readonly makeWorker: () => FileWorker
+  private readonly begin: Statement<[]>
+  /** Ends the read transaction. COMMIT is not used, because it throws after a read has hit a corrupt page. */
+  private readonly rollback: Statement<[]>
+  /** True while the connection has an open read transaction. */
+  private isReading = false
+
+  constructor(path: string, options: SqliteOptions, owner: DataFileOwner) {
+    this.owner = owner
+    this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
+    this.path = path
+    this.identity = fileIdentity(path)
+    const { db } = this.opened
+    this.makeWorker = () =>
+      new FileWorker(
+        path,
+        db,
+        options.checkpointWorker ?? defaults.checkpointWorker,
+        () => this.endRead(),
+        options.workerCacheBytes ?? defaults.workerCacheBytes,
+        options.onThreadLost
+      )
+    try {
+      this.begin = db.prepare("BEGIN")
+      this.rollback = db.prepare("ROLLBACK")
+      this.worker = this.makeWorker()
+      this.copier = this.makeWorker()
+      this.view = new SqliteView(db, path, () => this.beginRead(), owner.onBadPage)
+    } catch (cause) {
+      // Worker threads and snapshots open their connections at first use, so no other connection needs closing.
+      this.opened.close({ checkpoint: false })
+      throw cause
+    }
+    this.readers =
+      owner.readers ??
+      new ReaderPool({
+        path,
+        cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
+        max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
+        refusal: owner.refusal,
+        onBadPage: owner.onBadPage,
+        memtables: () => owner.memtables().snapshot()
+      })
+    this.counter = new RowCounter(db, () => owner.memtables().states)
+  }
+
+  /**
+   * Reads of `latest` share one read transaction until another memtable has been written to the file, because a
+   * transaction per read costs twice as much. The transaction need not see the memtable that the worker is writing,
+   * because that memtable is still in memory.
+   */
+  beginRead(): void {
+    const refusal = this.owner.refusal()
+    if (refusal !== undefined) throw refusal
+    if (this.isReading) return
+    this.begin.run()
+    this.isReading = true
+  }
+  endRead(): void {
+    if (!this.isReading) return
+    this.isReading = false
+    this.view.onTransactionEnd()
+    // SQLite ends the transaction itself after an I/O error.
+    if (this.opened.db.inTransaction) this.rollback.run()
+  }
+
+  /** True if the path leads to no file, or to another file than the open one. */
+  isLost(): boolean {
+    // The engine has closed the file, and may have replaced it itself.
+    if (!this.opened.db.open) return false
+    const found = fileIdentity(this.path)
+    return found !== "unknown" && this.identity !== "unknown" && found !== this.identity
+  }
+
+  get hasThread(): boolean {
+    return this.worker.hasThread || this.copier.hasThread
+  }
+
+  /** Calls `done` when the threads have closed their connections. A later request starts a new thread. */
+  endThreads(done: () => void): void {
+    const { copier, worker } = this
+    this.worker = this.makeWorker()
+    this.copier = this.makeWorker()
+    copier.close(() => worker.close(done))
+  }
+
+  /** Call this after `endThreads`. See `OpenFile.close`. */
+  close(options: { readonly checkpoint: boolean }): void {
+    this.readers.close()
+    this.opened.close(options)
+  }
+}

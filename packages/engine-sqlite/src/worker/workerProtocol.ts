@@ -1,0 +1,383 @@
+/** The messages between a store and its worker thread, and the `FileServant`, which does the work on either thread. */
+
+import { codeOf } from "@reefkv/disk"
+import type { Database } from "better-sqlite3"
+import { putsAtOnce } from "../digest/DigestedRows.ts"
+import { RangeChecker, wholeFamily } from "../digest/RangeChecker.ts"
+import { type FamilyRange, type Finding, taggedFamilies } from "../digest/RangeDigest.ts"
+import type { DigestContext } from "../digest/RunningDigest.ts"
+import { checkPages } from "../file/checkPages.ts"
+import { countedTransaction } from "../file/commitCounter.ts"
+import { connect } from "../file/connection.ts"
+import { readAttemptsMax } from "../file/corruption.ts"
+import { shrink, truncateLog, vacuum } from "../file/fileSpace.ts"
+import { checkpointFully, isSyncFailure, restartWal, WriteAheadLog } from "../file/WriteAheadLog.ts"
+import { markName } from "../info/neededRecord.ts"
+import { opsInGroups, readOps } from "../journal/opsCodec.ts"
+import { checkDraft } from "./checkDraft.ts"
+import { type CopyStep, Draft, removeDraft } from "./Draft.ts"
+import { MemTableWriter, type WriterStatements } from "./MemTableWriter.ts"
+
+/**
+ * The number of operations that are decoded at a time. The objects for a whole piece would outlive the worker's young
+ * generation, and the garbage collector would have to copy them.
+ */
+const decodedOpsMax = 4 * putsAtOnce
+
+/** What a thread gets at its start. */
+export interface WorkerFile {
+  readonly path: string
+  readonly cacheBytes: number
+  readonly statements: WriterStatements
+}
+
+export type Work =
+  /**
+   * Copies the write-ahead log into the file. The answer has `hasMore` set if a reader has blocked the checkpoint. With
+   * `syncsFirst`, the commits are durable even in that case.
+   */
+  | {
+      readonly type: "checkpoint"
+      readonly syncsFirst?: boolean
+      readonly truncates?: boolean
+      readonly restartsWal?: boolean
+    }
+  /**
+   * Writes the journal mark (journal/JournalMark.ts). If a flush has a transaction open, the mark joins it. Otherwise a
+   * checkpoint follows, and the answer has `hasMore` set if a reader has blocked that checkpoint.
+   */
+  | { readonly type: "mark"; readonly record: number }
+  | { readonly type: "checkPages" }
+  /**
+   * Runs one step of worker/checkDraft.ts. It only reads, so any thread can run it. The answer has `checkFrom` if more
+   * steps are needed.
+   */
+  | { readonly type: "checkDraft" }
+  /** One step of `RangeChecker`. The answer has `next` unless the range is finished. */
+  | { readonly type: "verify"; readonly range: FamilyRange; readonly stepRanges: number }
+  /**
+   * Runs `RunningDigest.buildNext`. Repeat the request while the answer has `hasMore` set. Must not be sent between the
+   * first `write` of a memtable and its `commit`.
+   */
+  | { readonly type: "buildDigests"; readonly stepRanges: number }
+  | { readonly type: "copy"; readonly to: string }
+  /**
+   * Writes operations of a memtable, encoded as in opsCodec.ts. `isFirst` begins a transaction. If `partOf` is set to
+   * the memtable's last batch, the operations are then committed as a part of the memtable
+   * (`MemTableWriter.commitPart`).
+   */
+  | { readonly type: "write"; readonly ops: Uint8Array; readonly isFirst: boolean; readonly partOf?: number }
+  /**
+   * Runs `MemTableWriter.clearSome` on a memtable's range deletions. Send it before the memtable's first `write`, and
+   * repeat it while the answer has `hasMore` set.
+   */
+  | { readonly type: "clear"; readonly ops: Uint8Array; readonly partOf: number }
+  /**
+   * This request and the next two reclaim disk space (file/fileSpace.ts, worker/Draft.ts). They must not be sent
+   * between the first `write` of a memtable and its `commit`.
+   */
+  | { readonly type: "shrink"; readonly bytes: number }
+  | { readonly type: "vacuum" | "truncateLog" | "dropDraft" }
+  | {
+      readonly type: "copyNext"
+      readonly deleted?: ReadonlyArray<FamilyRange>
+      readonly checkFrom?: string | undefined
+    }
+  /** Commits the transaction and makes it durable. */
+  | { readonly type: "commit"; readonly lastBatch: number }
+
+/** A request that begins a transaction should have `digests`. */
+export type WorkerRequest = { readonly id: number; readonly digests?: DigestContext } & (
+  | Work
+  | { readonly type: "close" }
+)
+
+export interface Done extends Partial<CopyStep> {
+  readonly type: "done"
+  readonly next?: Uint8Array | undefined
+  /** In the answer to `dropDraft`: the error because of which a flush had already deleted the draft, if any. */
+  readonly draftFailure?: string | undefined
+}
+
+type Outcome =
+  | Done
+  /** An error, sent between threads as code and message. */
+  | { readonly type: "failed"; readonly code: string; readonly message: string }
+
+/** The answer to a request. Any answer can report, in `found`, rows that differ from their digest or cannot be read. */
+export type WorkerAnswer = { readonly id: number; readonly found?: ReadonlyArray<Finding> } & Outcome
+
+/** The error of a failed request, as it was thrown. */
+export const failureOf = (answer: WorkerAnswer): Error | undefined =>
+  answer.type === "failed" ? Object.assign(new Error(answer.message), { code: answer.code }) : undefined
+
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause))
+
+const checkCacheBytes = 1024 * 1024
+
+export class FileServant {
+  private readonly db: Database
+  private readonly wal: WriteAheadLog
+  private readonly statements: () => WriterStatements
+  private readonly path: string
+  private draft: Draft | undefined
+  /**
+   * True if a draft was dropped but its file could not be deleted. The file may be corrupt, so flushes skip it until
+   * `copyNext` deletes it.
+   */
+  private hasDroppedDraft = false
+  private draftFailure: string | undefined
+  private memtables: MemTableWriter | undefined
+  private checking: { readonly db: Database; readonly checker: RangeChecker } | undefined
+  private sourceChecker: RangeChecker | undefined
+  private context: DigestContext | undefined
+  private readonly found: Array<Finding> = []
+  /**
+   * The first failed sync. Later requests fail with it too, because the store may have sent them before it learned of
+   * the failure.
+   */
+  private syncFailure: unknown
+
+  constructor(db: Database, path: string, statements: () => WriterStatements) {
+    this.db = db
+    this.path = path
+    this.statements = statements
+    this.wal = new WriteAheadLog(path)
+  }
+
+  /** True if the next request must run on this thread, because it depends on state that only this `FileServant` has. */
+  get isPinned(): boolean {
+    return this.db.inTransaction || this.hasDroppedDraft || this.syncFailure !== undefined
+  }
+
+  answer(request: WorkerRequest): WorkerAnswer {
+    const { id } = request
+    this.context = request.digests
+    const outcome = this.outcomeOf(request)
+    const found = [...this.found.splice(0), ...(this.memtables?.rows.digest.found.splice(0) ?? [])]
+    return found.length === 0 ? { id, ...outcome } : { id, found, ...outcome }
+  }
+
+  private outcomeOf(request: WorkerRequest): Outcome {
+    try {
+      if (request.type === "verify") return { type: "done", next: this.verify(request.range, request.stepRanges) }
+      if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
+      if (request.type === "clear") return { type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
+      if (request.type === "copyNext")
+        return { type: "done", ...this.copyNext(request.deleted ?? [], request.checkFrom) }
+      if (request.type === "checkDraft") return { type: "done", checkFrom: checkDraft(this.path, this.statements()) }
+      if (request.type === "dropDraft") return { type: "done", draftFailure: this.dropDraft() }
+      if (request.type === "buildDigests") return { type: "done", hasMore: this.buildDigests(request.stepRanges) }
+      if (request.type === "checkpoint") return { type: "done", hasMore: this.checkpoint(request) }
+      if (request.type === "mark") return { type: "done", hasMore: this.mark(request.record) }
+      this.perform(request)
+      return { type: "done" }
+    } catch (cause) {
+      if (isSyncFailure(cause)) this.syncFailure = cause
+      let message = messageOf(cause)
+      if (request.type === "write" || request.type === "commit" || request.type === "clear") {
+        this.memtables?.rollback()
+        try {
+          this.dropDraft()
+        } catch (error) {
+          // Do not throw here, because the flush would wait forever for an answer.
+          message += `; the cleanup has failed too (${codeOf(error)})`
+        }
+      }
+      return { type: "failed", code: codeOf(cause) || "SQLITE_ERROR", message }
+    }
+  }
+
+  /** Closes its descriptors, but not the connection. */
+  close(): void {
+    this.wal.close()
+    this.draft?.close()
+    this.draft = undefined
+    this.checking?.db.close()
+    this.checking = undefined
+  }
+
+  /**
+   * Runs one step of a digest check. It uses a separate connection and empties that connection's cache afterwards,
+   * because a cached page could hide corruption on disk.
+   */
+  private verify(range: FamilyRange, stepRanges: number): Uint8Array | undefined {
+    if (this.checking === undefined) {
+      const db = connect(this.path, { cacheBytes: checkCacheBytes, readonly: true })
+      this.checking = { db, checker: new RangeChecker(db, this.statements()) }
+    }
+    const { checker, db } = this.checking
+    try {
+      const { found, next } = checker.step(range, stepRanges)
+      this.found.push(...found)
+      return next
+    } finally {
+      db.exec("PRAGMA shrink_memory")
+    }
+  }
+
+  /** Throws unless the rows match their digests. It uses the connection that copies them, so it sees the same pages. */
+  private vouchFor(range: FamilyRange): void {
+    this.sourceChecker ??= new RangeChecker(this.db, this.statements())
+    let mismatches = this.sourceChecker.mismatchesIn(range)
+    for (let attempt = 1; attempt < readAttemptsMax && mismatches.some((one) => one.isUnreadable); attempt++)
+      mismatches = this.sourceChecker.mismatchesIn(range)
+    if (mismatches.length === 0) return
+    this.found.push(...mismatches)
+    const problem = mismatches.every((one) => one.isUnreadable) ? "cannot be read" : "do not match their digest"
+    throw new Error(`rows in ${range.cf} ${problem}, so the file is not rewritten`)
+  }
+
+  private checkpoint({ restartsWal, syncsFirst, truncates }: Extract<Work, { readonly type: "checkpoint" }>): boolean {
+    if (syncsFirst === true) this.wal.sync()
+    const isHeldBack = !checkpointFully(this.db)
+    if (truncates === true) truncateLog(this.db)
+    if (restartsWal === true) restartWal(this.db)
+    return isHeldBack
+  }
+
+  private mark(record: number): boolean {
+    const write = () => this.db.prepare(this.statements().setInfo).run(markName, String(record))
+    if (this.db.inTransaction) write()
+    else countedTransaction(this.db, write)
+    return !this.db.inTransaction && !checkpointFully(this.db)
+  }
+
+  private buildDigests(stepRanges: number): boolean {
+    const { digest } = this.writer().rows
+    this.wal.open()
+    try {
+      return digest.buildNext(stepRanges)
+    } finally {
+      digest.rollback()
+    }
+  }
+
+  private clearSome(bytes: Uint8Array, lastBatch: number): boolean {
+    const ops = readOps(bytes)
+    const hasMore = this.writer().clearSome(ops, lastBatch)
+    this.dropDraftOnFailure(() => this.openDraft(false))
+    this.inDraft((writer) => writer.clearSome(ops, lastBatch))
+    return hasMore
+  }
+
+  private write(bytes: Uint8Array, isFirst: boolean, partOf: number | undefined): void {
+    if (isFirst) this.dropDraftOnFailure(() => this.openDraft(false))
+    const write = (writer: MemTableWriter): void => {
+      let begins = isFirst
+      for (const ops of opsInGroups(bytes, decodedOpsMax)) {
+        writer.write(ops, begins)
+        begins = false
+      }
+      if (partOf !== undefined) writer.commitPart(partOf)
+    }
+    write(this.writer())
+    this.inDraft(write)
+  }
+
+  private inDraft(write: (writer: MemTableWriter) => void): void {
+    const { draft } = this
+    if (draft !== undefined) this.dropDraftOnFailure(() => this.withDraft(draft, ({ writer }) => write(writer)))
+  }
+
+  /**
+   * Runs `work` on the draft, and deletes the draft if that fails. The error must not fail the memtable's flush, so the
+   * next step of the copy reports it instead.
+   */
+  private dropDraftOnFailure(work: () => void): void {
+    try {
+      work()
+    } catch (cause) {
+      try {
+        this.dropDraft()
+      } catch {
+        // `hasDroppedDraft` stays set, so `copyNext` repeats the deletion and reports its error.
+      }
+      this.draftFailure = messageOf(cause)
+    }
+  }
+
+  private copyNext(deleted: ReadonlyArray<FamilyRange>, checkFrom: string | undefined): CopyStep {
+    try {
+      if (this.hasDroppedDraft) this.dropDraft()
+      this.openDraft(true)
+      const { draft } = this
+      if (draft === undefined) return { hasMore: true, hasCopied: true }
+      const step = this.withDraft(draft, () => draft.copyNext(deleted, (copied) => this.vouchFor(copied), checkFrom))
+      if (step.hasMore || draft.isAtItsPath()) return step
+      // The draft's identity cannot be confirmed. Close it, so that the next step opens and validates the file at its
+      // path.
+      this.draft = undefined
+      draft.close()
+      return { ...step, hasMore: true }
+    } catch (cause) {
+      this.dropDraft()
+      // Rethrow without the error code: a failed sync of the draft, or a corrupt key that it has found, must not stop
+      // the engine.
+      throw new Error(`copying the data to a smaller file: ${messageOf(cause)}`)
+    }
+  }
+
+  private withDraft<A>(draft: Draft, work: (draft: Draft) => A): A {
+    const { digest } = draft.writer.rows
+    if (this.context !== undefined) digest.setContext(this.context)
+    const result = work(draft)
+    if (digest.found.length > 0) throw new Error("the disk has lost a write to the copy")
+    return result
+  }
+
+  private openDraft(mayBeNew: boolean): void {
+    if (!this.hasDroppedDraft) this.draft ??= Draft.open(this.db, this.path, this.statements(), mayBeNew)
+  }
+
+  /** Closes and deletes the draft. Returns, and then forgets, the last error that the draft caused during a flush. */
+  private dropDraft(): string | undefined {
+    const { draft, draftFailure } = this
+    this.draftFailure = undefined
+    this.draft = undefined
+    this.hasDroppedDraft = true
+    draft?.close()
+    removeDraft(this.path)
+    this.hasDroppedDraft = false
+    return draftFailure
+  }
+
+  private writer(): MemTableWriter {
+    this.memtables ??= new MemTableWriter(this.db, this.wal, this.statements())
+    if (this.context !== undefined) this.memtables.rows.digest.setContext(this.context)
+    return this.memtables
+  }
+
+  private perform(request: Exclude<WorkerRequest, { readonly type: "checkpoint" | "clear" | "mark" }>): void {
+    switch (request.type) {
+      case "copy":
+        this.db.prepare(this.statements().copyFile).run(request.to)
+        return
+      case "write":
+        this.write(request.ops, request.isFirst, request.partOf)
+        return
+      case "commit":
+        this.writer().commit(request.lastBatch)
+        this.inDraft((writer) => writer.commit(request.lastBatch))
+        return
+      case "shrink":
+        shrink(this.db, request.bytes)
+        return
+      case "checkPages":
+        checkPages(this.path)
+        return
+      case "vacuum":
+        // Verify the file first. VACUUM would silently omit lost rows, and the result would look intact.
+        checkPages(this.path)
+        for (const cf of taggedFamilies) this.vouchFor(wholeFamily(cf))
+        vacuum(this.db)
+        return
+      case "truncateLog":
+        truncateLog(this.db)
+        return
+      case "close":
+        this.close()
+        return
+    }
+  }
+}
