@@ -1,6 +1,6 @@
 export { defaults, type SqliteOptions } from "./contract/options.ts"
-export { addRaftLog } from "./directory/addRaftLog.ts"
 export { peekSqlite } from "./directory/peek.ts"
+export { addRaftLog } from "./directory/storeDirectory.ts"
 export type { SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
 export { cfDefault, cfLock, cfRaft, cfWrite, dataSchema } from "./schema/data.ts"
 export { raftEntry, raftGroup, raftSchema } from "./schema/raft.ts"

@@ -1,4 +1,7 @@
-/** Options of a SQLite store, with defaults and their reasons. */
+/** The name and the options of a SQLite store, with defaults and their reasons. */
+
+/** The engine's name in the configuration, in the marker of a data directory and in statistics. */
+export const kind = "sqlite"
 
 export interface SqliteOptions {
   /** The directory of `data.db` and `raft.db`; created if absent. */
@@ -73,7 +76,7 @@ export interface SqliteOptions {
   readonly workerCacheBytes?: number
 }
 
-const mib = 1024 * 1024
+export const mib = 1024 * 1024
 
 /** SQLite's page size. It is small because each random write rewrites a whole page. */
 export const pageBytes = 4096

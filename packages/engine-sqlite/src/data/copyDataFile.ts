@@ -5,7 +5,7 @@ import { createEmptyFile, makeDirectory, syncDirectory, syncFile } from "@reefkv
 import { type EngineError, type EngineService, writeDirectoryMarker } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine/internal"
 import { Effect } from "effect"
-import { kind } from "../contract/kind.ts"
+import { kind } from "../contract/options.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { dataRole } from "../info/storeFile.ts"
 import { removeJournalMark } from "../journal/JournalMark.ts"

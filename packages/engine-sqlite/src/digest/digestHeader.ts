@@ -1,29 +1,20 @@
 /** The header of the digests, for code that creates or opens a file. */
 import type { Database } from "better-sqlite3"
-import {
-  allInfo,
-  createDigests,
-  deleteDigests,
-  digestBefore,
-  hasDigests,
-  positionAfter,
-  putDigest,
-  unknownFrom
-} from "../generated/statements.ts"
+import * as sql from "../generated/statements.ts"
 import { type DigestHeader, DigestTable, type TableStatements } from "./DigestTable.ts"
 
 /** Returns only the SQL for the table of digests, which is all that opening a file needs. */
 export const tableStatements = (): TableStatements => ({
   digests: {
-    create: createDigests(),
-    exists: hasDigests(),
-    before: digestBefore(),
-    after: positionAfter(),
-    unknownFrom: unknownFrom(),
-    put: putDigest(),
-    delete: deleteDigests()
+    create: sql.createDigests(),
+    exists: sql.hasDigests(),
+    before: sql.digestBefore(),
+    after: sql.positionAfter(),
+    unknownFrom: sql.unknownFrom(),
+    put: sql.putDigest(),
+    delete: sql.deleteDigests()
   },
-  allInfo: allInfo()
+  allInfo: sql.allInfo()
 })
 
 /** Creates empty, complete digests in a new `data.db` that has no rows. */

@@ -5,11 +5,15 @@
 import { renameSync, rmSync } from "node:fs"
 import { isPresent, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
 import { checkDirectoryMarker, EngineError, rejoinAdvice, writeDirectoryMarker } from "@reefkv/engine"
-import { kind } from "../contract/kind.ts"
+import { Effect } from "effect"
+import { kind } from "../contract/options.ts"
+import { checkPages } from "../file/checkPages.ts"
+import { repeatingFailedReads } from "../file/corruption.ts"
 import { sizeOf } from "../file/fileSpace.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { walMisfit } from "../file/walMisfit.ts"
 import {
+  createFile,
   createFiles,
   dataRole,
   type FileInfo,
@@ -165,3 +169,35 @@ const orphanedJournal = (directory: string, role: FileRole): EngineError =>
     message: `${role.name} is missing, but its journal has data; put it back, or ${rejoinAdvice}`,
     path: directory
   })
+
+/**
+ * Turns the directory of a standalone engine into that of a store, by adding an empty log. The caller must know that
+ * the directory never had a log. After a crash, the log is either complete or absent.
+ */
+export const addRaftLog = (directory: string): Effect.Effect<void, EngineError> =>
+  Effect.try({
+    try: () => {
+      const lock = lockOf(filePath(directory, dataRole))
+      try {
+        const path = filePath(directory, raftRole)
+        if (!isPresent(path)) createFile(path, raftRole, checkFiles(directory, [dataRole]).data?.pairId)
+      } finally {
+        lock.release()
+      }
+    },
+    catch: (cause) => toEngineError(cause, "adding a Raft log", directory)
+  })
+
+/**
+ * Checks the pages of an open store's `raft.db`, if the store has that file. This covers the free list and the pointer
+ * map, which reading the entries does not reach. The check blocks the thread, so only tools should call it.
+ */
+export const checkLogPages = (directory: string): Effect.Effect<void, EngineError> => {
+  const path = filePath(directory, raftRole)
+  return Effect.try({
+    try: () => {
+      if (isPresent(path)) repeatingFailedReads(() => checkPages(path))
+    },
+    catch: (cause) => toEngineError(cause, "checking raft.db", path)
+  })
+}

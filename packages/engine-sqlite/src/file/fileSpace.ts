@@ -5,10 +5,8 @@
 
 import { statfsSync, statSync } from "node:fs"
 import type { Database } from "better-sqlite3"
-import { busyTimeoutMs, pageBytes } from "../contract/options.ts"
+import { busyTimeoutMs, mib, pageBytes } from "../contract/options.ts"
 import { countedTransaction } from "./commitCounter.ts"
-
-const mib = 1024 * 1024
 
 export interface FileSpace {
   readonly usedBytes: number

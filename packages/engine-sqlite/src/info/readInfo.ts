@@ -8,7 +8,7 @@
 import { damagedFile } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { readDigestHeader } from "../digest/digestHeader.ts"
-import { prepareRows } from "../file/prepareRows.ts"
+import { prepareRows } from "../file/connection.ts"
 import { allInfo, hasLogDigests, logDigestHeader } from "../generated/statements.ts"
 import { neededRecord } from "./neededRecord.ts"
 

@@ -12,15 +12,8 @@
  */
 import { EngineError, groupSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
-import { prepareRows } from "../file/prepareRows.ts"
-import {
-  allLogDigests,
-  createLogDigests,
-  deleteLogDigest,
-  deleteLogDigests,
-  putLogDigest,
-  putLogDigestHeader
-} from "../generated/statements.ts"
+import { prepareRows } from "../file/connection.ts"
+import * as sql from "../generated/statements.ts"
 import { hasLogDigestTable, type LogHeader, readLogHeader } from "../info/readInfo.ts"
 import type { GroupIndex } from "./GroupIndex.ts"
 
@@ -68,7 +61,7 @@ export class LogDigests {
     const { db, path } = this
     this.isComplete = readLogHeader(db) !== undefined
     if (!this.isComplete) return
-    const rows = prepareRows<readonly [number, ...Digest]>(db, allLogDigests()).all()
+    const rows = prepareRows<readonly [number, ...Digest]>(db, sql.allLogDigests()).all()
     const stored = new Map(rows.map(([groupId, ...digest]) => [groupId, digest]))
     for (const groupId of new Set([...groups.keys(), ...stored.keys()])) {
       const cause = differenceOf(groupId, groups.get(groupId), stored.get(groupId))
@@ -84,15 +77,15 @@ export class LogDigests {
    */
   write(groups: ReadonlyMap<number, GroupIndex>, changed: Iterable<number>, header: LogHeader): void {
     const { db, isComplete } = this
-    if (!isComplete) db.exec(hasLogDigestTable(db) ? deleteLogDigests() : createLogDigests())
-    const [put, remove] = [db.prepare(putLogDigest()), db.prepare(deleteLogDigest())]
+    if (!isComplete) db.exec(hasLogDigestTable(db) ? sql.deleteLogDigests() : sql.createLogDigests())
+    const [put, remove] = [db.prepare(sql.putLogDigest()), db.prepare(sql.deleteLogDigest())]
     for (const groupId of isComplete ? changed : groups.keys()) {
       const group = groups.get(groupId)
       if (this.mismatches.has(groupId)) put.run(groupId, ...mismatched)
       else if (group === undefined) remove.run(groupId)
       else put.run(groupId, ...digestOf(groupId, group))
     }
-    db.prepare(putLogDigestHeader()).run(...header)
+    db.prepare(sql.putLogDigestHeader()).run(...header)
   }
 
   onCommitted(): void {

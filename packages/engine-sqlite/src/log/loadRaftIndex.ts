@@ -15,7 +15,7 @@ import {
   rejoinAdvice
 } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
-import { prepareRows } from "../file/prepareRows.ts"
+import { prepareRows } from "../file/connection.ts"
 import { allGroups, entryHeads } from "../generated/statements.ts"
 import { type DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"

@@ -7,8 +7,8 @@ import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { putsAtOnce } from "../digest/DigestedRows.ts"
 import { lengthFactor, packedValueBytesMax } from "../reads/PackedRows.ts"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
+import { bytesOf, weightOf } from "../schema/digests.ts"
 import { build, countParam, family, flag, oneOf, param, statement } from "../schema/text.ts"
-import { bytesOf, weightOf } from "./rowTotals.ts"
 
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 

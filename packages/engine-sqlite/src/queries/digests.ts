@@ -4,10 +4,9 @@ import { and, desc, eq, getTableColumns, gt, gte, inArray, lt, type SQL, sql } f
 import { unknown } from "../digest/RangeDigest.ts"
 import { tableOf } from "../schema/data.ts"
 import { createTable } from "../schema/definitions.ts"
-import { rowDigest } from "../schema/digests.ts"
+import { bytesOf, rowDigest, weightOf } from "../schema/digests.ts"
 import { storeInfo } from "../schema/storeInfo.ts"
 import { build, family, flag, param, statement } from "../schema/text.ts"
-import { bytesOf, weightOf } from "./rowTotals.ts"
 
 const { position, rows } = rowDigest
 

@@ -1,7 +1,7 @@
 /** The statements on `raft_digest`. */
 import { eq, getTableColumns, ne, sql } from "drizzle-orm"
 import { createTable } from "../schema/definitions.ts"
-import { headerId, raftDigest } from "../schema/logDigests.ts"
+import { headerId, raftDigest } from "../schema/digests.ts"
 import { storeInfo } from "../schema/storeInfo.ts"
 import { build, param, statement } from "../schema/text.ts"
 

@@ -4,7 +4,7 @@ import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
 import { restOfScan } from "@reefkv/engine/internal"
 import { successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { prepareRows, type RowStatement } from "../file/prepareRows.ts"
+import { prepareRows, type RowStatement } from "../file/connection.ts"
 import { joinedRows } from "../generated/statements.ts"
 import { PackedRows } from "./PackedRows.ts"
 

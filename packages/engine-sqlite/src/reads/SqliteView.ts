@@ -30,7 +30,7 @@ import {
 } from "@reefkv/engine/internal"
 import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { prepareRows, type RowStatement } from "../file/prepareRows.ts"
+import { prepareRows, type RowStatement } from "../file/connection.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { getRow } from "../generated/statements.ts"
 import { KeyGaps, type ReadNeighbours } from "./KeyGaps.ts"

@@ -5,7 +5,8 @@ import type { Cell } from "./cells.ts"
 import { DigestComparison, type Mismatch, readDigests, type StoredDigests } from "./digests.ts"
 import { type Batches, batchesAfter } from "./journals.ts"
 import { Pages } from "./Pages.ts"
-import { findRoots, gap, type Roots, type Watcher, walkTree } from "./trees.ts"
+import { findRoots, type Roots } from "./roots.ts"
+import { gap, type Watcher, walkTree } from "./trees.ts"
 
 export type Finding =
   | { readonly type: "row"; readonly key: Uint8Array; readonly value: Uint8Array }

@@ -13,7 +13,8 @@ import {
 } from "../digest/RangeDigest.ts"
 import type { Cell } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
-import { gap, type Roots, walkTree } from "./trees.ts"
+import type { Roots } from "./roots.ts"
+import { gap, walkTree } from "./trees.ts"
 
 /** A range of keys whose rows no digest confirms. An empty `end` means unbounded. */
 export interface Mismatch extends KeyRange {

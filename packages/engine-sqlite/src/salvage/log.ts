@@ -1,13 +1,14 @@
-/** What can still be read of `raft.db` and its journal. */
+/** What can still be read of `raft.db` and its journal, and whether a store needs its journals. */
 import { entrySum, isSumOfGroupHead, type LogEntry } from "@reefkv/engine"
 import { neededRecord } from "../info/neededRecord.ts"
-import { filePath, raftRole } from "../info/storeFile.ts"
+import { dataRole, filePath, raftRole } from "../info/storeFile.ts"
 import { decodeRecord, logFormat } from "../log/journalRecords.ts"
 import type { Cell } from "./cells.ts"
 import { infoNumber } from "./data.ts"
 import { intactRecords } from "./journals.ts"
 import { Pages } from "./Pages.ts"
-import { findRoots, gap, type Roots, walkTree } from "./trees.ts"
+import { findRoots, type Roots } from "./roots.ts"
+import { gap, walkTree } from "./trees.ts"
 
 export type LogFinding =
   | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
@@ -17,7 +18,7 @@ export type LogFinding =
   /** Entries of any group may be missing here. */
   | { readonly type: "gap" }
 
-/** Repeats the constant of schema/logDigests.ts, because importing that file would load Drizzle. */
+/** Repeats the constant of schema/digests.ts, because importing that file would load Drizzle. */
 const headerId = -1
 
 function* readTables(pages: Pages, roots: Roots): Generator<LogFinding> {
@@ -82,3 +83,16 @@ export function* logRemains(directory: string): Generator<LogFinding> {
     pages.close()
   }
 }
+
+/** True if `data.db` or `raft.db` in this folder is incomplete without its journal. */
+export const wasLeftOpen = (folder: string): boolean =>
+  [dataRole, raftRole].some((role) => {
+    const path = filePath(folder, role)
+    const pages = new Pages(path)
+    try {
+      const roots = findRoots(pages, role, path)
+      return neededRecord((name) => infoNumber(pages, roots, name)) > 0
+    } finally {
+      pages.close()
+    }
+  })

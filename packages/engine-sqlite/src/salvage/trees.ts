@@ -1,11 +1,6 @@
-/** Finds the B-trees of a damaged SQLite file, and walks them. */
-import { EngineError } from "@reefkv/engine"
+/** Walks a B-tree of a damaged SQLite file. */
 import { compareBytes } from "@reefkv/engine/tree"
-import Database from "better-sqlite3"
-import { migrate } from "../file/migrate.ts"
-import { createLogDigests } from "../generated/statements.ts"
-import { type FileRole, raftRole } from "../info/storeFile.ts"
-import { type Cell, type Column, isInterior, readTreePage } from "./cells.ts"
+import { type Cell, isInterior, readTreePage, type TreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 
 /** Rows may be missing between the cells before and after this marker. */
@@ -14,7 +9,6 @@ type Step = Cell | typeof gap
 
 /** The maximum depth of a B-tree, as in SQLite itself. */
 const depthMax = 20
-const userVersionAt = 60
 
 const compareCells = (a: Cell, b: Cell): number => {
   const [first, second] = [a.columns[0], b.columns[0]]
@@ -64,141 +58,110 @@ export interface Watcher {
   readonly onStray: (cell: Cell) => void
 }
 
+interface Tree {
+  readonly pages: Pages
+  readonly isIntact: (cell: Cell) => boolean
+  readonly watcher: Watcher | undefined
+}
+/** The position of a page. A key that is not between `low` and `high` shows that it was written to the wrong place. */
+interface Place {
+  readonly ancestors: ReadonlyArray<number>
+  readonly low?: Cell | undefined
+  readonly high?: Cell | undefined
+}
+/** The cells and gaps of each leaf come as one array. */
+type Walk = Generator<ReadonlyArray<Step>>
+/** The cells of a page, with undefined for each cell that is damaged or does not fit its place. */
+type Fitting = ReadonlyArray<Cell | undefined>
+
+const isCell = (step: Step): step is Cell => step !== gap
+
+function* walk(tree: Tree, number: number, { ancestors, high, low }: Place): Walk {
+  const { isIntact, pages, watcher } = tree
+  if (ancestors.includes(number) || ancestors.length > depthMax) return yield [gap]
+  const page = readTreePage(pages, number)
+  const fits = (cell: Cell) =>
+    isIntact(cell) && (!low || compareCells(low, cell) < 0) && (!high || compareCells(cell, high) < 0)
+  const cells = page.cells.map((cell) => (fits(cell) ? cell : undefined))
+  const strays = page.cells.filter((cell, i) => cells[i] === undefined && isIntact(cell))
+  for (const cell of strays) watcher?.onStray(cell)
+  const isListed = (child: number) => page.children.includes(child)
+  // Ignore the children that an outdated pointer map still lists, although they have moved or were freed.
+  const mapped = (pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children).filter(
+    (child) => !page.isWhole || isListed(child) || !ownersIn(pages).accounted.has(child)
+  )
+  const below = { ancestors: [...ancestors, number], low, high }
+  const isEmpty = ancestors.length > 0 && cells.length + page.children.length === 0
+  const hasAllChildren = mapped.every(isListed)
+  if (page.isWhole && cells.some(Boolean) && (strays.length > 0 || !hasAllChildren)) watcher?.onOutdated()
+  if (page.isWhole && !isEmpty && hasAllChildren) yield* walkTrusted(tree, page, cells, below)
+  else yield* walkByKey(tree, childrenOfUntrusted(tree, page, mapped, below), cells, below)
+}
+
+function* walkTrusted(tree: Tree, page: TreePage, cells: Fitting, { ancestors, high, low }: Place): Walk {
+  if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
+  // Row ids have no checksum, so a damaged bound could exclude intact rows. Use them as bounds only if there is a
+  // watcher, which receives the excluded rows.
+  const rowIds = tree.watcher === undefined ? [] : page.lastRowIds
+  const bounds = rowIds.length > 0 ? rowIds.map((id) => ({ rowId: id + 0.5, columns: [] })) : cells
+  for (const [i, child] of page.children.entries()) {
+    yield* walk(tree, child, { ancestors, low: bounds[i - 1] ?? low, high: bounds[i] ?? high })
+    if (i < cells.length) yield [cells[i] ?? gap]
+  }
+}
+
+/** Besides those of the pointer map, it visits the children that only the page lists, because SQLite may return their rows. */
+const childrenOfUntrusted = (tree: Tree, page: TreePage, mapped: ReadonlyArray<number>, { ancestors }: Place) => {
+  const { pages, watcher } = tree
+  const unmapped = page.children.filter((one) => !mapped.includes(one) && !ownersIn(pages).agreed.has(one))
+  if (watcher === undefined) return page.isWhole ? [...mapped, ...unmapped] : mapped
+  for (const child of unmapped)
+    for (const steps of walk(tree, child, { ancestors })) for (const cell of steps.filter(isCell)) watcher.onStray(cell)
+  return mapped
+}
+
+const firstCellOf = (leaves: Walk): Cell | undefined => {
+  for (const steps of leaves) if (steps.some(isCell)) return steps.find(isCell)
+  return undefined
+}
+
+/** Walks the children and cells of a page that cannot be trusted, in the order of their first keys. */
+function* walkByKey(tree: Tree, children: ReadonlyArray<number>, cells: Fitting, below: Place): Walk {
+  // The sort is stable, so a child comes before a cell that has its first key.
+  const parts = [
+    ...children.map((child) => ({ child, first: firstCellOf(walk(tree, child, below)) })),
+    ...cells.map((first) => ({ child: undefined, first }))
+  ].flatMap(({ child, first }) => (first ? { child, first } : []))
+  yield [gap]
+  let lastOfChild: Cell | undefined
+  for (const { child, first } of parts.sort((a, b) => compareCells(a.first, b.first))) {
+    if (child !== undefined) {
+      for (const steps of walk(tree, child, below)) {
+        lastOfChild = steps.findLast(isCell) ?? lastOfChild
+        yield steps
+      }
+    } else if (tree.watcher !== undefined && lastOfChild !== undefined && compareCells(first, lastOfChild) <= 0) {
+      // The key is within a child's range, so the child may have a newer row for it.
+      tree.watcher.onStray(first)
+    } else yield [first]
+    yield [gap]
+  }
+}
+
 /** Yields the cells that pass `isIntact` in key order, and a gap wherever cells may be missing. */
 export function* walkTree(
   pages: Pages,
   root: number | undefined,
-  isIntact: (cell: Cell) => boolean,
+  isIntact: Tree["isIntact"],
   watcher?: Watcher
 ): Generator<Step> {
-  /**
-   * Walks the subtree at page `number`, and yields the cells and gaps of each leaf as one array. A key that is not
-   * between `low` and `high` shows that its page was written to the wrong place.
-   */
-  function* walk(number: number, path: ReadonlyArray<number>, low?: Cell, high?: Cell): Generator<ReadonlyArray<Step>> {
-    if (path.includes(number) || path.length > depthMax) return yield [gap]
-    const page = readTreePage(pages, number)
-    const fits = (cell: Cell) =>
-      isIntact(cell) && (!low || compareCells(low, cell) < 0) && (!high || compareCells(cell, high) < 0)
-    const cells = page.cells.map((cell) => (fits(cell) ? cell : undefined))
-    const strays = page.cells.filter((cell, i) => cells[i] === undefined && isIntact(cell))
-    for (const cell of strays) watcher?.onStray(cell)
-    const isListed = (child: number) => page.children.includes(child)
-    // Ignore the children that an outdated pointer map still lists, although they have moved or were freed.
-    const mapped = (pages.hasPointerMap ? (pages.children.get(number) ?? []) : page.children).filter(
-      (child) => !page.isWhole || isListed(child) || !ownersIn(pages).accounted.has(child)
-    )
-    const below = [...path, number]
-    const isEmpty = path.length > 0 && cells.length + page.children.length === 0
-    const hasAllChildren = mapped.every(isListed)
-    if (page.isWhole && cells.some(Boolean) && (strays.length > 0 || !hasAllChildren)) watcher?.onOutdated()
-    if (page.isWhole && !isEmpty && hasAllChildren) {
-      if (page.children.length === 0) return yield cells.map((cell) => cell ?? gap)
-      // Row ids have no checksum, so a damaged bound could exclude intact rows. Use them as bounds only if there is a
-      // watcher, which receives the excluded rows.
-      const rowIds = watcher === undefined ? [] : page.lastRowIds
-      const bounds = rowIds.length > 0 ? rowIds.map((id) => ({ rowId: id + 0.5, columns: [] })) : cells
-      for (const [i, child] of page.children.entries()) {
-        yield* walk(child, below, bounds[i - 1] ?? low, bounds[i] ?? high)
-        if (i < cells.length) yield [cells[i] ?? gap]
-      }
-      return
-    }
-    // The page cannot be trusted, so take its children from the pointer map and sort them by key. Also visit children
-    // that only the page lists, because SQLite follows the page's pointers and may return their rows.
-    for (const child of page.children.filter((one) => !mapped.includes(one) && !ownersIn(pages).agreed.has(one))) {
-      if (watcher !== undefined) {
-        for (const steps of walk(child, below)) for (const step of steps) if (step !== gap) watcher.onStray(step)
-      } else if (page.isWhole) mapped.push(child)
-    }
-    const parts: Array<{ first: Cell; child?: number }> = []
-    for (const child of mapped) {
-      for (const steps of walk(child, below, low, high)) {
-        const first = steps.find((step) => step !== gap)
-        if (first === undefined) continue
-        parts.push({ first, child })
-        break
-      }
-    }
-    // The sort is stable, so a child comes before a cell that has its first key.
-    parts.push(...cells.flatMap((first) => (first ? { first } : [])))
-    yield [gap]
-    let lastOfChild: Cell | undefined
-    for (const { child, first } of parts.sort((a, b) => compareCells(a.first, b.first))) {
-      if (child !== undefined) {
-        for (const steps of walk(child, below, low, high)) {
-          lastOfChild = steps.findLast((step) => step !== gap) ?? lastOfChild
-          yield steps
-        }
-      } else if (watcher !== undefined && lastOfChild !== undefined && compareCells(first, lastOfChild) <= 0) {
-        // The key is within a child's range, so the child may have a newer row for it.
-        watcher.onStray(first)
-      } else yield [first]
-      yield [gap]
-    }
-  }
   if (root === undefined) return yield gap
   let last: Cell | undefined
-  for (const steps of walk(root, [])) {
+  for (const steps of walk({ pages, isIntact, watcher }, root, { ancestors: [] })) {
     for (const step of steps) {
       if (step !== gap && last !== undefined && compareCells(last, step) >= 0) yield gap
       if (step !== gap) last = step
       yield step
     }
   }
-}
-
-type Root = readonly [name: string, page: number]
-
-const rootsIn = (rows: ReadonlyArray<ReadonlyArray<Column>>): ReadonlyArray<Root> =>
-  rows.flatMap(([type, , table, page]) =>
-    type === "view" || type === "trigger" ? [] : [[`${type} ${table}`, Number(page)] as const]
-  )
-
-/** The roots of a new file, without and with the table of digests, which the files of older releases lack. */
-const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
-  const db = new Database(":memory:")
-  const roots = () => new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
-  try {
-    db.pragma("auto_vacuum = INCREMENTAL")
-    migrate(db, role)
-    const without = roots()
-    if (role === raftRole) db.exec(createLogDigests())
-    else role.addDigests?.(db)
-    return [without, roots()]
-  } finally {
-    db.close()
-  }
-}
-
-/** The root pages, by names such as `table cf_write` and `index cf_default`. */
-export type Roots = ReadonlyMap<string, number>
-
-/** Finds the root page of each table and index. Throws EngineError if a newer release has written the file. */
-export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => {
-  const rowsOf = (root: number | undefined) =>
-    [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
-      step === gap ? [] : [step.columns]
-    )
-  const layouts = rootsOfNewFile(role)
-  const found = rootsIn(rowsOf(1))
-  // Keep only plausible roots. With a pointer map, the roots are consecutive pages from page 3 on. No name or page may
-  // appear twice.
-  const valid = found.filter(
-    ([name, page]) =>
-      layouts[1].has(name) &&
-      (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
-      found.filter((other) => other[0] === name || other[1] === page).length === 1
-  )
-  const fits = (layout: Roots) =>
-    pages.roots === layout.size && valid.every(([name, page]) => layout.get(name) === page)
-  const roots = layouts.find(fits) ?? new Map(valid)
-  // The version has no checksum, so the list of migrations must confirm it.
-  const version = pages.read(1).readUInt32BE(userVersionAt)
-  const isConfirmed = rowsOf(roots.get("table __drizzle_migrations")).length === version
-  if (isConfirmed && version > role.migrations.versions.length) {
-    const message = `the file has format version ${version}; use the newer program`
-    throw new EngineError({ reason: "newer-version", message, path })
-  }
-  return roots
 }

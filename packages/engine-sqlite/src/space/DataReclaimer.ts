@@ -74,6 +74,7 @@ export interface DataReclaimerParts extends DraftStepsParts {
   readonly journal: Journal
   /** Estimated bytes that all writes since the start have deleted. */
   readonly deletedBytes: () => number
+  readonly isCopied: () => boolean
   readonly checkPages: Effect.Effect<void, EngineError>
   /** False once damage or a failure forbids reclaiming space. */
   readonly mayContinue: () => boolean
@@ -109,7 +110,7 @@ export class DataReclaimer {
   }
 
   get reclaimedBytes(): number {
-    return this.freedBytes + this.draft.reclaimedBytes
+    return this.freedBytes + this.parts.swap.reclaimedBytes
   }
 
   get isCheckingCopy(): boolean {

@@ -3,18 +3,15 @@
  *
  * 1. Copy the rows in steps.
  * 2. Verify the draft in steps (checkDraft.ts).
- * 3. Wait until `data.db` is not in use.
- * 4. Replace `data.db` (replaceByDraft.ts).
+ * 3. Replace `data.db` once it is not in use (FileSwap.ts).
  *
  * The position of the verification is saved in the draft, so that a later process can continue from there. The fact
  * that the draft has passed is kept only in memory. Copying more rows resets both. A draft that fails is deleted, and
  * its failure does not mean that `data.db` is corrupt.
  */
-import { dirname } from "node:path"
-import { isPresent, isShortage, syncDirectoryLater } from "@reefkv/disk/internal"
+import { isPresent, isShortage } from "@reefkv/disk/internal"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { DataFile } from "../data/DataFile.ts"
 import type { FamilyRange } from "../digest/RangeDigest.ts"
 import { sizeWithLog, spaceLimits } from "../file/fileSpace.ts"
 import { toEngineError, withFileErrors } from "../file/sqliteError.ts"
@@ -22,27 +19,16 @@ import { createFile, createFileLater, dataRole } from "../info/storeFile.ts"
 import { pagesPosition } from "../worker/checkDraft.ts"
 import { draftPath } from "../worker/Draft.ts"
 import { type Done, failureOf, type Work, type WorkerAnswer } from "../worker/workerProtocol.ts"
-import { syncBeforeReplacing } from "./replaceByDraft.ts"
+import type { FileSwap, FileSwapParts } from "./FileSwap.ts"
 
-export interface DraftStepsParts {
-  readonly path: string
+export interface DraftStepsParts extends Pick<FileSwapParts, "file" | "mayBlock" | "path"> {
   readonly pairId: string
-  readonly file: () => DataFile
-  /** True while `Engine.checkpoint` is copying the file, or a page check is reading it. */
-  readonly isCopied: () => boolean
-  /** If false, the syncs that the replacement of the file needs run on other threads. */
-  readonly mayBlock: boolean
+  readonly swap: FileSwap
   /**
    * Runs `wait` without holding the engine's file mutex, so that checks of `data.db` can run meanwhile, and backups and
    * snapshots can continue.
    */
   readonly besideChecks: <A>(wait: Effect.Effect<A>) => Effect.Effect<A>
-  /** Closes the file, puts the draft in its place, and opens it again. See `replaceByDraft`. Throws. */
-  readonly replaceFile: (syncs: boolean) => void
-  /** Called when a sync fails during the replacement. Returns the error to report. */
-  readonly onReplaceFailed: (cause: unknown) => EngineError
-  /** Called when `isReplacing` has become false. Throws if a sync fails. */
-  readonly afterReplacing: () => void
 }
 
 /**
@@ -56,9 +42,6 @@ export type CheckResult = "checking" | "checked" | "discarded"
 
 /** The steps of this class must not be interrupted, and must not overlap. `alone` asserts that they do not overlap. */
 export class DraftSteps {
-  reclaimedBytes = 0
-  /** While this is true, nothing may be committed to the file. */
-  isReplacing = false
   private readonly parts: DraftStepsParts
   private readonly request: (work: Work) => Effect.Effect<Done, EngineError>
   private runningStep: string | undefined
@@ -79,7 +62,7 @@ export class DraftSteps {
    * be paused, so that the draft cannot miss a memtable during the step.
    */
   copy(deleted: ReadonlyArray<FamilyRange>): Effect.Effect<CopyResult, EngineError> {
-    const { afterReplacing, mayBlock, pairId, path } = this.parts
+    const { mayBlock, pairId, path, swap } = this.parts
     const step = Effect.gen({ self: this }, function* () {
       const hasDraft = isPresent(draftPath(path))
       const isInherited = hasDraft && this.state === "none"
@@ -94,7 +77,7 @@ export class DraftSteps {
       const wasChecked = this.state === "checked"
       // A verified draft may have to wait a long time for the file. Reset its saved position, so that the next process
       // verifies it again in full if this process ends meanwhile.
-      const checkFrom = wasChecked && this.isInUse() ? "" : this.checkFrom
+      const checkFrom = wasChecked && swap.isInUse() ? "" : this.checkFrom
       this.checkFrom = undefined
       // The worker deletes the draft if the request fails.
       this.state = "none"
@@ -105,12 +88,9 @@ export class DraftSteps {
       this.state = wasChecked && hasCopied !== true ? "checked" : "begun"
       if (hasMore === true) return "copied" as const
       if (this.state !== "checked") return "unchecked" as const
-      if (this.isInUse()) return "in-use" as const
-      this.isReplacing = true
-      const result = yield* Effect.exit(this.replace())
-      this.isReplacing = false
-      afterReplacing()
-      return yield* result
+      return yield* swap.run(this.request, () => {
+        this.state = "none"
+      })
     })
     return this.alone("copy", withFileErrors(step, "copying data.db", path))
   }
@@ -181,31 +161,5 @@ export class DraftSteps {
       Effect.flatMap(report),
       Effect.as("discarded" as const)
     )
-  }
-
-  private isInUse(): boolean {
-    return this.parts.file().readers.openSnapshots > 0 || this.parts.isCopied()
-  }
-
-  private replace(): Effect.Effect<"in-use" | "replaced", EngineError> {
-    const { file, mayBlock, onReplaceFailed, path, replaceFile } = this.parts
-    const synced = <A>(sync: () => Promise<A>) => Effect.tryPromise({ try: sync, catch: onReplaceFailed })
-    return Effect.gen({ self: this }, function* () {
-      const before = sizeWithLog(path)
-      if (!mayBlock) {
-        yield* this.request({ type: "checkpoint" })
-        yield* this.request({ type: "truncateLog" })
-      }
-      yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
-      if (!mayBlock && !(yield* synced(() => syncBeforeReplacing(path)))) return "in-use" as const
-      // Meanwhile a check of pages may have started a thread, whose connection would outlive the file. Nor must the draft
-      // overwrite a file that a user has put there.
-      if (this.isInUse() || file().hasThread || file().isLost()) return "in-use" as const
-      replaceFile(mayBlock)
-      this.state = "none"
-      if (!mayBlock) yield* synced(() => syncDirectoryLater(dirname(path)))
-      this.reclaimedBytes += Math.max(0, before - sizeWithLog(path))
-      return "replaced" as const
-    })
   }
 }

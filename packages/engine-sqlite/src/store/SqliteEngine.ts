@@ -25,8 +25,7 @@ import { CachedReads } from "@reefkv/engine/cache"
 import { closedError, fittingVolume, LayeredView, type Syncing, type VerifiedStep } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
-import { kind } from "../contract/kind.ts"
-import { defaults, mayBlock, type SqliteOptions } from "../contract/options.ts"
+import { defaults, kind, mayBlock, type SqliteOptions } from "../contract/options.ts"
 import { copyDataFile } from "../data/copyDataFile.ts"
 import { DataDigests } from "../data/DataDigests.ts"
 import { DataFile } from "../data/DataFile.ts"
@@ -43,8 +42,8 @@ import { Journal, type JournalMemTable } from "../journal/Journal.ts"
 import { removeJournal } from "../journal/JournalFiles.ts"
 import type { ReaderPool } from "../reads/ReaderPool.ts"
 import { DataReclaimer } from "../space/DataReclaimer.ts"
+import { FileSwap } from "../space/FileSwap.ts"
 import { Rebuild } from "../space/Rebuild.ts"
-import { replaceByDraft } from "../space/replaceByDraft.ts"
 import { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { draftPath } from "../worker/Draft.ts"
 import { BackgroundWork } from "./BackgroundWork.ts"
@@ -93,7 +92,6 @@ const filterShare = 1 / 12
 
 class SqliteEngineState {
   private readonly path: string
-  private readonly directory: string
   private readonly options: SqliteOptions
   private file: DataFile
   private readonly view: LayeredView
@@ -106,6 +104,7 @@ class SqliteEngineState {
   private readonly mayBlock: boolean
   private readonly digests: DataDigests
   private readonly health: FileHealth
+  private readonly swap: FileSwap
   private readonly reclaimer: DataReclaimer
   private readonly rebuild: Rebuild
   private readonly background: BackgroundWork
@@ -125,9 +124,9 @@ class SqliteEngineState {
 
   constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalMemTable>) {
     this.path = path
-    this.directory = options.directory
     this.options = options
     const capacityBytes = capacityOf(path)
+    const file = () => this.file
     this.file = this.openFile()
     let found: ReturnType<typeof recover>
     try {
@@ -139,7 +138,7 @@ class SqliteEngineState {
     this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
     this.mayBlock = mayBlock(options)
-    this.health = new FileHealth({ path, file: () => this.file, onUnflushable: () => this.memtables.liftLimit() })
+    this.health = new FileHealth({ path, file, onUnflushable: () => this.memtables.liftLimit() })
     this.digests = new DataDigests({
       mayBlock: this.mayBlock,
       path,
@@ -153,7 +152,7 @@ class SqliteEngineState {
           request: (work, done) => this.digests.request(work, done),
           prepare: () => {
             // A new thread would make the replacement wait, so steady writes could prevent it for good.
-            if (!this.reclaimer.draft.isReplacing) this.file.worker.prepare()
+            if (!this.swap.isRunning) this.file.worker.prepare()
           }
         },
         runsHere: () => !this.file.worker.hasThread,
@@ -169,7 +168,10 @@ class SqliteEngineState {
           if (this.digests.onWrite(ops) || (this.health.needsRebuild(ops) && this.digests.coversAllRows))
             this.rebuild.start()
         },
-        onFlushed: () => this.onFlushed(),
+        onFlushed: () => {
+          this.file.endRead()
+          this.file.readers.onNewState()
+        },
         beforeFlush: (memtable, start) => (this.mayBlock ? start() : this.journal.syncMemTableLater(memtable, start)),
         mayCommitPart: (memtable) =>
           this.copies === 0 &&
@@ -181,10 +183,10 @@ class SqliteEngineState {
     )
     this.mark = new DataMark({
       path,
-      file: () => this.file,
+      file,
       isDeferred: this.mayBlock && (options.defersMark ?? false),
       mayBlock: this.mayBlock,
-      mayWrite: () => this.writeRefusal() === undefined && !this.reclaimer.draft.isReplacing,
+      mayWrite: () => this.writeRefusal() === undefined && !this.swap.isRunning,
       journal: this.journal,
       memtables: this.memtables,
       toError: (cause) => this.health.onWorkFailed(cause, { canFlush: true })
@@ -206,28 +208,27 @@ class SqliteEngineState {
       totals: (...range) => (this.digests.coversAllRows ? this.file.counter.totals(...range) : undefined)
     }
     this.sizes = new SizeEstimate(counter, this.usedBytes(), { hasRawFamilies: true })
+    const isCopied = () => this.copies + this.health.pageChecks > 0
+    const reopen = () => {
+      this.file = repeatingFailedReads(() => this.openFile(this.file.readers))
+      this.view.file = this.file.view
+    }
+    const { health, mark } = this
+    this.swap = new FileSwap({ path, file, health, mark, isCopied, mayBlock: this.mayBlock, reopen })
     this.reclaimer = new DataReclaimer({
       path,
       pairId: found.pairId,
-      file: () => this.file,
+      file,
       worker: this.digests,
       memtables: this.memtables,
       journal: this.journal,
       deletedBytes: () => this.sizes.deletedBytes,
-      isCopied: () => this.copies + this.health.pageChecks > 0,
+      swap: this.swap,
+      isCopied,
       checkPages: Effect.suspend(() => this.health.checkPagesBeforeCopy()),
       mayBlock: this.mayBlock,
       mayContinue: () => this.background.mayReclaim() && this.digests.mismatches.length === 0 && !this.rebuild.isDue,
       besideChecks: (wait) => Effect.andThen(this.mutex.release(1), Effect.ensuring(wait, this.mutex.take(1))),
-      replaceFile: (syncs) => this.replaceFile(syncs),
-      onReplaceFailed: (cause) => this.onReplaceFailed(cause),
-      afterReplacing: () => {
-        try {
-          this.mark.onNewFile()
-        } catch (cause) {
-          throw this.onReplaceFailed(cause)
-        }
-      },
       toError: (cause) => this.health.onWorkFailed(cause, { canFlush: true })
     })
     this.rebuild = new Rebuild({
@@ -243,8 +244,7 @@ class SqliteEngineState {
         if (this.digests.mismatches.length === 0) this.health.onRebuildFailed(damage)
       }
     })
-    const { digests, health, journal, memtables, rebuild, reclaimer } = this
-    const file = () => this.file
+    const { digests, journal, memtables, rebuild, reclaimer } = this
     this.background = new BackgroundWork({ path, file, digests, health, journal, memtables, rebuild, reclaimer })
   }
 
@@ -255,28 +255,6 @@ class SqliteEngineState {
       refusal: () => this.readRefusal(),
       onBadPage: (cf, key) => this.digests.onBadPage(cf, key)
     })
-  }
-
-  private replaceFile(syncs: boolean): void {
-    try {
-      try {
-        this.file.close({ checkpoint: true })
-        replaceByDraft(this.path, syncs)
-      } finally {
-        this.file = repeatingFailedReads(() => this.openFile(this.file.readers))
-        this.view.file = this.file.view
-      }
-    } catch (cause) {
-      throw this.onReplaceFailed(cause)
-    }
-  }
-
-  private onReplaceFailed(cause: unknown): EngineError {
-    const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
-    // After a failed sync it is not known which of the two files a power loss would leave.
-    if (isSyncFailure(cause) || !this.file.opened.db.open) this.health.failure ??= error
-    if (!this.file.opened.db.open) this.health.reopenFailure ??= error
-    return error
   }
 
   private verify(cf: ColumnFamily, range: KeyRange): Effect.Effect<VerifiedStep, EngineError> {
@@ -395,11 +373,6 @@ class SqliteEngineState {
     return refusal === undefined ? this.mark.sync(this.syncHere) : Effect.fail(refusal)
   }
 
-  private onFlushed(): void {
-    this.file.endRead()
-    this.file.readers.onNewState()
-  }
-
   private flush(): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
@@ -436,7 +409,7 @@ class SqliteEngineState {
 
   private stats() {
     this.assertOpen()
-    const device = statfsSync(this.directory)
+    const device = statfsSync(this.options.directory)
     const { freeBytes } = this.estimate(() => spaceOf(this.file.opened.db))
     const files = [this.path, draftPath(this.path)].flatMap((path) => [path, `${path}-wal`])
     return {

@@ -1,10 +1,23 @@
 /**
- * Manages the memtables in front of the SQLite file.
+ * Owns the memtables in front of the SQLite file, and their flush. The states of the flush:
  *
- * - The worker flushes a frozen memtable to the file (flushPieces.ts), and then runs a checkpoint.
- * - Meanwhile the next memtable may grow to half of `tableBytes`. Each piece that the worker has written admits more
- *   writes, so a write waits for a few pieces at most, not for the whole flush.
- * - After a failed flush, writes continue until the active memtable is full, because the journal keeps them safe.
+ * - Idle. A write goes to the active memtable, and starts a flush if it fills that memtable.
+ * - Paused, for a draft or a rebuild. No flush starts, and a write waits once the active memtable is full.
+ * - Running: the journal is synced, and the worker writes the pieces (flushPieces.ts) and commits. A checkpoint follows.
+ *   The next memtable may grow to half of `tableBytes`. Each piece admits more writes, so a write waits for a few at most.
+ * - Running without a thread. The pieces use the connection of `latest`, so a waiting write resumes only after the last.
+ * - Failed. The journal keeps the frozen memtable safe. A write that finds the active memtable full retries the flush.
+ * - Given up, after `liftLimit`. No write waits.
+ *
+ * A flush commits in parts of 1 MiB, because one large commit would delay the syncs of the Raft log. Four rules hide a
+ * partial flush from readers:
+ *
+ * 1. The memtable stays in memory until its last part is durable, and hides the rows that it replaces. An older
+ *   snapshot uses a transaction that began before the first part.
+ * 2. The journal is synced before the first part. After a crash, the engine flushes the whole memtable again.
+ * 3. Each part records the memtable's last batch as `needed_batch`. If the journal ends before that batch, the store
+ *   does not open.
+ * 4. While `Engine.checkpoint` copies the file, a flush is one transaction, because the copy has no journal.
  */
 import type { EngineError, ReadView, WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"

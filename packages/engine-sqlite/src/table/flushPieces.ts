@@ -1,16 +1,4 @@
-/**
- * Sends a frozen memtable to the worker thread, in pieces.
- *
- * A flush commits in parts of 1 MiB, because one large commit would delay the syncs of the Raft log. Four rules hide a
- * partial flush from readers:
- *
- * 1. The memtable stays in memory until its last part is durable, and hides the rows that it replaces. An older
- *   snapshot uses a transaction that began before the first part.
- * 2. The journal is synced before the first part. After a crash, the engine flushes the whole memtable again.
- * 3. Each part records the memtable's last batch as `needed_batch`. If the journal ends before that batch, the store
- *   does not open.
- * 4. While `Engine.checkpoint` copies the file, a flush is one transaction, because the copy has no journal.
- */
+/** Sends a frozen memtable to the worker thread in pieces, for one attempt at a flush (SqliteMemTables.ts). */
 import { allFamilies } from "@reefkv/engine"
 import { OpsWriter } from "../journal/opsCodec.ts"
 import type { FileWorker } from "../worker/FileWorker.ts"

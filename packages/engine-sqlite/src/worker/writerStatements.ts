@@ -1,19 +1,6 @@
 import { perFamily } from "@reefkv/engine"
 import { tableStatements } from "../digest/digestHeader.ts"
-import {
-  copyFile,
-  deleteRange,
-  deleteRow,
-  keyAfter,
-  neighbour,
-  putRow,
-  putRows,
-  rowSums,
-  rowsFrom,
-  rowsOfRange,
-  rowTotals,
-  setInfo
-} from "../generated/statements.ts"
+import * as sql from "../generated/statements.ts"
 import type { WriterStatements } from "./MemTableWriter.ts"
 
 /**
@@ -22,24 +9,24 @@ import type { WriterStatements } from "./MemTableWriter.ts"
  */
 export const writerStatements = (): WriterStatements => ({
   families: perFamily((cf) => ({
-    puts: putRows(cf),
-    put: putRow(cf),
-    delete: deleteRow(cf),
-    deleteRange: deleteRange(cf, true),
-    deleteFrom: deleteRange(cf, false),
-    below: neighbour(cf, "below"),
-    above: neighbour(cf, "above"),
-    sumsOfRange: rowSums(cf, true),
-    sumsFrom: rowSums(cf, false),
-    rowsFrom: rowsFrom(cf),
-    rowsOfRange: rowsOfRange(cf),
-    keyAfter: keyAfter(cf),
-    totalsOfRange: rowTotals(cf, true, false),
-    totalsFrom: rowTotals(cf, false, false),
-    checkedTotalsOfRange: rowTotals(cf, true, true),
-    checkedTotalsFrom: rowTotals(cf, false, true)
+    puts: sql.putRows(cf),
+    put: sql.putRow(cf),
+    delete: sql.deleteRow(cf),
+    deleteRange: sql.deleteRange(cf, true),
+    deleteFrom: sql.deleteRange(cf, false),
+    below: sql.neighbour(cf, "below"),
+    above: sql.neighbour(cf, "above"),
+    sumsOfRange: sql.rowSums(cf, true),
+    sumsFrom: sql.rowSums(cf, false),
+    rowsFrom: sql.rowsFrom(cf),
+    rowsOfRange: sql.rowsOfRange(cf),
+    keyAfter: sql.keyAfter(cf),
+    totalsOfRange: sql.rowTotals(cf, true, false),
+    totalsFrom: sql.rowTotals(cf, false, false),
+    checkedTotalsOfRange: sql.rowTotals(cf, true, true),
+    checkedTotalsFrom: sql.rowTotals(cf, false, true)
   })),
   ...tableStatements(),
-  setInfo: setInfo(),
-  copyFile: copyFile()
+  setInfo: sql.setInfo(),
+  copyFile: sql.copyFile()
 })

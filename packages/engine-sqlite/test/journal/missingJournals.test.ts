@@ -8,7 +8,7 @@ import Database from "better-sqlite3"
 import { Effect, Exit, Fiber } from "effect"
 import { peekSqlite } from "../../src/directory/peek.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../../src/index.ts"
-import { wasLeftOpen } from "../../src/salvage/wasLeftOpen.ts"
+import { wasLeftOpen } from "../../src/salvage/log.ts"
 import { FileWorker } from "../../src/worker/FileWorker.ts"
 import { newPath } from "../temporary.ts"
 

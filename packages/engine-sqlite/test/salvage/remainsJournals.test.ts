@@ -8,8 +8,7 @@ import { Effect } from "effect"
 import { makeSqliteStore } from "../../src/index.ts"
 import { readOps } from "../../src/journal/opsCodec.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
-import { logRemains } from "../../src/salvage/log.ts"
-import { wasLeftOpen } from "../../src/salvage/wasLeftOpen.ts"
+import { logRemains, wasLeftOpen } from "../../src/salvage/log.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const textOf = (n: number) => `write number ${n}`

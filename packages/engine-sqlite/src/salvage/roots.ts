@@ -1,0 +1,66 @@
+/** Finds the root pages of the B-trees in a damaged SQLite file. */
+import { EngineError } from "@reefkv/engine"
+import Database from "better-sqlite3"
+import { migrate } from "../file/migrate.ts"
+import { createLogDigests } from "../generated/statements.ts"
+import { type FileRole, raftRole } from "../info/storeFile.ts"
+import type { Column } from "./cells.ts"
+import type { Pages } from "./Pages.ts"
+import { gap, walkTree } from "./trees.ts"
+
+const userVersionAt = 60
+
+type Root = readonly [name: string, page: number]
+
+const rootsIn = (rows: ReadonlyArray<ReadonlyArray<Column>>): ReadonlyArray<Root> =>
+  rows.flatMap(([type, , table, page]) =>
+    type === "view" || type === "trigger" ? [] : [[`${type} ${table}`, Number(page)] as const]
+  )
+
+/** The roots of a new file, without and with the table of digests, which the files of older releases lack. */
+const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
+  const db = new Database(":memory:")
+  const roots = () => new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
+  try {
+    db.pragma("auto_vacuum = INCREMENTAL")
+    migrate(db, role)
+    const without = roots()
+    if (role === raftRole) db.exec(createLogDigests())
+    else role.addDigests?.(db)
+    return [without, roots()]
+  } finally {
+    db.close()
+  }
+}
+
+/** The root pages, by names such as `table cf_write` and `index cf_default`. */
+export type Roots = ReadonlyMap<string, number>
+
+/** Finds the root page of each table and index. Throws EngineError if a newer release has written the file. */
+export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => {
+  const rowsOf = (root: number | undefined) =>
+    [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
+      step === gap ? [] : [step.columns]
+    )
+  const layouts = rootsOfNewFile(role)
+  const found = rootsIn(rowsOf(1))
+  // Keep only plausible roots. With a pointer map, the roots are consecutive pages from page 3 on. No name or page may
+  // appear twice.
+  const valid = found.filter(
+    ([name, page]) =>
+      layouts[1].has(name) &&
+      (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
+      found.filter((other) => other[0] === name || other[1] === page).length === 1
+  )
+  const fits = (layout: Roots) =>
+    pages.roots === layout.size && valid.every(([name, page]) => layout.get(name) === page)
+  const roots = layouts.find(fits) ?? new Map(valid)
+  // The version has no checksum, so the list of migrations must confirm it.
+  const version = pages.read(1).readUInt32BE(userVersionAt)
+  const isConfirmed = rowsOf(roots.get("table __drizzle_migrations")).length === version
+  if (isConfirmed && version > role.migrations.versions.length) {
+    const message = `the file has format version ${version}; use the newer program`
+    throw new EngineError({ reason: "newer-version", message, path })
+  }
+  return roots
+}
