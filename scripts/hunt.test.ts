@@ -231,7 +231,9 @@ test("every file of the hunt, every workload and every planted bug is in a job",
   const wanted = [
     ...[...filesOf("hunt"), ...Object.keys(partsOfFiles)].map((file) => `./${file}`),
     ...mutants.map(({ name }) => name),
-    ...runners.filter(({ name }) => !scenarios.some((one) => one.name === name)).map(({ name }) => name.split("/")[0])
+    ...runners
+      .filter(({ name }) => !scenarios.some((one) => one.name === name))
+      .map(({ name }) => name.split("/", name.startsWith("late/") ? 2 : 1).join("/"))
   ]
   expect(wanted.filter((word) => !args.has(word))).toEqual([])
   expect(new Set(jobs.map(({ name }) => name)).size).toBe(jobs.length)

@@ -84,12 +84,12 @@ const simulator = (name: string, estimatedSeconds: number, args: Job["args"]): J
 
 /** A number of seeds, not a time, so that a repeated job reaches the seed that has failed. */
 const seedsPerWorkload = 12
-/** `generic` stands for 34 workloads, `disturbed` for 9, and `aging` simulates a year. */
-const fewerSeeds: Readonly<Record<string, number>> = { aging: 1, disturbed: 4, generic: 2 }
+/** `generic` stands for 34 workloads, `disturbed` for 9, `late/generic` for 27, and `aging` simulates a year. */
+const fewerSeeds: Readonly<Record<string, number>> = { aging: 1, disturbed: 4, generic: 2, "late/generic": 1 }
 
 /** The scenarios get their new seeds from scenarios.system.test.ts. */
 const workloadJobs = (): ReadonlyArray<Job> =>
-  [...new Set(runners.map(({ name }) => name.replace(/\/.*/, "")))]
+  [...new Set(runners.map(({ name }) => name.replace(/(?<!^late)\/.*/, "")))]
     .filter((name) => name !== "scenario" && name !== "weak")
     .map((name) =>
       simulator(`sim/${name}`, name in fewerSeeds ? 120 : 30, (seed) => {

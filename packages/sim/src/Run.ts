@@ -4,9 +4,10 @@
  */
 
 import type { Rng, World } from "@reefkv/sim-world/internal"
-import { Cluster } from "@reefkv/sim-world/internal"
+import { Cluster, LateRequests } from "@reefkv/sim-world/internal"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
 import { PendingCounts } from "./checkers/PendingCounts.ts"
+import { TransactionRecords } from "./checkers/TransactionRecords.ts"
 import { untilFinishedOrNamed } from "./checkers/wantedChanges.ts"
 import { KvClient, keyName, type Outcome } from "./workloads/KvClient.ts"
 import { Nemesis } from "./workloads/nemesis.ts"
@@ -33,13 +34,15 @@ export class Run {
   readonly rng: Rng
   /** What the workload has counted, for the result of the run. */
   readonly counts: Record<string, number> = {}
+  private readonly records: TransactionRecords | undefined
   private readonly clients: Array<KvClient> = []
 
   constructor(world: World, options: RunOptions) {
     this.world = world
     this.options = options
     this.cluster = new Cluster(world, options)
-    this.nemesis = new Nemesis(this.cluster, options.faults)
+    this.nemesis = new Nemesis(this.cluster, options.faults, this.lateRequests())
+    this.records = options.hasLateRequests === true ? new TransactionRecords(this.cluster) : undefined
     this.rng = world.rng("workload")
   }
 
@@ -63,7 +66,7 @@ export class Run {
 
   /** A new client for one column family. `finish` waits for its operations. */
   client(name: string, cf = ""): KvClient {
-    const client = new KvClient(this.cluster, name, cf)
+    const client = new KvClient(this, name, cf)
     this.clients.push(client)
     return client
   }
@@ -95,6 +98,21 @@ export class Run {
     })
     this.until(what, () => (box.value === undefined ? "no answer yet" : undefined), boundMs)
     return box.value!.of
+  }
+  /**
+   * Waits until no earlier request of a client can change data any more. A request whose client has timed out can still
+   * be in the network, in a mailbox, in a lock's queue or in a log. This method waits until all frames have arrived, and
+   * all requests are answered or lost with their process. A write is then either in the logs of all future leaders, or
+   * will never be applied.
+   */
+  untilRequestsEnd(): void {
+    const { cluster, options } = this
+    this.nemesis.late?.stop()
+    this.forMs(options.network.latencyMaxMs + options.network.longMs + 1)
+    this.until("all requests of clients are answered", () => {
+      const busy = cluster.stores.find(({ running }) => (running?.answers.open ?? 0) > 0)
+      return busy === undefined ? undefined : `${busy.host.name} has ${busy.running!.answers.open} open requests`
+    })
   }
   count(name: string): void {
     this.counts[name] = (this.counts[name] ?? 0) + 1
@@ -152,12 +170,24 @@ export class Run {
       1
     )
     cluster.probe()
+    this.records?.check()
     for (const { running } of cluster.stores) {
       running?.handle.invariants()
       running?.observed.check(cluster.world)
     }
     cluster.history.check(world)
     if (world.violation !== undefined) throw world.violation
+  }
+
+  private lateRequests(): LateRequests | undefined {
+    if (this.options.hasLateRequests !== true) return undefined
+    return new LateRequests(this.cluster, {
+      mayHit: () => true,
+      onEvent: (event, host, text) => {
+        this.count(event)
+        this.world.log(`${host.name}: ${text}`)
+      }
+    })
   }
 
   /** Checks that each client can read a key, even though its region cache dates from before the cluster settled. */

@@ -13,7 +13,14 @@
 
 import type { BatchedReply, BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
-import type { Cluster, Host, Rng, WireTap } from "@reefkv/sim-world/internal"
+import {
+  type Cluster,
+  type Host,
+  type LateEvent,
+  LateRequests,
+  type Rng,
+  type WireTap
+} from "@reefkv/sim-world/internal"
 import { asksForOnePhase } from "@reefkv/wire/internal"
 import type { AppProcess } from "./AppProcess.ts"
 import { BusyIds } from "./BusyIds.ts"
@@ -25,7 +32,7 @@ import type { Incarnation, Moments, NextStep, OpenBody, OpenCall } from "./Incar
 import { LeftWork } from "./LeftWork.ts"
 import { type FaultKind, faultKinds, type Plan } from "./Plan.ts"
 
-export type FaultCounts = Record<FaultKind, number>
+export type FaultCounts = Record<FaultKind, number> & { lateRequests?: number }
 export const noFaults = (): FaultCounts => ({
   kills: 0,
   pauses: 0,
@@ -38,6 +45,8 @@ export const noFaults = (): FaultCounts => ({
 
 /** The most faults of one run, so that the application can finish. */
 const faultsMax = 16
+/** No further requests are delayed once a run has had this many. */
+const lateRequestsMax = 60
 /**
  * The longest lease that a pause is made to outlast. It is also the longest time that a partition waits for a call to
  * fail.
@@ -88,12 +97,13 @@ export class Faults implements Moments {
   private readonly doWrongClocksAgree: boolean
   private readonly busyIds: BusyIds | undefined
   private readonly leftWork: LeftWork | undefined
+  private readonly late: LateRequests | undefined
   private isClusterHit = false
 
   constructor(
     driver: Driver,
     cluster: Cluster,
-    plan: Pick<Plan<unknown>, "doWrongClocksAgree" | "faults" | "isOfUser">
+    plan: Pick<Plan<unknown>, "doWrongClocksAgree" | "faults" | "hasLateRequests" | "isOfUser">
   ) {
     const { world } = driver
     // Leave out clock skew here. It lasts for the whole run, so it is not aimed at a moment.
@@ -121,10 +131,34 @@ export class Faults implements Moments {
     this.busyIds = adds("pauses") && world.seed % 2 === 1 ? new BusyIds(this) : undefined
     this.intensity = this.rng.pick([0.4, 0.6, 0.8])
     cluster.network.hand = ({ from, to }) => (this.cutOff.has(from) || this.cutOff.has(to) ? "lose" : "pass")
+    if (plan.hasLateRequests) {
+      this.counts.lateRequests = 0
+      this.late = new LateRequests(cluster, {
+        mayHit: (host) =>
+          (this.counts.lateRequests ?? 0) < lateRequestsMax &&
+          this.targets.some((target) => target.host === host && this.canHit(target)),
+        onEvent: (event, host, text) => this.onLate(event, host, text)
+      })
+    }
+  }
+
+  /** The number of faults that can explain a failed call. */
+  get explaining(): number {
+    return this.total + (this.counts.lateRequests ?? 0)
+  }
+
+  /** Late requests do not count in `total`, because they would leave no room for the other faults. */
+  private onLate(event: LateEvent, host: Host, text: string): void {
+    const who = this.targets.find((target) => target.host === host)?.name ?? host.name
+    const isFault = event !== "lateArrivals"
+    if (isFault) this.counts.lateRequests = (this.counts.lateRequests ?? 0) + 1
+    this.lastsUntilNow()
+    this.driver.tell({ who, text, kind: event, isFault })
   }
 
   begin(targets: ReadonlyArray<AppProcess>): void {
     this.targets = targets
+    this.late?.begin()
     if (this.hasWrongClocks && targets.length > 1) this.setClocks()
     const hasMore = (): boolean => this.kinds.size > 0 && this.targets.length > 0 && this.total < faultsMax
     this.driver.world.repeat(
@@ -135,6 +169,7 @@ export class Faults implements Moments {
 
   /** Ends all faults, and starts no more. */
   calm(): void {
+    this.late?.end()
     this.targets = []
     for (const end of this.ends) end()
     this.endMs = this.driver.world.nowMs

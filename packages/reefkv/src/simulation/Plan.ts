@@ -6,7 +6,8 @@ import type { Cluster } from "@reefkv/sim-world/internal"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 
-export type FaultKind = keyof FaultOptions
+/** The kinds of faults that are on by default. */
+export type FaultKind = Exclude<keyof FaultOptions, "lateRequests">
 export const faultKinds: ReadonlyArray<FaultKind> = [
   "lostAnswers",
   "kills",
@@ -27,6 +28,7 @@ export interface Plan<State> {
   readonly workers: Named<State>
   readonly check: ProcessFunction<State> | undefined
   readonly faults: ReadonlyArray<FaultKind>
+  readonly hasLateRequests: boolean
   readonly options: CommonOptions
   readonly timeLimitMs: number
   /** The lease time; see `DatabaseOptions`. Only ReefKV's own workloads change it. */
@@ -92,6 +94,7 @@ export const planOf = <State>(given: SimulateOptions<State>): Plan<State> => {
     workers,
     check,
     faults: enabledFaults(faults),
+    hasLateRequests: typeof faults !== "boolean" && isOn(faults, "lateRequests", false),
     options,
     timeLimitMs: millisOf("simulate: timeLimit", timeLimit),
     leaseMs: clusterLeaseMs,
@@ -141,10 +144,12 @@ const checkDatabaseOptions = (options: CommonOptions): void => {
 
 const enabledFaults = (faults: FaultOptions | boolean): ReadonlyArray<FaultKind> => {
   if (typeof faults === "boolean") return faults ? faultKinds : []
-  checkOptions("simulate: faults", faults, faultKinds)
-  return faultKinds.filter((kind) => {
-    const isOn = faults[kind] ?? true
-    if (typeof isOn !== "boolean") throw wrong(`faults.${kind} must be true or false, got ${shown(isOn)}`)
-    return isOn
-  })
+  checkOptions("simulate: faults", faults, [...faultKinds, "lateRequests"])
+  return faultKinds.filter((kind) => isOn(faults, kind, true))
+}
+
+const isOn = (faults: FaultOptions, kind: keyof FaultOptions, byDefault: boolean): boolean => {
+  const value = faults[kind] ?? byDefault
+  if (typeof value !== "boolean") throw wrong(`faults.${kind} must be true or false, got ${shown(value)}`)
+  return value
 }

@@ -20,7 +20,7 @@ export interface ProcessContext<State = undefined> {
 
 export type ProcessFunction<State = undefined> = (db: Database, context: ProcessContext<State>) => unknown
 
-/** Each kind of fault is on, unless you set it to false. */
+/** Each kind of fault except `lateRequests` is on, unless you set it to false. */
 export interface FaultOptions {
   /** A process ends at once, without `finally`, and starts again. */
   readonly kills?: boolean
@@ -42,6 +42,11 @@ export interface FaultOptions {
    * `check` and the database.
    */
   readonly clocks?: boolean
+  /**
+   * A request reaches the cluster seconds late, or twice. Its process is often paused or cut off meanwhile, for longer
+   * than its locks live. This kind is off, unless you set it to true.
+   */
+  readonly lateRequests?: boolean
 }
 
 export interface SimulateOptions<State = undefined> {
@@ -64,7 +69,7 @@ export interface SimulateOptions<State = undefined> {
   readonly workers?: Readonly<Record<string, ProcessFunction<State>>>
   /** Runs last, in a new process and without faults. The seed fails if this function throws. */
   readonly check?: ProcessFunction<State>
-  /** Turns off some kinds of faults, or all of them. */
+  /** Turns single kinds of faults on or off. `false` turns all off. */
   readonly faults?: FaultOptions | boolean
   /** The options of each process's database, as for `connect`. */
   readonly options?: CommonOptions
@@ -78,6 +83,6 @@ export interface SimulateOptions<State = undefined> {
 export interface SimulationReport {
   /** The seeds that have passed. Two runs with the same hash had the same calls and faults at the same times. */
   readonly seeds: ReadonlyArray<{ readonly seed: number; readonly hash: string }>
-  /** How often each kind of fault occurred in all seeds together. */
-  readonly faults: Readonly<Required<Record<keyof FaultOptions, number>>>
+  /** How often each kind of fault occurred in all seeds together. `lateRequests` is present only if it is on. */
+  readonly faults: Readonly<Record<Exclude<keyof FaultOptions, "lateRequests">, number> & { lateRequests?: number }>
 }

@@ -39,7 +39,7 @@ export interface SeedResult {
   readonly stateWithoutTimes: string | undefined
 }
 
-/** The time that workers get after the last fault, to connect again and to see the last changes. */
+/** The time after the last fault in which late requests arrive, and workers connect again and see the last changes. */
 const catchUpMs = 5_000
 
 export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<SeedResult> => {
@@ -95,7 +95,7 @@ class Run<State> {
   constructor(parts: Pick<Surroundings, "cluster" | "driver" | "globals" | "jobs">, plan: Plan<State>) {
     const { cluster, driver } = parts
     const faults = new Faults(driver, cluster, plan)
-    const isExplained = (error: unknown): boolean => faults.total > 0 && hasPassingCause(error)
+    const isExplained = (error: unknown): boolean => faults.explaining > 0 && hasPassingCause(error)
     this.faults = faults
     this.driver = driver
     this.plan = plan
@@ -117,7 +117,7 @@ class Run<State> {
     faults.begin(all)
     const horizonMs = await this.finishWork(all)
     faults.calm()
-    if (all.some(({ stays }) => stays)) {
+    if (plan.hasLateRequests || all.some(({ stays }) => stays)) {
       await driver.pass(catchUpMs)
       await this.finishWork(all, horizonMs)
     }
@@ -160,7 +160,7 @@ class Run<State> {
     const isDone = (): boolean => {
       if (!all.every((one) => isReady(one) && isIdle(one))) return false
       const consumed = all.flatMap(({ incarnation }) => [...(incarnation?.consumers.values() ?? [])])
-      return this.queues.areEmptyUntil(consumed, horizonMs(), faults.total)
+      return this.queues.areEmptyUntil(consumed, horizonMs(), faults.explaining)
     }
     this.queues.forget()
     if (!(await driver.poll(isDone, horizonMs)) && knownHorizonMs === undefined) {

@@ -37,6 +37,7 @@ export const runSeeds = async <State>(options: SimulateOptions<State>): Promise<
     seeds.push({ seed, hash: courseHash })
     jobs.add(result.jobs)
     for (const kind of faultKinds) faults[kind] += result.faults[kind]
+    if (plan.hasLateRequests) faults.lateRequests = (faults.lateRequests ?? 0) + (result.faults.lateRequests ?? 0)
   }
   for (const warning of jobs.warnings()) print(warning)
   if (clockWarning !== undefined) print(clockWarning)

@@ -21,7 +21,7 @@ export interface NetworkFaults {
   latencyMaxMs: number
   /** Share of frames lost. */
   loss: number
-  /** Share of datagrams that arrive twice. Requests and answers never do. */
+  /** Share of datagrams that arrive twice. For requests, see LateRequests.ts. */
   duplication: number
   /** Share of frames with a long latency, of at most `longMs`. */
   long: number
@@ -72,6 +72,8 @@ export class Network {
    * caller.
    */
   hand: ((frame: Frame) => Hand) | undefined
+  /** Returns true for a frame that LateRequests.ts holds, and later passes to `carry`. */
+  takes: ((frame: Frame) => boolean) | undefined
   /** Set by workloads that add to the latency of single frames. */
   delayMsOf: ((frame: Frame) => number) | undefined
   private readonly held: Array<Frame> = []
@@ -160,6 +162,7 @@ export class Network {
       this.counts.cut++
       return
     }
+    if (this.takes?.(frame) === true) return
     if (rng.chance(faults.loss)) {
       this.counts.lost++
       return
@@ -171,7 +174,8 @@ export class Network {
     }
   }
 
-  private carry(frame: Frame): void {
+  /** Puts a frame on its link, without the hooks and the losses of `send`. */
+  carry(frame: Frame): void {
     const { world } = this
     const link = linkOf(frame.from, frame.to)
     let leavesMs = world.nowMs

@@ -5,7 +5,7 @@
  * - `Refused`: no server received the request, so it was certainly not executed
  * - `Lost`: no answer in time, or a broken connection, so the request may have been executed
  *
- * Requests and answers are never duplicated, as on a connection.
+ * Only LateRequests.ts duplicates requests. The call then ends with the first answer.
  */
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"

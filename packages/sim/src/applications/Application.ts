@@ -10,6 +10,8 @@ export interface Application {
   readonly name: string
   /** One line for `bun run sim list`. */
   readonly what: string
+  /** If true, each run that has faults also has late requests. */
+  readonly hasLateRequests?: boolean
   /** Builds the plan of a run. It is called once per run, so a checker can keep its state in the closure. */
   readonly plan: (run: ApplicationRun) => ApplicationPlan
 }

@@ -14,7 +14,7 @@ import { references } from "./references.ts"
 import { schedules } from "./schedules.ts"
 import { tenants } from "./tenants.ts"
 
-export const applications: ReadonlyArray<Application> = [
+const plainApplications: ReadonlyArray<Application> = [
   rows,
   indexes,
   migrations,
@@ -29,3 +29,12 @@ export const applications: ReadonlyArray<Application> = [
   hotRows,
   references
 ]
+
+const late = (application: Application): Application => ({
+  ...application,
+  name: `late/${application.name}`,
+  what: `the application ${application.name}, with requests that arrive late or twice`,
+  hasLateRequests: true
+})
+
+export const applications: ReadonlyArray<Application> = [...plainApplications, ...plainApplications.map(late)]

@@ -1,6 +1,7 @@
 /** Runs one seed of an application, and converts the result to the format of the other workloads. */
 import { type Cluster, Rng } from "@reefkv/sim-world/internal"
 import { planOf, runSeed, splitAt } from "reefkv/internal"
+import { TransactionRecords } from "../checkers/TransactionRecords.ts"
 import type { RunResult } from "../runSeed.ts"
 import { drawStoreKinds } from "../workloads/options.ts"
 import type { Application, ApplicationRun } from "./Application.ts"
@@ -31,11 +32,13 @@ export const runApplication = async (
     }
   }
   const { leaseMs, splitKeys = [], ...options } = application.plan(run)
-  const plan = planOf(options)
+  const hasLateRequests = application.hasLateRequests === true && options.faults !== false
+  const plan = { ...planOf(options), hasLateRequests }
   const onCluster = (cluster: Cluster): void => {
     const kinds = drawStoreKinds(seed)
     for (const [i, store] of cluster.stores.entries()) store.kind = kinds[i]
     countSplitsAndMerges(cluster, run)
+    if (hasLateRequests) new TransactionRecords(cluster)
     if (splitKeys.length > 0) keepSplitting(cluster, splitKeys)
   }
   const result = await runSeed({ ...plan, leaseMs: leaseMs ?? plan.leaseMs, isOfUser: false, onCluster }, seed)

@@ -28,8 +28,11 @@ export interface TransactionRecord {
   /** Positions in one order of all calls and returns. */
   readonly called: number
   readonly returned: number
-  /** `failed`: it has certainly written nothing. `unknown`: it may have committed, or may commit later. */
-  readonly outcome: "committed" | "failed" | "unknown"
+  /**
+   * `failed`: it has certainly written nothing. `unknown`: it may have committed, or may commit later. `undetermined`: it
+   * may have committed, but not after its return, so each transaction that is called later sees its final outcome.
+   */
+  readonly outcome: "committed" | "failed" | "undetermined" | "unknown"
   readonly steps: ReadonlyArray<Step>
 }
 
@@ -206,7 +209,7 @@ const inRealTime = (ended: ReadonlyArray<TransactionRecord>): Array<Dependency<T
   const found: Array<Dependency<TransactionRecord>> = []
   const events = ended.flatMap((txn) => [
     { at: txn.called, txn, isCall: true },
-    ...(txn.outcome === "committed" ? [{ at: txn.returned, txn, isCall: false }] : [])
+    ...(txn.outcome !== "unknown" ? [{ at: txn.returned, txn, isCall: false }] : [])
   ])
   events.sort((a, b) => a.at - b.at)
   const before = new Map<TransactionRecord, ReadonlyArray<TransactionRecord>>()

@@ -10,6 +10,7 @@ import { inGroup } from "./inGroup.ts"
 import { inHandovers } from "./inHandovers.ts"
 import { inHealth } from "./inHealth.ts"
 import { inJobs } from "./inJobs.ts"
+import { inLateRequests } from "./inLateRequests.ts"
 import { inLive } from "./inLive.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
@@ -42,6 +43,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inSerializable,
   inRoundTrips,
   inRerunLocks,
+  inLateRequests,
   inCollection,
   inBlocks,
   inWatches,

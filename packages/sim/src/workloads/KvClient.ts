@@ -1,15 +1,25 @@
 /**
  * Wraps the client of packages/client for workloads: it runs one operation at a time and adds the operation to the
- * history. The real client code finds regions and leaders, and retries. A write whose answer was lost is not resent, so
- * its outcome is unknown.
+ * history. The real client code finds regions and leaders, and retries. A write whose answer was lost has an unknown
+ * outcome. In a run with `resendsWrites`, the client sends a put or a delete again, and each lost attempt is recorded as
+ * one more write of unknown outcome.
  *
  * The client's fibers run on the host `clients`.
  */
 import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/client/parts"
-import type { Cluster, Operation, Rng } from "@reefkv/sim-world/internal"
+import type { Cluster, LateRequests, Operation, Rng } from "@reefkv/sim-world/internal"
 import { makeSimClient, type SimClient } from "@reefkv/sim-world/internal"
 import { type kvrpcpb, type metapb, services } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
+import { resendingOf, resendsOf } from "./clientSettings.ts"
+import type { RunOptions } from "./options.ts"
+
+/** The parts of a run that a client uses. */
+interface Around {
+  readonly cluster: Cluster
+  readonly options: RunOptions
+  readonly nemesis: { readonly late: LateRequests | undefined }
+}
 
 /** How an operation ended for its client. */
 export type Outcome =
@@ -55,7 +65,7 @@ const reads: ReadonlySet<string> = new Set(
   ].map(({ path }) => path)
 )
 
-const settings = { timeoutMs: 3_000, attemptTimeoutMs: 400, resendWrites: false }
+const settings = { timeoutMs: 3_000, attemptTimeoutMs: 400 }
 /** The client rounds its timers up to whole milliseconds. */
 const timerSlackMs = 2
 /** Share of gets that are sent to a random peer as replica reads. */
@@ -67,6 +77,7 @@ const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
 
 export class KvClient {
   busy = false
+  private readonly around: Around
   private readonly cluster: Cluster
   readonly name: string
   private readonly cf: string
@@ -78,7 +89,9 @@ export class KvClient {
   private readonly lastSeen = new Map<string, string | undefined>()
 
   /** `cf` is the column family as in kvrpcpb: "" is the default one. */
-  constructor(cluster: Cluster, name: string, cf = "") {
+  constructor(around: Around, name: string, cf = "") {
+    const { cluster } = around
+    this.around = around
     this.cluster = cluster
     this.name = name
     this.cf = cf
@@ -292,8 +305,17 @@ export class KvClient {
     done: Done
   ): void {
     const record = this.recorder()
-    this.run(`${operation.type} ${key}`, key, by, (end) => {
-      if (end.type !== "given up") record(key, operation, end.type === "answered")
+    let resends = (): number => 0
+    const counted = (client: SimClient) => {
+      const before = resendsOf(client.raw)
+      if (this.around.options.resendsWrites === true) resends = () => resendsOf(client.raw) - before
+      return by(client)
+    }
+    this.run(`${operation.type} ${key}`, key, counted, (end) => {
+      if (end.type !== "given up") {
+        for (let left = resends(); left > 0; left--) record(key, operation, false)
+        record(key, operation, end.type === "answered")
+      }
       done(end.type === "answered" ? { type: "done" } : end)
     })
   }
@@ -330,9 +352,11 @@ export class KvClient {
     const { clients, options, rpc, scheduler, world } = this.cluster
     const hostOf = (storeId: number) => this.cluster.storeOf(storeId)?.host
     this.busy = true
-    const sinceMs = world.nowMs
+    const runningMs = (): number => world.nowMs - (this.around.nemesis.late?.pausedMsOf(clients) ?? 0)
+    const sinceMs = runningMs()
+    const all = { ...settings, ...resendingOf(this.around.options) }
     this.client ??= clients.fork(
-      Scope.provide(makeSimClient({ host: clients, scheduler, rpc, hostOf }, settings), Scope.makeUnsafe())
+      Scope.provide(makeSimClient({ host: clients, scheduler, rpc, hostOf }, all), Scope.makeUnsafe())
     )
     const operation = Effect.flatMap(Fiber.join(this.client), (client) => {
       if (this.rng.chance(options.wander)) this.mislead(client, key)
@@ -341,7 +365,7 @@ export class KvClient {
     clients.fork(Effect.result(operation)).addObserver((exit) => {
       if (Exit.isFailure(exit)) throw world.fail(`${this.name}: ${what}: ${exit.cause}`)
       this.busy = false
-      const tookMs = world.nowMs - sinceMs
+      const tookMs = runningMs() - sinceMs
       if (tookMs > maxMs + timerSlackMs)
         world.fail(`${this.name}: ${what} took ${tookMs} ms, its timeout is ${maxMs} ms`)
       if (Result.isSuccess(exit.value)) return ended({ type: "answered", answer: exit.value.success })

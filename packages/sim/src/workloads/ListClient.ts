@@ -7,9 +7,11 @@ import type { TransactionOptions } from "@reefkv/client"
 import type { KvError, Transaction, TxnClientService } from "@reefkv/client/parts"
 import type { Rng } from "@reefkv/sim-world/internal"
 import { Effect, Result } from "effect"
-import { findAnomaly } from "../checkers/isolation.ts"
+import { findAnomaly, type TransactionRecord } from "../checkers/isolation.ts"
+import { whyLocked } from "../checkers/TransactionRecords.ts"
 import type { Run } from "../Run.ts"
 import { CommitCounts } from "./CommitCounts.ts"
+import { timeoutsOf } from "./clientSettings.ts"
 import { doClientsCollect } from "./collecting.ts"
 import { Lists, type ListsOptions, type Reading } from "./Lists.ts"
 import type { Acting } from "./load.ts"
@@ -18,6 +20,11 @@ import type { TroubleOptions } from "./trouble.ts"
 
 const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const lastReadMaxMs = 30_000
+const splitsMax = 3
+/** An `undetermined` error with this text makes no promise about the reads of other clients. See commitWindow.ts. */
+const notFinal = "The scheduler has not confirmed"
+/** With late requests, fewer clients are killed, because their locks would stop the rivals of a paused client. */
+const deathsWhenLate = 0.003
 /**
  * `snapshots` is the share of operations that only read. `replicaSnapshots` is the share of those reads that go to
  * replicas.
@@ -67,6 +74,7 @@ export const runListClients = (
 ): void => {
   run.start()
   const lists = new Lists(workload.lists())
+  if (run.options.hasLateRequests === true) splitLists(run, lists)
   const clients: Array<ListClient> = []
   const commits = new CommitCounts(run)
   run.cluster.network.hand = ({ from, label, request }) => {
@@ -82,7 +90,7 @@ export const runListClients = (
   disturb(acting, lists)
   run.nemesis.calm()
   const busy = () => (clients.every(({ isIdle }) => isIdle) ? undefined : "an operation has not ended")
-  run.until("all clients are idle", busy, 2 * settings.timeoutMs)
+  run.until("all clients are idle", busy, 2 * timeoutsOf(run.options, settings).timeoutMs)
   const last = new ListClient(run, lists, workload, "last")
   run.wait("all lists are read", (done: (read: boolean) => void) => last.readAll(done), lastReadMaxMs)
   const history = lists.history()
@@ -91,6 +99,17 @@ export const runListClients = (
   }
   const anomaly = findAnomaly(history, lists.options.isolation)
   if (anomaly !== undefined) run.world.fail(`${anomaly.name}: ${anomaly.story}`)
+  if (run.options.hasLateRequests !== true) return
+  // A late request can leave a pessimistic lock, which only a writer removes. No other lock may block that writer.
+  run.untilRequestsEnd()
+  run.wait("all lists are written", (done: (deleted: boolean) => void) => last.deleteAll(done), lastReadMaxMs)
+  run.until("no lock is left", () => whyLocked(run.cluster), lastReadMaxMs)
+}
+
+/** Splits the lists into several regions, because regions do not grow large enough to split in a calm run. */
+const splitLists = (run: Run, lists: Lists): void => {
+  const keys = Array.from({ length: run.rng.below(splitsMax + 1) }, () => lists.splitKey(run.rng))
+  if (keys.length > 0) run.cluster.scheduler.ask((scheduler) => scheduler.splitRegions(keys))
 }
 
 class ListClient implements Acting {
@@ -108,9 +127,9 @@ class ListClient implements Acting {
   constructor(run: Run, lists: Lists, workload: ListWorkload, name: string) {
     this.run = run
     this.lists = lists
-    this.process = new TxnProcess(run.cluster, `client ${name}`, settings)
+    this.process = new TxnProcess(run.cluster, `client ${name}`, timeoutsOf(run.options, settings))
     this.rng = run.world.rng(`append ${name}`)
-    this.deaths = workload.deaths
+    this.deaths = run.options.hasLateRequests === true ? deathsWhenLate : workload.deaths
     this.operations = workload.operations(lists, this.rng)
   }
 
@@ -128,7 +147,7 @@ class ListClient implements Acting {
       this.onKilled = undefined
       next()
     }
-    if (rng.chance(collections) && doClientsCollect(this.run.options.seed)) {
+    if (rng.chance(collections) && doClientsCollect(this.run.options)) {
       this.onKilled = done
       this.process.run("garbage collection", (client) => client.collectGarbage({ historyMs }), done)
     } else if (rng.chance(snapshots)) this.readSnapshot(done)
@@ -165,7 +184,7 @@ class ListClient implements Acting {
         isFirst = false
         return Effect.forEach(steps(txn, reading), (step) => step, { discard: true })
       })
-    const over = (outcome: "committed" | "failed" | "unknown"): void => {
+    const over = (outcome: TransactionRecord["outcome"]): void => {
       this.lastRequest = undefined
       reading.end(outcome)
       done()
@@ -177,7 +196,8 @@ class ListClient implements Acting {
       (client) => client.transaction(body, options),
       (result) => {
         if (Result.isSuccess(result)) over("committed")
-        else over(this.isUnknown(result.failure) ? "unknown" : "failed")
+        else if (!this.isUnknown(result.failure)) over("failed")
+        else over(result.failure.message.includes(notFinal) ? "unknown" : "undetermined")
       }
     )
   }
@@ -214,6 +234,23 @@ class ListClient implements Acting {
       if (Result.isSuccess(result)) done(true)
       else this.readAll(done)
     })
+  }
+
+  /** Deletes all lists, and retries until the transaction commits. */
+  deleteAll(done: (deleted: boolean) => void): void {
+    const body = (txn: Transaction) =>
+      Effect.sync(() => {
+        for (const key of this.lists.keys) txn.delete(key)
+      })
+    this.process.run(
+      "the last write",
+      (client) => client.transaction(body),
+      (result) => {
+        if (Result.isSuccess(result)) return done(true)
+        this.isUnknown(result.failure)
+        this.deleteAll(done)
+      }
+    )
   }
 
   /**

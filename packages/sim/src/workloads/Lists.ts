@@ -46,7 +46,8 @@ export interface ListRange {
 export class Lists {
   readonly options: ListsOptions
   private readonly records: Array<TransactionRecord> = []
-  private readonly keys: Array<string> = []
+  /** All keys so far. */
+  readonly keys: Array<string> = []
   private readonly open: Array<string>
   private readonly lengths = new Map<string, number>()
   private values = 0
@@ -207,7 +208,7 @@ export class Reading {
     const isSerializable = this.isolation === "serializable"
     // A serializable attempt that saw two values of one key must not commit. Record it as failed, so that the checker
     // reports any read of its values.
-    const known = isSerializable && outcome === "unknown" && this.hasSeenTwoMoments ? "failed" : outcome
+    const known = isSerializable && outcome !== "committed" && this.hasSeenTwoMoments ? "failed" : outcome
     const isOne = this.locked.size === 0 || (isSerializable && known !== "failed")
     if (isOne) this.onEnd(known, [], steps)
     else

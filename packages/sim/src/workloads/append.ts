@@ -18,6 +18,8 @@ const longKeys = 0.4
 const valuesMax = 24
 /** Share of transactions that lock keys before they read them. */
 const lockingTransactions = 0.4
+/** The same share in runs with late requests, whose harm mostly needs a lock. */
+const lockingWhenLate = 0.9
 const stepsMax = 4
 /**
  * The share of steps that insert a list without reading it first. Most such inserts fail their transaction, because the
@@ -49,16 +51,18 @@ export const append: Workload = {
   name: "append",
   what: "transactions that append to lists and read them, checked for snapshot isolation; some clients are killed",
   options: draw,
-  play: (run) => runListClients(run, appending(run), (acting) => trouble(run, { acting }))
+  play: (run) =>
+    runListClients(run, appending(run), (acting, lists) => trouble(run, { acting, splitKey: lists.splitKey }))
 }
 
 export const appending = (run: Run): ListWorkload => ({
   deaths: 0.08,
   lists: () => ({ keys: run.options.keys, valuesMax, hasLongKeys: run.rng.chance(longKeys), isolation: "snapshot" }),
-  operations
+  operations: (lists, rng) =>
+    operations(lists, rng, run.options.hasLateRequests === true ? lockingWhenLate : lockingTransactions)
 })
 
-const operations = (lists: Lists, rng: Rng): ListOperations => {
+const operations = (lists: Lists, rng: Rng, locking: number): ListOperations => {
   const read: ListOperations["read"] = (from, reading, keys) =>
     rng.pick([
       () => Effect.forEach(keys, (key) => reading.get(from, key), { discard: true }),
@@ -84,7 +88,7 @@ const operations = (lists: Lists, rng: Rng): ListOperations => {
   return {
     read,
     transaction: () => {
-      const isLocking = rng.chance(lockingTransactions)
+      const isLocking = rng.chance(locking)
       return {
         steps: (txn, reading) => Array.from({ length: rng.between(1, stepsMax) }, () => step(txn, reading, isLocking))
       }

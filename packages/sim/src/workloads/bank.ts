@@ -7,10 +7,12 @@
  * transactions are abandoned halfway, and other transactions have to resolve their locks.
  */
 import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/client/parts"
-import { makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
+import { Host, makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
+import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
+import { timeoutsOf } from "./clientSettings.ts"
 import { doClientsCollect, drawCollecting } from "./collecting.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
@@ -67,7 +69,10 @@ export const bank: Workload = {
     const clerk = new Clerk(run, "opening")
     run.wait("the accounts are open", (done: (opened: boolean) => void) => clerk.open(done))
     const clerks = Array.from({ length: run.options.clients }, (_, i) => new Clerk(run, `b${i + 1}`))
-    trouble(run, { acting: (i) => clerks[i - 1]! })
+    trouble(run, {
+      acting: (i) => clerks[i - 1]!,
+      splitKey: (rng) => encodedKey(accountOf(rng.below(run.options.keys)))
+    })
     run.nemesis.calm()
     // Let all transactions end before the run's final checks. Those checks write raw keys, and transactions fail in a
     // region that is split at a raw key.
@@ -77,10 +82,14 @@ export const bank: Workload = {
   }
 }
 
+const accountOf = (number: number): string => `account/${String(number).padStart(3, "0")}`
+const encodedKey = (key: string): Uint8Array => encodeMemcomparable(new TextEncoder().encode(key))
+
 class Clerk implements Acting {
   isBusy = false
   private readonly run: Run
   private readonly name: string
+  private readonly host: Host
   private readonly rng: Rng
   private readonly accounts: ReadonlyArray<string>
   /** The timestamp of an audit that has ended. */
@@ -90,17 +99,24 @@ class Clerk implements Acting {
   constructor(run: Run, name: string) {
     this.run = run
     this.name = name
+    // A pause of the shared host would stop the clerk's rivals too.
+    this.host = run.options.hasLateRequests === true ? new Host(run.world, `clerk ${name}`) : run.cluster.clients
+    this.host.phase = "up"
     this.rng = run.world.rng(`bank ${name}`)
-    this.accounts = Array.from({ length: run.options.keys }, (_, i) => `account/${String(i).padStart(3, "0")}`)
+    this.accounts = Array.from({ length: run.options.keys }, (_, i) => accountOf(i))
   }
 
   act(next: () => void): void {
     this.isBusy = true
+    this.host.receive(() => this.begin(next))
+  }
+
+  private begin(next: () => void): void {
     const done = (): void => {
       this.isBusy = false
       next()
     }
-    if (this.rng.chance(collections) && doClientsCollect(this.run.options.seed)) {
+    if (this.rng.chance(collections) && doClientsCollect(this.run.options)) {
       this.perform("garbage collection", (client) => client.collectGarbage({ historyMs }), done, done)
     } else if (this.rng.chance(audits)) this.audit(() => done())
     else this.transfer(() => done())
@@ -193,13 +209,15 @@ class Clerk implements Acting {
     succeeded: (value: A) => void,
     failed: () => void
   ): void {
-    const { clients, rpc, scheduler, world } = this.run.cluster
+    const { host } = this
+    const { rpc, scheduler, world } = this.run.cluster
+    const timeouts = timeoutsOf(this.run.options, settings)
     const hostOf = (storeId: number) => this.run.cluster.storeOf(storeId)?.host
-    this.client ??= clients.fork(
-      Scope.provide(makeSimTxnClient({ host: clients, scheduler, rpc, hostOf }, settings), Scope.makeUnsafe())
+    this.client ??= host.fork(
+      Scope.provide(makeSimTxnClient({ host, scheduler, rpc, hostOf }, timeouts), Scope.makeUnsafe())
     )
     const operation = Effect.flatMap(Fiber.join(this.client), use)
-    clients.fork(Effect.result(operation)).addObserver((exit) => {
+    host.fork(Effect.result(operation)).addObserver((exit) => {
       if (Exit.isFailure(exit)) throw world.fail(`${this.name}: ${what}: ${exit.cause}`)
       if (Result.isSuccess(exit.value)) return succeeded(exit.value.success)
       const { code, message, reason } = exit.value.failure

@@ -4,6 +4,7 @@
  */
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import { Rng } from "@reefkv/sim-world/internal"
+import type { RunOptions } from "./options.ts"
 
 /**
  * The share of runs in which clients also advance the GC safe point. Once a client has done so, the cluster stops
@@ -16,4 +17,5 @@ export const drawCollecting = (seed: number): Pick<SchedulerConfig, "gcLifeTimeM
   return { gcLifeTimeMs: rng.pick([50, 300, 1_000]), gcHoldMaxMs: rng.pick([300, 60_000]) }
 }
 
-export const doClientsCollect = (seed: number): boolean => new Rng(`collecting clients ${seed}`).chance(clientRuns)
+export const doClientsCollect = ({ hasProductionHistory, seed }: RunOptions): boolean =>
+  hasProductionHistory !== true && new Rng(`collecting clients ${seed}`).chance(clientRuns)

@@ -9,12 +9,12 @@ import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
+import { resendingOf, resendsOf } from "./clientSettings.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
 
-/** Writes are not resent, because a duplicate could be applied after the client's next write. */
-const settings = { timeoutMs: 2_000, attemptTimeoutMs: 400, resendWrites: false }
+const timeouts = { timeoutMs: 2_000, attemptTimeoutMs: 400 }
 const lastReadsMaxMs = 30_000
 const historyMs = 1_500
 /** The length of a long value. A transaction stores such a value in the column family `default`. */
@@ -144,11 +144,25 @@ class Owner implements Acting {
     }
   }
 
+  /** Runs a raw write. If the client has resent it, a lost attempt may still be applied after later writes. */
+  private resendable<A>(
+    raw: RawClientService,
+    keys: ReadonlyArray<string>,
+    value: Value,
+    write: Effect.Effect<A, KvError>
+  ) {
+    const before = resendsOf(raw)
+    return Effect.map(write, () => {
+      if (this.run.options.resendsWrites !== true || resendsOf(raw) === before) return
+      for (const key of keys) this.of("raw", key).unknown.add(value)
+    })
+  }
+
   private put(kind: Kind, keys: ReadonlyArray<string>, done: () => void): void {
     const value = `${kind}-${this.name}-${++this.written}`.padEnd(this.rng.chance(0.2) ? longBytes : 0)
     const write = ({ raw, txn }: Clients) =>
       kind === "raw"
-        ? raw.batchPut(keys.map((key) => [key, value] as const))
+        ? this.resendable(raw, keys, value, raw.batchPut(keys.map((key) => [key, value] as const)))
         : txn.transaction((own) =>
             Effect.sync(() => {
               for (const key of keys) own.put(key, value)
@@ -161,7 +175,7 @@ class Owner implements Acting {
     const keys = this.keys.slice(this.keys.indexOf(start))
     const remove = ({ raw, txn }: Clients) =>
       kind === "raw"
-        ? raw.deleteRange({ start, end: `${this.name}0` })
+        ? this.resendable(raw, keys, undefined, raw.deleteRange({ start, end: `${this.name}0` }))
         : txn.transaction((own) =>
             Effect.sync(() => {
               for (const key of keys) own.delete(key)
@@ -207,6 +221,7 @@ class Owner implements Acting {
     const { cluster } = this.run
     const { clients: host, rpc, scheduler, world } = cluster
     const wires = { host, scheduler, rpc, hostOf: (storeId: number) => cluster.storeOf(storeId)?.host }
+    const settings = { ...timeouts, ...resendingOf(this.run.options) }
     const raw = Effect.map(makeSimClient(wires, settings), (client) => client.raw)
     this.clients ??= host.fork(
       Scope.provide(Effect.all({ raw, txn: makeSimTxnClient(wires, settings, "DUAL") }), Scope.makeUnsafe())

@@ -7,8 +7,10 @@ import { deploys, durable } from "./deploys/index.ts"
 import { disturbedWorkloads } from "./disturbed/index.ts"
 import { embeddedWatch } from "./embeddedWatch.ts"
 import { feedHistory } from "./feedHistory.ts"
+import { genericRuns } from "./generic/index.ts"
+import { late, lateAndCalmer } from "./late.ts"
 
-export const workloads: ReadonlyArray<Workload> = [
+const plainWorkloads: ReadonlyArray<Workload> = [
   ...clusterWorkloads,
   backup,
   deploys,
@@ -17,6 +19,29 @@ export const workloads: ReadonlyArray<Workload> = [
   feedHistory,
   ...disturbedWorkloads
 ]
+
+/** These workloads check their clients' results, and need none of their faults for that. */
+const calmable = ["append", "bank", "lookups", "older-clients", "raw", "serializable"]
+/** The scripts of these workloads expect exactly their own faults, or their clients use no network. */
+const withoutLate = [
+  "scenario",
+  "weak",
+  "aging",
+  "generic",
+  "disturbed",
+  "health",
+  "deploys",
+  "durable",
+  "embedded-watch"
+]
+
+const lateOf = (workload: Workload): ReadonlyArray<Workload> => {
+  if (calmable.includes(workload.name)) return [lateAndCalmer(workload)]
+  const isRandom = genericRuns.some(({ name }) => workload.name === `generic/${name}`)
+  return isRandom || !withoutLate.includes(workload.name.replace(/\/.*/, "")) ? [late(workload)] : []
+}
+
+export const workloads: ReadonlyArray<Workload> = [...plainWorkloads, ...plainWorkloads.flatMap(lateOf)]
 
 /**
  * Returns true if `name` is the workload's name or one of its path prefixes. For example, `scenario` matches every

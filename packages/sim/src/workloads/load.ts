@@ -15,6 +15,7 @@ export interface Load {
 /** Each client waits for `pauseMs()` before an operation. */
 export const beginLoad = (run: Run, clients: ReadonlyArray<Acting>, pauseMs: () => number): Load => {
   const { world, cluster } = run
+  run.nemesis.late?.begin()
   let over = false
   let busy = clients.length
   for (const client of clients) {
@@ -28,6 +29,7 @@ export const beginLoad = (run: Run, clients: ReadonlyArray<Acting>, pauseMs: () 
   return {
     stop: () => {
       over = true
+      run.nemesis.late?.stop()
     },
     get busy() {
       return busy

@@ -2,7 +2,7 @@
  * The fault injector. It starts random faults and ends each fault after its duration. All remaining faults end when the
  * final checks begin.
  */
-import type { Cluster, Rng } from "@reefkv/sim-world/internal"
+import type { Cluster, LateRequests, Rng } from "@reefkv/sim-world/internal"
 import { type End, type Fault, faults } from "./faults.ts"
 import { groupFaults } from "./group/faults.ts"
 import type { GroupTrouble, RunOptions } from "./options.ts"
@@ -10,13 +10,16 @@ import type { GroupTrouble, RunOptions } from "./options.ts"
 export class Nemesis {
   /** Number of faults so far. */
   faults = 0
+  /** Undefined in a run without late requests. */
+  readonly late: LateRequests | undefined
   private isOver = false
   private readonly ends = new Set<End>()
   private readonly cluster: Cluster
   private readonly weights: RunOptions["faults"]
   private readonly rng: Rng
 
-  constructor(cluster: Cluster, weights: RunOptions["faults"]) {
+  constructor(cluster: Cluster, weights: RunOptions["faults"], late?: LateRequests) {
+    this.late = late
     this.cluster = cluster
     this.weights = weights
     this.rng = cluster.world.rng("nemesis")
@@ -58,6 +61,7 @@ export class Nemesis {
     const { world, network, scheduler, stores } = this.cluster
     this.isOver = true
     world.log("calm")
+    this.late?.end()
     for (const end of this.ends) end()
     Object.assign(network.faults, { loss: 0, duplication: 0, long: 0 })
     const start = (): void => {

@@ -99,7 +99,7 @@ export const olderClients: Workload = {
         startRustWriter(run, lists, "rust 2", () => isOver),
         startReaderOfThePast(run, lists, "past", () => isOver)
       )
-      trouble(run, { acting })
+      trouble(run, { acting, splitKey: lists.splitKey })
       isOver = true
       run.nemesis.calm()
       const waiting = () => (ends.every((hasEnded) => hasEnded()) ? undefined : "a client still waits")

@@ -40,6 +40,14 @@ export interface RunOptions extends ClusterOptions {
   /** The average interval between requests to merge two adjacent regions. If undefined, no merges are requested. */
   readonly mergeEveryMs?: number | undefined
   readonly groupTrouble?: GroupTrouble | undefined
+  /** If true, requests arrive late or twice while the clients work. late.ts sets this option and the next three. */
+  readonly hasLateRequests?: boolean
+  /** If true, raw clients have the default of `resendWrites`. */
+  readonly resendsWrites?: boolean
+  /** If true, transactions have the client's default timeouts, which are longer than the life of a lock. */
+  readonly hasProductionTimeouts?: boolean
+  /** If true, no client collects garbage. */
+  readonly hasProductionHistory?: boolean
 }
 
 /** The longest safe lease if the leader's clock is slower by `drift`, and a voter's clock is faster by `drift`. */

@@ -9,10 +9,11 @@ import { makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/int
 import { services } from "@reefkv/wire"
 import { Effect, Schedule, Stream } from "effect"
 import type { Run } from "../../Run.ts"
+import { resendingOf, resendsOf } from "../clientSettings.ts"
 import type { KvClient } from "../KvClient.ts"
 import { type Objects, wiresOf } from "./Writers.ts"
 
-const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400, resendWrites: false }
+const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const pauseMsMax = 200
 const again = Schedule.spaced(100)
 
@@ -41,6 +42,8 @@ export class Witness {
   private readonly rng: Rng
   private readonly deleter: KvClient
   private readonly raw = new Map<string, "put" | "deleted">()
+  /** These raw keys are never deleted, because a lost attempt of their put could restore them. */
+  private readonly resent = new Set<string>()
   private readonly doomed: Array<string> = []
   private keys = 0
 
@@ -58,7 +61,7 @@ export class Witness {
   readonly work = Effect.fnUntraced({ self: this }, function* () {
     const { rng, run } = this
     const wires = wiresOf(run, run.cluster.clients)
-    const { raw } = yield* makeSimClient(wires, settings)
+    const { raw } = yield* makeSimClient(wires, { ...settings, ...resendingOf(run.options) })
     const txn = yield* makeSimTxnClient(wires, settings, "DUAL")
     const deletions = rng.pick([0, 0.3, 1])
     while (!this.isEnding) {
@@ -99,11 +102,15 @@ export class Witness {
   private putRaw(raw: RawClientService): Effect.Effect<void, KvError> {
     // These raw keys sort between the transactions' keys, so they are spread over all regions.
     const key = `key/0${this.rng.below(3)}${this.rng.below(10)}/raw${++this.keys}`
-    return Effect.map(raw.put(key, key), () => void this.raw.set(key, "put"))
+    const before = resendsOf(raw)
+    return Effect.map(raw.put(key, key), () => {
+      this.raw.set(key, "put")
+      if (this.run.options.resendsWrites === true && resendsOf(raw) > before) this.resent.add(key)
+    })
   }
 
   private deleteRaw(raw: RawClientService): Effect.Effect<void, KvError> {
-    const key = [...this.raw.keys()].find((one) => !this.rawDeletes.has(one))
+    const key = [...this.raw.keys()].find((one) => !this.rawDeletes.has(one) && !this.resent.has(one))
     if (key === undefined) return Effect.void
     this.rawDeletes.add(key)
     return Effect.map(raw.delete(key), () => void this.raw.set(key, "deleted"))

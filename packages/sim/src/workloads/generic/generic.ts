@@ -35,6 +35,7 @@ const rounds = (run: Run, what: GenericRun): void => {
     )
 
   for (let round = 0; round < roundCount; round++) {
+    run.nemesis.late?.begin()
     world.log(`round ${round}`)
     const untilMs = world.nowMs + options.troubleMs / roundCount
     for (const client of clients) client.begin(round, untilMs)
@@ -43,7 +44,7 @@ const rounds = (run: Run, what: GenericRun): void => {
     // Clients may still wait for answers, so a restart interrupts their last operations.
     for (const fault of faults) fault.afterRound?.()
     allIdle("ended the round")
-    silence(run)
+    run.untilRequestsEnd()
 
     for (const fault of faults) fault.whileFull?.()
     const everything = readAll(run, reader)
@@ -53,7 +54,7 @@ const rounds = (run: Run, what: GenericRun): void => {
     }
     for (const client of clients) client.clear()
     allIdle("deleted everything")
-    silence(run)
+    run.untilRequestsEnd()
     const left = readAll(run, reader)
     run.assert(left.length === 0, `${left.length} keys remain after all were deleted, the first is ${left[0]?.[0]}`)
   }
@@ -78,21 +79,6 @@ const readAll = (run: Run, reader: KvClient): ReadonlyArray<readonly [key: strin
     },
     endOfRoundMaxMs
   )
-
-/**
- * Waits until no earlier request of a client can change data any more. A write whose client has timed out can still be
- * in the network, in a mailbox or in a log. This function waits until all frames have arrived, and all requests are
- * answered or lost with their process. The write is then either in the logs of all future leaders, or will never be
- * applied.
- */
-const silence = (run: Run): void => {
-  const { cluster, options } = run
-  run.forMs(options.network.latencyMaxMs + options.network.longMs + 1)
-  run.until("all requests of clients are answered", () => {
-    const busy = cluster.stores.find(({ running }) => (running?.answers.open ?? 0) > 0)
-    return busy === undefined ? undefined : `${busy.host.name} has ${busy.running!.answers.open} open requests`
-  })
-}
 
 const words: Readonly<Record<string, string>> = {
   U: "Raft messages are lost",
