@@ -156,7 +156,7 @@ export const inTransactions: MutantsByName = {
     what: "garbage collection deletes the version that reads at the safe point see",
     workload: "bank",
     in: "VersionSieve.judge",
-    from: 'return write.type === "delete" ? "last" : "keep"',
+    from: 'return write.type === "delete" && !blocksPrewrite ? "last" : "keep"',
     to: 'return "last"'
   },
   "garbage-before-locks": {

@@ -1,5 +1,7 @@
 /** Commit of one key: its lock becomes a write record. Source: tikv `src/storage/txn/actions/commit.rs`. */
+import { equalBytes } from "@reefkv/wire"
 import { aborted, commitTsExpired, txnLockNotFound } from "./KeyFailure.ts"
+import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccTxn } from "./MvccTxn.ts"
 
@@ -12,10 +14,12 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
     throw txnLockNotFound(key, startTs)
   }
   if (commitTs < lock.minCommitTs) {
-    if (reader.outcome(key, startTs).type !== "committed") throw commitTsExpired(key, lock, commitTs)
-    // A delayed request has locked the key again after its commit. A long value belongs to that commit, and stays.
-    txn.unlock(key)
-    return
+    if (reader.outcome(key, startTs).type === "committed") {
+      // A delayed request has locked the key again after its commit. A long value belongs to that commit, and stays.
+      txn.unlock(key)
+      return
+    }
+    if (!isPushedSecondary(key, lock, commitTs)) throw commitTsExpired(key, lock, commitTs)
   }
   // A pessimistic lock that was never prewritten is left over from a retried statement. It is removed without a write
   // record.
@@ -34,3 +38,14 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
   }
   txn.unlock(key)
 }
+
+/**
+ * Releases up to 0.12 could push a secondary key of a pessimistic transaction above its commit timestamp, if that key had
+ * been the primary key before the prewrite. The primary key has decided, so a refusal would block this key for good.
+ */
+const isPushedSecondary = (key: MvccKey, lock: LockRecord, commitTs: bigint): boolean =>
+  lock.type !== "pessimistic" &&
+  lock.secondaries === undefined &&
+  lock.forUpdateTs !== 0n &&
+  lock.forUpdateTs < commitTs &&
+  !equalBytes(key.user, lock.primary)

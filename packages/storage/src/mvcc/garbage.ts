@@ -52,10 +52,10 @@ class VersionSieve {
     if (commitTs > this.safePoint) return "keep"
     // Keep a rollback at exactly the safe point. Its transaction may still send a prewrite, which only this record
     // blocks.
-    if (write.type === "rollback" && commitTs === this.safePoint) return "keep"
-    if (this.isVisibleFound || !isChange(write)) return "garbage"
+    const blocksPrewrite = commitTs === this.safePoint && (write.type === "rollback" || write.hasOverlappedRollback)
+    if (this.isVisibleFound || !isChange(write)) return blocksPrewrite ? "keep" : "garbage"
     this.isVisibleFound = true
-    return write.type === "delete" ? "last" : "keep"
+    return write.type === "delete" && !blocksPrewrite ? "last" : "keep"
   }
 }
 
@@ -212,7 +212,8 @@ export class GarbageWalk {
     else if (verdict === "garbage") this.delete(batch, key, versioned, write)
     else {
       const { safePoint } = key.sieve
-      if (write.type !== "put") this.noteDue(key, write.type === "rollback" ? commitTs + 1n : commitTs)
+      const isRollback = write.type === "rollback" || write.hasOverlappedRollback
+      if (write.type !== "put") this.noteDue(key, isRollback ? commitTs + 1n : commitTs)
       else if (key.newerPutTs !== undefined) this.noteDue(key, key.newerPutTs)
       if (commitTs <= safePoint) return undefined
       if (write.type === "put") key.newerPutTs = commitTs

@@ -62,6 +62,10 @@ export const checkTxnStatus = (
     txn.unlock(key)
     return status
   }
+  // The caller may have met a pessimistic lock that named this key, before the prewrite chose another primary key. A
+  // secondary key must not pass for the primary: it lists no other keys, and the commit does not notice a push there.
+  const isSecondary = lock.type !== "pessimistic" && !equalBytes(key.user, lock.primary)
+  if (isSecondary && resolvingPessimisticLock) return { type: "ignored" }
   // A delayed request can have locked the key again after the transaction's end. Only that end counts then.
   const isForced = lock.type === "pessimistic" && lock.hasConflict
   const isExpired = isLockExpired(lock, currentTs)
@@ -84,7 +88,7 @@ export const checkTxnStatus = (
   }
   const isNewestRead = callerStartTs === TIMESTAMP_MAX
   const pushed =
-    isNewestRead || !mayPush || mayBeFar(callerStartTs)
+    isNewestRead || isSecondary || !mayPush || mayBeFar(callerStartTs)
       ? lock
       : pushMinCommitTs(txn, key, lock, callerStartTs, mayBeFar(currentTs) ? 0n : currentTs)
   const isPushed = isNewestRead || (callerStartTs !== 0n && pushed.minCommitTs > callerStartTs)

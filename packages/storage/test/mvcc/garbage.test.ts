@@ -94,6 +94,20 @@ describe("garbage", () => {
     )
   })
 
+  test.each(["lock", "delete"])("a %s that carries a rollback stays until the safe point has passed it", (type) => {
+    const store = makeStore([["a", 10, "put"]])
+    const key = appendTimestamp(mvccKey(bytes("a")).stored, 20n)
+    store.write([
+      { type: "put", cf: "write", key, value: encodeWrite({ type, startTs: 15n, hasOverlappedRollback: true }) }
+    ])
+    const outcomeAfterGc = (safePoint: bigint) => {
+      for (const walk = walkAt(safePoint); !walk.over; ) store.write(walk.step(store.engine.latest, 9, 999).writes)
+      return new MvccReader(store.engine.latest).outcome(mvccKey(bytes("a")), 20n).type
+    }
+    expect([outcomeAfterGc(20n), outcomeAfterGc(21n)]).toEqual(["rolledBack", "unknown"])
+    expect(store.read("a", 21)).toBe(type === "lock" ? "a@10" : undefined)
+  })
+
   test("the deletes of long keys are divided so that each batch fits into a Raft entry", () =>
     Effect.gen(function* () {
       const long = (i: number) => `${i}`.padEnd(4_000, "k")

@@ -18,6 +18,7 @@ const a = keyNamed("a")
 const rollback = { type: "rollback" } as const
 const own = { startTs: 50n }
 const pessimistic = { type: "pessimistic", forUpdateTs: 60n } as const
+const pushedSecondary = { primary: bytes("p"), forUpdateTs: 52n, minCommitTs: 55n }
 const committed = "transaction 50 has committed at 55"
 
 type Act = (txn: MvccTxn, on: MvccRegion) => string | void
@@ -165,6 +166,16 @@ describe("commit", () =>
   check([
     ["at minCommitTs", region().lock({ minCommitTs: 55n }), commit(55n), "put a@55, -lock a"],
     ["below minCommitTs", region().lock({ minCommitTs: 55n }), commit(54n), "commitTsExpired"],
+    ["a pushed secondary key", region().lock(pushedSecondary), commit(54n), "put a@54, -lock a"],
+    ["a pushed primary key", region().lock({ ...pushedSecondary, primary: a.user }), commit(54n), "commitTsExpired"],
+    ["an async secondary key", region().lock({ ...pushedSecondary, secondaries: [] }), commit(54n), "commitTsExpired"],
+    ["a secondary key at its forUpdateTs", region().lock(pushedSecondary), commit(52n), "commitTsExpired"],
+    [
+      "an optimistic secondary key",
+      region().lock({ ...pushedSecondary, forUpdateTs: 0n }),
+      commit(54n),
+      "commitTsExpired"
+    ],
     ["a foreign lock", region().lock({ startTs: 9n }), commit(55n), "txnLockNotFound"],
     ["a duplicate", region().version(55n, own), commit(55n), ""],
     [
@@ -269,6 +280,18 @@ describe("the status of a transaction", () =>
       "rolledBackNow, protected a@50"
     ],
     ["unknown and pessimistic", region(), status({ ...orRollBack, ...resolving }), "ignored"],
+    [
+      "at a secondary key",
+      region().lock({ ...secondary, minCommitTs: 55n }),
+      status({ callerStartTs: 60n }),
+      "blocks 55"
+    ],
+    [
+      "at an async secondary key that a pessimistic lock has named",
+      region().lock({ ...secondary, secondaries: [] }),
+      status({ ...resolving, ...late }),
+      "ignored"
+    ],
     ["a reader below the minimum", pushable(), status({ callerStartTs: 54n }), "pushed 55"],
     ["a reader at the minimum", pushable(), status({ callerStartTs: 55n }), "pushed 56, lock a"],
     ["a later current timestamp", pushable(), status({ callerStartTs: 55n, currentTs: 70n }), "pushed 70, lock a"],
