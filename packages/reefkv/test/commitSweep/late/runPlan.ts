@@ -16,6 +16,7 @@ const expiryMs = 3_500
 const collectionMs = 2 * historyMs + 5_000
 /** A request that is repeated more often than this is no step, because a wait repeats requests many times. */
 const repeatsMax = 2
+const burstMax = 300
 const patientMs = 60_000
 const impatientMs = 4_000
 /** How long a disturbance waits for a rival that the client's locks block. */
@@ -65,7 +66,14 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
   const copies = new Map<Late, BatchedRequest>()
   const lateLocks = new Set<string>()
   const counts = new Map<string, number>()
+  let burst = { atMs: 0, requests: 0 }
   const deliver = async (request: BatchedRequest, name: string) => {
+    if (burst.atMs !== clock.nowMs()) burst = { atMs: clock.nowMs(), requests: 0 }
+    if (++burst.requests > burstMax) {
+      broken.add("a client repeats requests without a pause")
+      // Virtual time stands still while there is work, so the call would never time out.
+      await clock.pause(patientMs)
+    }
     const reply = await world.deliver(request)
     const errors = errorsIn(reply).map((error) => error.abort || Object.keys(error).find((field) => error[field]))
     note(`${name}: ${reply.value.regionError ? "region error" : errors.join(", ") || "ok"}`)
