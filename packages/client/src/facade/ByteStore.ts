@@ -113,7 +113,10 @@ export interface KvTransaction extends KvSnapshot {
    * From then on all reads of this key return that value, which can be newer than the snapshot.
    */
   getForUpdate(key: Bytes): Promise<Uint8Array | undefined>
-  /** Locks several keys, like `getForUpdate`. Read their values afterwards. */
+  /**
+   * Locks several keys, like `getForUpdate`. Read their values afterwards: with snapshot isolation, a write of a locked
+   * key does not conflict with changes from before the lock.
+   */
   lock(keys: Iterable<Bytes>): Promise<void>
   /**
    * Lets the transaction commit only up to the limit's timestamp. If that timestamp has passed and the limit cannot be

@@ -31,6 +31,7 @@ import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { chooseProtocol } from "./chooseProtocol.ts"
 import { cleanUp } from "./cleanUp.ts"
+import { staleView } from "./commitConditions.ts"
 import type { NotSent } from "./fastPath.ts"
 import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
 import { type AbortDecision, type Decision, failed, notCommitted, type Outcome } from "./Outcome.ts"
@@ -51,7 +52,7 @@ export const commit = (txn: CommittingTxn, fastPath: FirstRound | NotSent): Effe
 
 const asFailed = (error: KvError): Effect.Effect<Outcome> => Effect.succeed(failed(error))
 
-/** Fails only before a prewrite was sent. Afterwards, every error becomes a `Decision`. */
+/** Fails only if the transaction cannot commit. While a prewrite may commit it, every error becomes a `Decision`. */
 const runSteps = Effect.fnUntraced(function* (
   txn: CommittingTxn,
   sent: FirstRound | undefined
@@ -71,6 +72,11 @@ const runSteps = Effect.fnUntraced(function* (
   const progress: Progress = { accepted: new Set(), mayHaveAllLocks: false }
   const result = yield* prewrite(txn, plan, progress, first)
   const decision = result.type === "Committed" ? result : yield* decide(txn, plan, progress, result)
+  if (decision.type === "Failed" && decision.error.reason === "exists") {
+    // Validate before the clean-up, because a writer that waits for the locks would make the view look stale.
+    const cleanedUp = Effect.sync(() => cleanUp(txn, plan, progress, decision))
+    return (yield* Effect.ensuring(Effect.mapError(staleView(txn), notCommitted), cleanedUp)) ?? decision
+  }
   cleanUp(txn, plan, progress, decision)
   return decision
 })

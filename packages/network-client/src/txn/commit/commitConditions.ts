@@ -48,7 +48,7 @@ const mayBeStale = ({ commitLimits, holdsLocks, isolation, recorded, writes }: C
   (writes.lockedCount > 1 || recorded !== undefined || (isolation === "serializable" && commitLimits.length > 0))
 
 /**
- * Validates the reads of a transaction that ends without a prewrite, because it only locked keys or its body failed.
+ * Validates the reads of a transaction that writes nothing: it only locked keys, its body failed, or an inserted key exists.
  * The transaction must not report a result or an error that is based on an inconsistent view.
  */
 export const staleView = Effect.fnUntraced(function* (

@@ -143,6 +143,11 @@ export class BodyLocks {
   private ask(items: ReadonlyArray<KeyItem>, startTs: bigint, wait: LockWait): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
       const { txn } = this
+      let isInterrupted = false
+      const onInterrupt = () =>
+        Effect.sync(() => {
+          isInterrupted = true
+        })
       for (let left = withoutRepeats(items); left.length > 0; ) {
         if (!txn.isOpen) return yield* txn.endedError()
         const forUpdateTs = this.forUpdateTs ?? startTs
@@ -154,7 +159,10 @@ export class BodyLocks {
           takesNewer: true,
           isFirstLock: !txn.blocksOthers
         }
-        const refused = yield* wait.ask(left, locking, (locks) => this.onLocked(locks, startTs, forUpdateTs))
+        const asked = wait.ask(left, locking, (locks) =>
+          isInterrupted || !txn.isOpen ? this.removeUnwanted(locks) : this.onLocked(locks, startTs, forUpdateTs)
+        )
+        const refused = yield* Effect.onInterrupt(asked, onInterrupt)
         if (!txn.isOpen) return yield* txn.endedError()
         left = refused.items
         if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
@@ -162,13 +170,18 @@ export class BodyLocks {
     })
   }
 
+  /**
+   * Removes locks that were granted after their call was interrupted, or after the end of the body. The body has not seen
+   * their values, so they must not spare its writes the check for conflicts.
+   */
+  private removeUnwanted(locks: ReadonlyArray<GrantedLock>): void {
+    const { isOpen, writes } = this.txn
+    const isWanted = (key: Uint8Array): boolean => writes.isLocked(key) || (isOpen && this.pending.has(mapKey(key)))
+    this.remove(locks.flatMap(({ key }) => (isWanted(key) ? [] : { key })))
+  }
+
   private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint, askedTs: bigint): void {
     const { txn } = this
-    if (!txn.isOpen) {
-      // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
-      this.remove(locks.flatMap(({ key }) => (txn.writes.isLocked(key) ? [] : { key })))
-      return
-    }
     for (const { conflictTs, key, value } of locks) {
       this.primary ??= key
       txn.writes.setLocked(key, value && own(value))

@@ -102,6 +102,8 @@ export class ReadSet {
   private readonly bounds: ReadSetBounds
   private scanned: { readonly all: RangeSet; readonly withValues: RangeSet } | undefined
   private counted: RangeSet | undefined
+  /** The highest `BufferMark.locked` of the recorded pages. */
+  private lockedMax = 0
   private copies = 0
   private keyBytes = 0
   private copiedBytes = 0
@@ -156,12 +158,15 @@ export class ReadSet {
     this.scanned ??= { all: new RangeSet(), withValues: new RangeSet() }
     const { all, withValues } = this.scanned
     // Skip the part that is already recorded. For example, a loop that takes the first row and deletes it always scans
-    // from the same start.
-    const range = (read.keysOnly ? all : withValues).skip(read.range, read.reverse)
+    // from the same start. But a record leaves out the keys that were locked before its scan, so it does not cover an
+    // earlier scan, which reads those keys from the snapshot.
+    const isOlderView = (read.buffered?.locked ?? 0) < this.lockedMax
+    const range = isOlderView ? read.range : (read.keysOnly ? all : withValues).skip(read.range, read.reverse)
     if (range === undefined || !this.admit(range.start.length + range.end.length)) return
     const [start, end] = [mapKey(range.start), endId(range)]
     all.add(start, end)
     if (!read.keysOnly) withValues.add(start, end)
+    this.lockedMax = Math.max(this.lockedMax, read.buffered?.locked ?? 0)
     const inside = entriesIn(range, read.entries)
     const bytes = inside.reduce((sum, entry) => sum + entry[0].length + entry[1].length + copyOverheadBytes, 0)
     const entries = this.mayCopy(bytes)
