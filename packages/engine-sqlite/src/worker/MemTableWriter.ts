@@ -10,6 +10,7 @@ import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
 import { walBytesOf } from "../contract/options.ts"
 import { DigestedRows, putsAtOnce, type RowColumns, type RowStatements } from "../digest/DigestedRows.ts"
+import { prepareRows, type RowStatement } from "../file/connection.ts"
 import { wrongContent } from "../file/corruption.ts"
 import { capacityOf } from "../file/fileSpace.ts"
 import type { WriteAheadLog } from "../file/WriteAheadLog.ts"
@@ -53,6 +54,7 @@ export class MemTableWriter {
   private readonly wal: WriteAheadLog
   readonly rows: DigestedRows
   private readonly texts: WriterStatements["families"]
+  private readonly allInfo: RowStatement<readonly [name: string, value: string]>
   private readonly setInfo: Statement<[string, string]>
 
   constructor(db: Database, wal: WriteAheadLog, statements: WriterStatements) {
@@ -62,6 +64,7 @@ export class MemTableWriter {
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
     db.pragma(`journal_size_limit = ${walBytesOf(capacityOf(db.name))}`)
     this.rows = new DigestedRows(db, statements)
+    this.allInfo = prepareRows(db, statements.allInfo)
     this.setInfo = db.prepare(statements.setInfo)
   }
 
@@ -84,13 +87,21 @@ export class MemTableWriter {
    * that as a part of the memtable (see `commitPart`), and returns true. Otherwise changes nothing and returns false.
    */
   clearSome(ops: ReadonlyArray<WriteOp>, lastBatch: number): boolean {
-    const step = this.firstOf(ops)
+    const step = this.contains(lastBatch) ? undefined : this.firstOf(ops)
     if (step === undefined) return false
     this.write(step, true)
     this.setInfo.run("needed_batch", String(lastBatch))
     this.rows.digest.commit()
     this.wal.sync()
     return true
+  }
+
+  /**
+   * True if an earlier attempt has failed after its last commit. The retry must then be one transaction: its range
+   * deletions remove the memtable's own rows, and after a crash the file would not ask the journal for them.
+   */
+  private contains(lastBatch: number): boolean {
+    return this.allInfo.all().some(([name, value]) => name === "last_batch" && Number(value) >= lastBatch)
   }
 
   private firstOf(ops: ReadonlyArray<WriteOp>): ReadonlyArray<WriteOp> | undefined {
@@ -137,6 +148,7 @@ export class MemTableWriter {
    * durable.
    */
   commitPart(lastBatch: number): void {
+    if (this.contains(lastBatch)) return
     this.setInfo.run("needed_batch", String(lastBatch))
     this.rows.digest.commit()
     // Sync explicitly, because a checkpoint that a snapshot blocks does not sync.

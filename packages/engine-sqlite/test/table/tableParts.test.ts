@@ -3,13 +3,14 @@ import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { truncateSync } from "node:fs"
 import { join } from "node:path"
 import { type ReadView, WriteBatch } from "@reefkv/engine"
+import { overrideLimits } from "@reefkv/engine/internal/testing"
 import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
-import { MemTableWriter } from "../../src/worker/MemTableWriter.ts"
-import { newPath } from "../temporary.ts"
+import { clearLimits, MemTableWriter } from "../../src/worker/MemTableWriter.ts"
+import { newPath, temporaryDirectory } from "../temporary.ts"
 
 afterEach(() => mock.restore())
 
@@ -98,3 +99,34 @@ test("while a copy is made, memtables are committed as a whole", () =>
       expect(parts).toHaveBeenCalled()
     })
   ))
+
+test.each([
+  ["a part of its rows", {}],
+  ["a part of its range deletion", { rows: 8 }]
+])("a flush that failed after its last commit loses no row if its retry is killed after %s", async (_, limits) => {
+  using _limits = overrideLimits([[clearLimits, limits]])
+  await runScoped(
+    Effect.gen(function* () {
+      const { directory, engine } = yield* stage
+      const { commit, write } = MemTableWriter.prototype
+      spyOn(MemTableWriter.prototype, "commit").mockImplementationOnce(function (this: MemTableWriter, lastBatch) {
+        commit.call(this, lastBatch)
+        throw Object.assign(new Error("no space to resize the digests"), { code: "SQLITE_FULL" })
+      })
+      expect(yield* failureReason(engine.flush)).toBe("disk-full")
+
+      const root = yield* temporaryDirectory
+      const images: Array<string> = []
+      spyOn(MemTableWriter.prototype, "write").mockImplementation(function (this: MemTableWriter, ...args) {
+        images.push(join(root, `${images.length}`))
+        copyRunningStore(directory, images.at(-1)!)
+        write.apply(this, args)
+      })
+      yield* engine.flush
+      mock.restore()
+      expect(images.length).toBeGreaterThan(2)
+      for (const image of [images[1]!, images[2]!, images.at(-1)!])
+        expect(generationsIn((yield* open(image)).latest)).toEqual(allOf(2))
+    })
+  )
+})
