@@ -86,7 +86,8 @@ export class Journal {
         const error = existed ? opened.log.syncNow() : undefined
         if (error !== undefined) throw error
       })
-      return { file, firstBatch: memtable?.firstBatch, unsyncedBytes: 0 }
+      // The name of a recovered file may not be durable yet, so the first sync must not skip that file.
+      return { file, firstBatch: memtable?.firstBatch, unsyncedBytes: memtable === undefined ? 0 : 1 }
     }
     try {
       this.even = open(0)

@@ -1,9 +1,10 @@
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
-import { bytes, failureReason, runScoped } from "@reefkv/engine/testing"
+import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Scheduler } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
+import { FileNames } from "../../src/journal/FileNames.ts"
 import { newPath } from "../temporary.ts"
 
 test.each([true, false])(
@@ -44,3 +45,17 @@ test.each([true, false])(
       })
     )
 )
+
+test("a sync after a kill and a restart makes the names of the recovered journal durable", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, image] = [yield* newPath, yield* newPath]
+      const killed = yield* makeSqliteEngine({ directory })
+      yield* killed.write(new WriteBatch().put("default", bytes(1), bytes()), { sync: false })
+      copyRunningStore(directory, image)
+      const syncLater = spyOn(FileNames.prototype, "syncLater")
+      yield* Effect.addFinalizer(() => Effect.sync(() => syncLater.mockRestore()))
+      yield* (yield* makeSqliteEngine({ directory: image, defersMark: true })).sync
+      expect(syncLater).toHaveBeenCalledTimes(1)
+    })
+  ))
