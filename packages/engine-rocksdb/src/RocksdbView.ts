@@ -89,10 +89,10 @@ export class RocksdbView implements FileView {
 
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
     if (options.end.length > 0 && compare(options.start, options.end) >= 0) return
-    const state = this.state()
-    // After a jump the scan continues between narrower bounds.
+    // After a jump the scan continues between narrower bounds. It reads the state again, because a snapshot gets its pin
+    // only at the next commit, which the visitor may have caused.
     let left: ScanOptions | undefined = options
-    while (left !== undefined) left = this.scanPart(state, cf, left, visit)
+    while (left !== undefined) left = this.scanPart(this.state(), cf, left, visit)
   }
 
   /**

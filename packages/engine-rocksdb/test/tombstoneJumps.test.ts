@@ -1,6 +1,10 @@
 import { expect, test } from "bun:test"
-import { bytes } from "@reefkv/engine/testing"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
+import { makeRocksdbEngine } from "../src/index.ts"
 import { jumpOver, notePut, RangeTombstones } from "../src/RangeTombstones.ts"
+import { newPath } from "./temporary.ts"
 
 const [start, end] = [bytes(2), bytes(9)]
 
@@ -22,3 +26,21 @@ test.each([
     expect([jumpOver(range, bytes(key), false), jumpOver(range, bytes(key), true)]).toEqual([forward, reverse])
   }
 )
+
+test("a snapshot's scan keeps its state after a jump, although its visitor has written", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, tableBytes: 1, syncThread: false })
+      const write = (batch: WriteBatch) => Effect.runSync(engine.write(batch, { sync: false }))
+      const batch = new WriteBatch().put("default", bytes(1), bytes()).put("default", end, bytes())
+      for (let n = 0; n < 500; n++) batch.put("default", bytes(2, n >> 8, n & 255), bytes())
+      write(batch)
+      write(new WriteBatch().deleteRange("default", start, end))
+      const found: Array<number | undefined> = []
+      const snapshot = yield* engine.snapshot
+      snapshot.scan("default", { start: bytes(), end: bytes(), limit: 10 }, (key) => {
+        if (found.push(key[0]) === 1) write(new WriteBatch().delete("default", end).put("default", bytes(10), bytes()))
+      })
+      expect(found).toEqual([1, 9])
+    })
+  ))
