@@ -13,6 +13,7 @@ import { writeAged } from "./agedSample.ts"
 import { writeChecked } from "./checkedSample.ts"
 import { archiveKey, writeContinuous } from "./continuousSample.ts"
 import { writeConversions } from "./convertedSample.ts"
+import { writeEmptyTombstone } from "./emptyTombstoneSample.ts"
 import { writeHandover } from "./handoverSample.ts"
 import { writeMarked } from "./markedSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
@@ -285,6 +286,13 @@ if (existsSync(placeIn(checkout, "engine-sqlite/src/file/commitCounter.ts"))) {
 if (has("packages/database/src/collections/references")) {
   await archive("references", async (directory, pack) => {
     await writeReferences(await load("reefkv/src/index.ts"), join(directory, "store"))
+    pack(directory)
+  })
+}
+
+if (commitOf(checkout) === "644d2310") {
+  await archive("empty-tombstone", async (directory, pack) => {
+    await writeEmptyTombstone(load, Effect, join(directory, "store"))
     pack(directory)
   })
 }
