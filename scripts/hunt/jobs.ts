@@ -98,6 +98,11 @@ const workloadJobs = (): ReadonlyArray<Job> =>
       })
     )
 
+/** Replays the disk calls of a run on the real engines, also with tiny limits. */
+const mirrorJobs = (): ReadonlyArray<Job> => [
+  simulator("sim/mirror", 120, (seed) => ["--engine", "mirror", "--workload", "mix", "--seeds", `${seed}..${seed + 8}`])
+]
+
 const plantedBugJobCount = 60
 
 /** Divided by a hash of the name, so that a new bug moves no other one to another job. */
@@ -221,6 +226,7 @@ export const allJobs = (): ReadonlyArray<Job> =>
   [
     testJobs,
     workloadJobs,
+    mirrorJobs,
     plantedBugJobs,
     damageJobs,
     momentJobs,
