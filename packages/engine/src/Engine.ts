@@ -204,6 +204,8 @@ export interface EngineService {
    * A batch can be written once; a second write is a defect. The engine may keep the arrays of the batch: do not change
    * them.
    *
+   * A write that is waiting for room when the engine closes is either applied, or fails with reason "closed".
+   *
    * `isBulk` marks a part of a large copy. An engine may ignore it, or let the batches of later calls go first.
    */
   write(
