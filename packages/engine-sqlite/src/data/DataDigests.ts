@@ -130,12 +130,13 @@ export class DataDigests {
     })
   }
 
-  /** Runs one step of computing digests for rows that have none yet. Must not be called during a flush. */
-  buildNext(): Effect.Effect<"worked" | "idle", Error> {
+  /** Runs one step of computing digests for rows that have none yet. Does nothing during a flush. */
+  buildNext(isFlushing: () => boolean): Effect.Effect<"worked" | "idle", Error> {
     if (this.hasSkippedRows && this.known.length === 0) this.isComplete = this.hasSkippedRows = false
     if (this.isComplete) return Effect.succeed("idle")
     if (this.parts.mayBlock === false) this.parts.worker().prepare()
     return Effect.callback((resume) => {
+      if (isFlushing()) return resume(Effect.succeed("idle"))
       const onAnswer = (answer: WorkerAnswer): void => {
         if (answer.type === "done") this.isComplete = answer.hasMore !== true
         this.hasSkippedRows ||= answer.found?.some((one) => one.isUnreadable) === true

@@ -184,19 +184,16 @@ export class DataReclaimer {
       if (isPresent(draftPath(path))) return this.copyNext()
       // Check the pages before starting a copy. A copy would silently omit the rows that a corrupt page has lost, and
       // then look intact.
-      return Effect.flatMap(this.parts.checkPages, () =>
-        memtables.isFlushing ? Effect.succeed("idle" as const) : this.copyNext()
-      )
+      return Effect.flatMap(this.parts.checkPages, () => this.copyNext())
     }
     if (work === undefined && !isLogOversized(path, space) && !awaitsCheckpoint(path, space))
       return Effect.succeed("idle")
     return Effect.gen({ self: this }, function* () {
       const before = sizeWithLog(path)
-      if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.request(work)
-      // Skip the checkpoint if a flush has begun meanwhile, because the flush has a transaction open. A later step
-      // notices the missing checkpoint through `awaitsCheckpoint`.
-      if (!memtables.isFlushing) yield* this.request({ type: "checkpoint" })
-      if (!memtables.isFlushing && (work?.type !== "shrink" || isShort)) yield* this.request({ type: "truncateLog" })
+      if (work !== undefined) yield* work.type === "dropDraft" ? this.draft.drop : this.requestUnlessFlushing(work)
+      // A later step notices a skipped checkpoint through `awaitsCheckpoint`.
+      yield* this.requestUnlessFlushing({ type: "checkpoint" })
+      if (work?.type !== "shrink" || isShort) yield* this.requestUnlessFlushing({ type: "truncateLog" })
       this.freedBytes += Math.max(0, before - sizeWithLog(path))
       return work === undefined ? ("idle" as const) : ("worked" as const)
     })
@@ -223,6 +220,8 @@ export class DataReclaimer {
   private copyNext(): Reclaim {
     const { mayContinue, memtables } = this.parts
     const copy: Effect.Effect<CopyResult, EngineError> = Effect.suspend(() => {
+      // Check in the same step as the pause, because a flush can begin whenever this fiber yields.
+      if (memtables.isFlushing) return Effect.succeed("in-use")
       memtables.pause()
       return Effect.ensuring(
         this.draft.copy([]),
@@ -251,12 +250,18 @@ export class DataReclaimer {
     )
   }
 
+  /** A flush has a transaction open. It can begin whenever this fiber yields, so the check is in the step that sends. */
+  private requestUnlessFlushing(work: Work): Effect.Effect<Done, EngineError> {
+    return this.request(work, () => this.parts.memtables.isFlushing)
+  }
+
   /**
    * Sends work to the worker. Ends this thread's read transaction first, because it would block the worker's
    * checkpoint.
    */
-  private request(work: Work): Effect.Effect<Done, EngineError> {
+  private request(work: Work, isSkipped?: () => boolean): Effect.Effect<Done, EngineError> {
     return Effect.callback<Done, EngineError>((resume) => {
+      if (isSkipped?.()) return resume(Effect.succeed({ type: "done" }))
       const file = this.parts.file()
       file.endRead()
       this.parts.worker.request(work, (answer) => {

@@ -59,7 +59,7 @@ export class BackgroundWork {
     if (memtables.isFlushing || file().isLost()) return Effect.succeed("idle")
     return Effect.catch(
       withFileErrors(
-        Effect.suspend(() => digests.buildNext()),
+        Effect.suspend(() => digests.buildNext(() => memtables.isFlushing)),
         "computing digests",
         path
       ),

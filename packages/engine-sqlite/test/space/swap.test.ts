@@ -10,6 +10,7 @@ import { DataFile } from "../../src/data/DataFile.ts"
 import { spaceLimits } from "../../src/file/fileSpace.ts"
 import { makeSqliteEngine, type SqliteEngineHandle } from "../../src/index.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
+import { flushLimits } from "../../src/table/flushPieces.ts"
 import { newPath } from "../temporary.ts"
 
 const noSync = { sync: false }
@@ -71,6 +72,30 @@ test("a snapshot whose fiber yields across a replacement does not prevent the ne
         yield* Fiber.join(fiber)
       }
       yield* shrink(engine, directory)
+    })
+  )
+})
+
+test.each([
+  ["a vacuum", { vacuumBytesMax: 1e9 }],
+  ["a copy", { vacuumBytesMax: 0, searchedBytesMax: 0 }]
+])("%s does not run inside a flush that begins while the reclaimer's fiber has yielded", async (_, limits) => {
+  using _limits = overrideLimits([
+    [shrinkLimits, limits],
+    [spaceLimits, { worthBytes: 0 }],
+    [flushLimits, { pieceBytes: 1_024 }]
+  ])
+  await runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeSqliteEngine({ directory: yield* newPath })
+      for (let operations = 4; operations < 36; operations++) {
+        yield* Effect.andThen(engine.write(put(1, 200_000), noSync), engine.flush)
+        yield* Effect.andThen(engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync), engine.flush)
+        for (let n = 0; n < 8; n++) yield* engine.write(put(n, 1_100), noSync)
+        const step = Effect.runFork(Effect.provideService(engine.reclaim, Scheduler.MaxOpsBeforeYield, operations))
+        yield* engine.flush
+        expect(["idle", "worked"]).toContain(yield* Fiber.join(step))
+      }
     })
   )
 })
