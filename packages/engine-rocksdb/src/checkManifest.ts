@@ -26,6 +26,8 @@ export const checkManifest = (folder: string): void => {
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const end = Math.min(bytes.length, block + blockBytes)
     for (let at = block; at + headerBytes <= end; at += headerBytes + bytes.readUInt16LE(at + 4)) {
+      // RocksDB skips the rest of the block after an empty header, which a power loss leaves for an unsynced record.
+      if (bytes.readUIntLE(at + 4, 3) === 0) break
       if (recycledTypes.has(bytes[at + 6]!)) throw damagedFile(`a record of ${name}`, folder)
     }
   }
