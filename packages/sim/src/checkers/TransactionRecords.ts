@@ -20,6 +20,8 @@ export class TransactionRecords implements Checker {
   private readonly commitTsOf = new Map<bigint, bigint>()
   /** When each one-phase commit was answered, by its start timestamp. */
   private readonly onePhaseMs = new Map<bigint, number>()
+  /** The transactions that have had a second phase. A late one-phase request is answered as if it had committed them. */
+  private readonly inTwoPhases = new Set<bigint>()
   private hasTransactions = false
 
   constructor(cluster: Cluster) {
@@ -31,9 +33,11 @@ export class TransactionRecords implements Checker {
     )
   }
 
-  onTransactionStep({ isOnePhase, startTs }: TransactionStep): void {
+  onTransactionStep({ isOnePhase, startTs, step }: TransactionStep): void {
     this.hasTransactions = true
-    if (isOnePhase && !this.onePhaseMs.has(startTs)) this.onePhaseMs.set(startTs, this.cluster.world.nowMs)
+    if (step === "commit" || step === "resolve") this.inTwoPhases.add(startTs)
+    if (!isOnePhase || this.inTwoPhases.has(startTs)) return
+    if (!this.onePhaseMs.has(startTs)) this.onePhaseMs.set(startTs, this.cluster.world.nowMs)
   }
 
   check(): void {
