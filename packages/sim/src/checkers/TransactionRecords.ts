@@ -9,7 +9,7 @@
 import type { Checker, Cluster } from "@reefkv/sim-world/internal"
 import type { TransactionStep } from "@reefkv/storage"
 import { decodeStoredLock, decodeWrite } from "@reefkv/storage/testing"
-import { printable, timestampOf } from "@reefkv/wire"
+import { encodeMemcomparable, mapKey, printable, timestampOf } from "@reefkv/wire"
 
 /** The interval of the checks. It is shorter than the life of most versions, and much shorter than that of a lock. */
 const lookEveryMs = 500
@@ -60,11 +60,12 @@ export class TransactionRecords implements Checker {
   }
 }
 
-/** Describes a lock that a region still has; undefined if there is none. */
-export const whyLocked = (cluster: Cluster): string | undefined => {
+/** Describes a lock that one of the keys still has; undefined if there is none. */
+export const whyLocked = (cluster: Cluster, keys: ReadonlyArray<string>): string | undefined => {
+  const wanted = new Set(keys.map((key) => mapKey(encodeMemcomparable(new TextEncoder().encode(key)))))
   let why: string | undefined
   scanLeaders(cluster, "lock", (key) => {
-    why ??= `${shown(key)} is locked`
+    if (wanted.has(mapKey(key))) why ??= `${shown(key)} is locked`
   })
   return why
 }

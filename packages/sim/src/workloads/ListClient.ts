@@ -103,7 +103,7 @@ export const runListClients = (
   // A late request can leave a pessimistic lock, which only a writer removes. No other lock may block that writer.
   run.untilRequestsEnd()
   run.wait("all lists are written", (done: (deleted: boolean) => void) => last.deleteAll(done), lastReadMaxMs)
-  run.until("no lock is left", () => whyLocked(run.cluster), lastReadMaxMs)
+  run.until("no lock is left", () => whyLocked(run.cluster, lists.keys), lastReadMaxMs)
 }
 
 /** Splits the lists into several regions, because regions do not grow large enough to split in a calm run. */

@@ -96,7 +96,10 @@ const finish = Effect.fnUntraced(function* (run: Run, routing: Routing, commit: 
       const { error } = yield* send(routing, KvBatchRollback, key, { startVersion, keys: [key] })
       if (error !== undefined) return "unknown"
     }
-    return "failed"
+    if (run.options.hasLateRequests !== true) return "failed"
+    // The refused prewrite may have been a repeat, sent after GC had removed the commit record of the first one.
+    const safePoint = yield* routing.pd.gcSafePoint(routing.runner.nowMs() + settings.timeoutMs)
+    return safePoint > startVersion ? "unknown" : "failed"
   }
   run.count(tryOnePc ? "rustOnePhase" : "rustAsyncCommits")
   // Ignore errors of the commit requests. The Rust client has already reported success, and only logs these errors.
