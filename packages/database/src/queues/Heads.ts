@@ -68,6 +68,8 @@ export class Heads {
   hasMetHold = false
   /** The timestamp of the last take. */
   timestamp: bigint | undefined
+  /** The next take reads the locators of the messages whose transactions began at or after this timestamp. */
+  sentSince: bigint | undefined
   /** The lanes that are not read until their group has a free slot. */
   readonly blocked = new Set<number>()
   /** The lanes that may have messages, in ascending order. */

@@ -139,6 +139,10 @@ export class QueueWatch {
     this.unchecked = []
     if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
     for (const key of added.values()) heads.add(key)
+    // A new plain message can come from a transaction that began before the last take. That transaction may also have
+    // sent higher priorities, which the watch of the lanes has not reported yet.
+    const [, timeMs, sent] = added.get(lanesEnd) ?? []
+    if (sent !== undefined && timeMs === queueMsOf(sent) && sent < (heads.sentSince ?? 0n)) heads.sentSince = sent
     for (const lane of freed) heads.unblock(lane)
     if (this.hasGap) heads.beginFullScan()
     added.clear()

@@ -212,12 +212,13 @@ export class Taker {
     const due = new DueRows(txn, messages)
     const expected = heads.ahead.length >= free ? heads.ahead.slice(0, free) : []
     const keys = [queueKeys.paused(), ...finished.map(([key]) => key), ...expected]
-    const { found, sent } = await due.first(keys, heads.timestamp, leaseMs)
+    const { found, sent } = await due.first(keys, heads.sentSince, leaseMs)
     const timestamp = await txn.timestamp()
     const nowMs = queueMsOf(timestamp)
     // Add the newly sent lane messages now, because the watch may report them only after this take.
     for (const key of sent) if (key[1] < lanesEnd) heads.add(key)
     heads.timestamp = timestamp
+    heads.sentSince = timestamp
     if (!this.last.isCut) heads.lookBack(nowMs)
     const rows = new QueueRows({ in: () => table, timestamp: async () => timestamp }, messages, (key) =>
       heads.rewind(key)

@@ -48,6 +48,25 @@ test("a message that commits during a take is not overtaken by its sender's next
   expect(got).toEqual(["other", "1", "2"])
 })
 
+test("a slow transaction's messages start by priority, although only the plain one is reported", async () => {
+  let watches = 0
+  // The first watch is that of the lanes.
+  const watch = (options) =>
+    world().store.watch(watches++ === 0 ? { prefix: "unused", signal: options.signal } : options)
+  const got = []
+  world()
+    .process({}, { watch })
+    .in(work)
+    .consume(({ value }) => got.push(value))
+  await pause(10)
+  const sending = sendSlowly(300, ["plain", {}], ["urgent", { priority: 7 }])
+  await pause(100)
+  await start().jobs.send("other")
+  await sending
+  await pause(50)
+  expect(got).toEqual(["other", "urgent", "plain"])
+})
+
 test.each(["", "cancel"])("delayed messages that commit after their time keep their place %s", async (cancel) => {
   const { jobs } = start()
   const got = []
