@@ -31,6 +31,7 @@ export interface Body {
   readonly stages: ReadonlyArray<Stage>
   /** Requests and replies each take up to this long. */
   readonly latencyMsMax: number
+  readonly isLikeCluster: boolean
 }
 
 const types = ["get", "getForUpdate", "lock", "put", "insert", "delete"] as const
@@ -71,7 +72,8 @@ export const bodyOf = (seed: number): Body => {
     isolation: rng.pick(["snapshot", "serializable"]),
     stored: used.filter(() => rng.chance(0.7)),
     stages: [...Array.from({ length: rng.between(1, 4) }, stage), ...(rng.chance(0.5) ? [readAll] : [])],
-    latencyMsMax: rng.pick([0, 3])
+    latencyMsMax: rng.pick([0, 3]),
+    isLikeCluster: rng.chance(0.5)
   }
 }
 

@@ -38,6 +38,7 @@ export const runBody = async (seed: number): Promise<Result> => {
   const view = new StoreView(world, (key) => new TextEncoder().encode(key))
   // The world has the first bound already.
   for (const key of bounds.slice(1)) await view.split(key)
+  if (body.isLikeCluster) await view.forgetScheduler()
   await world.rival.transactionAsync((txn) => body.stored.map((key) => txn.put(key, "old")))
   await clock.pause(10)
   const trace = [`${body.isolation}, stored: ${body.stored}`]
@@ -112,6 +113,7 @@ export const runBody = async (seed: number): Promise<Result> => {
   await Promise.all(rivals)
   await clock.pause(cleanUpMs)
   for (const key of keys) if ((await view.look(key)) !== undefined) broken.add("a lock is left behind")
+  if (view.hasReplacedVersion) broken.add("a committed version is replaced")
   return { outcome, runs: runs.length, broken: [...differences(body, runs, outcome, ownTs, view), ...broken], trace }
 }
 

@@ -116,3 +116,40 @@ test("an insert of an existing key fails in the first run, although a rival wait
   expect([await client.transactionAsync(body).catch(({ reason }) => reason), runs]).toEqual(["exists", 1])
   await rival
 })
+
+test("a get waits for an earlier lock call, although a later one was interrupted", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  await world.rival.transactionAsync((txn) => txn.put("n", "0"))
+  const locked = Promise.withResolvers<void>()
+  const rival = world.rival.transactionAsync(async (txn) => {
+    await world.run(txn.lock(["n"]))
+    locked.resolve()
+    await world.clock.pause(200)
+    await increment(txn)
+  })
+  await locked.promise
+  const body = Effect.fnUntraced(function* (txn) {
+    const read = Effect.timeoutOrElse(txn.getForUpdate("n"), { duration: 100, orElse: () => txn.get("n") })
+    const [, value] = yield* Effect.all([txn.lock(["n"]), read], { concurrency: 2 })
+    txn.put("n", `${numberOf(value) + 1}`)
+  })
+  await Promise.all([rival, world.run(client.transaction(body))])
+  expect(numberOf(await world.rival.snapshot().getAsync("n"))).toBe(2)
+})
+
+test("an insert and a delete beside a lock call succeed if the key was deleted since the snapshot", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  await world.rival.transactionAsync((txn) => txn.put("n", "0"))
+  let runs = 0
+  const found = await client.transactionAsync(async (txn) => {
+    await txn.getAsync("z")
+    if (++runs === 1) await world.rival.transactionAsync((other) => other.delete("n"))
+    const locked = world.run(txn.getForUpdate("n"))
+    txn.insert("n", "1")
+    txn.delete("n")
+    return locked
+  })
+  expect(found).toBeUndefined()
+})

@@ -13,6 +13,8 @@ export interface Version {
 const mergePollsMax = 100
 
 export class StoreView {
+  /** True if a record of another transaction has taken the place of a version that `look` had seen. */
+  hasReplacedVersion = false
   private readonly world: World
   private readonly bytesOf: (key: string) => Uint8Array
   /** Every version that `look` has seen, by key and commit timestamp. Garbage collection does not change it. */
@@ -62,6 +64,21 @@ export class StoreView {
     throw new Error(`the regions of ${left} and ${right} have not merged`)
   }
 
+  /**
+   * Lets the store calculate commit timestamps as a store of a cluster does, which does not know the scheduler's last
+   * timestamp. See rule 7 in CommitTimestamps.ts.
+   */
+  async forgetScheduler(): Promise<void> {
+    const command = {
+      method: services.Tikv.methods.UnsafeDestroyRange,
+      plan: (_, env) => ({ type: "store", run: () => Effect.succeed({ env }) })
+    }
+    const context = await this.contextOf("a")
+    const { env } = await new Promise((done) => this.world.part.storage.run(command, { context }, 0, done))
+    if (env.lastTimestamp === undefined) throw new Error("the store does not know the scheduler's last timestamp")
+    env.lastTimestamp = undefined
+  }
+
   /** Records the key's versions, and returns its lock. Unlike a read, this changes nothing in the store. */
   async look(key: string): Promise<kvrpcpb.MvccLock | undefined> {
     const { part, run } = this.world
@@ -71,6 +88,7 @@ export class StoreView {
     const versions = this.seen.get(key) ?? new Map()
     this.seen.set(key, versions)
     for (const { commitTs, shortValue, startTs, type } of reply.info.writes) {
+      if ((versions.get(commitTs)?.startTs ?? startTs) !== startTs) this.hasReplacedVersion = true
       if (type !== kvrpcpb.Op.Put && type !== kvrpcpb.Op.Del) continue
       versions.set(commitTs, { startTs, commitTs, value: type === kvrpcpb.Op.Put ? shortValue.slice() : undefined })
     }

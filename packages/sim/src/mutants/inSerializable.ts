@@ -156,8 +156,7 @@ export const inSerializable: MutantsByName = {
     workload,
     in: "commitPrimary",
     from: "if (changed !== undefined) return changed",
-    to: "if (changed !== undefined) return changed; if (plan.checksReads) commitTs = yield* parts.timestamp(deadlineMs)",
-    also: [{ in: "commitPrimary", from: "const commitTs = yield*", to: "let commitTs = yield*" }]
+    to: "if (changed !== undefined) return changed; if (plan.checksReads) commitTs = yield* parts.timestamp(deadlineMs)"
   },
   "not-checked-after-push": {
     what: "readers can push a checked transaction, and it does not check its reads again at the new timestamp",

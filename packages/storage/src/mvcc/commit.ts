@@ -20,7 +20,16 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
       return
     }
     if (!isPushedSecondary(key, lock, commitTs)) throw commitTsExpired(key, lock, commitTs)
+    if (lock.type === "lock") {
+      // A record could replace the version that the transaction has locked, and the key needs none.
+      txn.unlock(key)
+      return
+    }
   }
+  // The transaction may have locked a version with this calculated timestamp, which its commit would replace. A client
+  // of 0.12 does not check that, but tries again with a new timestamp.
+  if (commitTs === lock.forUpdateTs && lock.type !== "pessimistic" && equalBytes(key.user, lock.primary))
+    throw commitTsExpired(key, { ...lock, minCommitTs: commitTs + 1n }, commitTs)
   // A pessimistic lock that was never prewritten is left over from a retried statement. It is removed without a write
   // record.
   if (lock.type !== "pessimistic") {
@@ -40,12 +49,12 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
 }
 
 /**
- * Releases up to 0.12 could push a secondary key of a pessimistic transaction above its commit timestamp, if that key had
- * been the primary key before the prewrite. The primary key has decided, so a refusal would block this key for good.
+ * Releases up to 0.12 could give a secondary key of a pessimistic transaction a `minCommitTs` above its commit timestamp: by
+ * a push, if that key had been the primary key before the prewrite, or by a commit at `forUpdateTs`. The primary key has decided, so a refusal would block this key for good.
  */
 const isPushedSecondary = (key: MvccKey, lock: LockRecord, commitTs: bigint): boolean =>
   lock.type !== "pessimistic" &&
   lock.secondaries === undefined &&
   lock.forUpdateTs !== 0n &&
-  lock.forUpdateTs < commitTs &&
+  lock.forUpdateTs <= commitTs &&
   !equalBytes(key.user, lock.primary)

@@ -169,7 +169,11 @@ describe("commit", () =>
     ["a pushed secondary key", region().lock(pushedSecondary), commit(54n), "put a@54, -lock a"],
     ["a pushed primary key", region().lock({ ...pushedSecondary, primary: a.user }), commit(54n), "commitTsExpired"],
     ["an async secondary key", region().lock({ ...pushedSecondary, secondaries: [] }), commit(54n), "commitTsExpired"],
-    ["a secondary key at its forUpdateTs", region().lock(pushedSecondary), commit(52n), "commitTsExpired"],
+    ["a secondary key below its forUpdateTs", region().lock(pushedSecondary), commit(51n), "commitTsExpired"],
+    ["a secondary key at its forUpdateTs", region().lock(pushedSecondary), commit(52n), "put a@52, -lock a"],
+    ["a pushed key that is only locked", region().lock({ ...pushedSecondary, type: "lock" }), commit(52n), "-lock a"],
+    ["a primary key at its forUpdateTs", region().lock({ forUpdateTs: 52n }), commit(52n), "commitTsExpired"],
+    ["a primary key above its forUpdateTs", region().lock({ forUpdateTs: 52n }), commit(53n), "put a@53, -lock a"],
     [
       "an optimistic secondary key",
       region().lock({ ...pushedSecondary, forUpdateTs: 0n }),

@@ -202,7 +202,9 @@ export class WriteBuffer {
   deletedInserts(): ReadonlyArray<KeyItem> {
     return [...(this.deletedIds ?? [])].flatMap((id) => {
       const { isLocked, key } = this.items.get(id) as BufferedMutation
-      return isLocked ? [] : { key }
+      // A lock that found no value decides. If the snapshot has one, the prewrite conflicts.
+      const lock = this.locked.get(id)
+      return isLocked || (lock !== undefined && lock.value === undefined) ? [] : { key }
     })
   }
 

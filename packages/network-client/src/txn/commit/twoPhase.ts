@@ -40,8 +40,13 @@ const commitPrimary = Effect.fnUntraced(function* (
   // Remember the renewed commit limit for later rounds. Renewing it in each round would give readers time to push the
   // commit timestamp again.
   let limitTs: bigint | undefined
+  const lockedTs = plan.forUpdateTs ?? 0n
   for (let pushes = 1; ; pushes++) {
-    const commitTs = yield* parts.timestamp(deadlineMs)
+    let commitTs = yield* parts.timestamp(deadlineMs)
+    // A locked version can have a calculated timestamp, which the scheduler issues next. A commit there would replace it.
+    if (commitTs <= lockedTs) commitTs = yield* parts.timestamp(deadlineMs)
+    if (commitTs <= lockedTs)
+      return conflict(conflictAt(undefined, "has locked a version with a timestamp in the future"))
     if (limitTs === undefined || limitTs < commitTs) {
       const limits = yield* renewLimits(txn, commitTs)
       if (limits.type === "Conflict") return limits

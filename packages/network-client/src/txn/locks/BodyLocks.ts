@@ -9,7 +9,7 @@
  */
 import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Exit } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
@@ -54,6 +54,11 @@ export class BodyLocks {
   lockedAt: Map<string, bigint> | undefined
   private readonly txn: LockingAttempt
   private readonly clearLocks: ClearLocks
+  /**
+   * The `forUpdateTs` of the next lock request. A store counts it as a read, so the scheduler must have reached it. The
+   * calculated timestamp of a locked version can be one higher.
+   */
+  private issuedTs: bigint | undefined
   private first: QueueWait | undefined
   /** For each key that a call is still locking, by `mapKey`, the end of the last such call. */
   private readonly pending = new Map<string, Deferred.Deferred<void>>()
@@ -75,10 +80,16 @@ export class BodyLocks {
       for (const id of ids) pending.set(id, ended)
       const taken =
         earlier === undefined ? this.takeMissing(items) : Effect.flatMap(earlier, () => this.takeMissing(items))
-      return Effect.onExit(taken, () => {
+      const end = Effect.suspend(() => {
         for (const id of ids) if (pending.get(id) === ended) pending.delete(id)
         return Deferred.succeed(ended, undefined)
       })
+      // Later calls wait only for this one. So if it is interrupted, it must still end after the earlier calls.
+      return Effect.onExit(taken, (exit) =>
+        earlier !== undefined && Exit.hasInterrupts(exit)
+          ? Effect.sync(() => void this.txn.parts.routing.fork(Effect.asVoid(Effect.andThen(earlier, end))))
+          : end
+      )
     })
   }
 
@@ -149,8 +160,10 @@ export class BodyLocks {
           isInterrupted = true
         })
       for (let left = withoutRepeats(items); left.length > 0; ) {
+        // A request for several keys fails if one is newer, and the writer of the last locked version often has them all.
+        if (left.length > 1 && (this.issuedTs ?? startTs) < (this.forUpdateTs ?? startTs)) yield* this.renewTimestamp()
         if (!txn.isOpen) return yield* txn.endedError()
-        const forUpdateTs = this.forUpdateTs ?? startTs
+        const forUpdateTs = this.issuedTs ?? startTs
         const locking = {
           ...txn.writing(startTs, (left[0] as KeyItem).key),
           forUpdateTs,
@@ -187,12 +200,20 @@ export class BodyLocks {
       txn.writes.setLocked(key, value && own(value))
       // If the key was locked at a newer version than requested, the transaction must commit after that version.
       if (conflictTs > (this.forUpdateTs ?? startTs)) this.forUpdateTs = conflictTs
+      if (conflictTs - 1n > (this.issuedTs ?? startTs)) this.issuedTs = conflictTs - 1n
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
     }
     if (this.primary !== undefined) txn.startHeartBeats(startTs, this.primary)
     this.stopWaiting()
+  }
+
+  private renewTimestamp(): Effect.Effect<void, KvError> {
+    return Effect.map(this.txn.parts.timestamp(this.txn.deadlineMs), (ts) => {
+      if (ts > (this.forUpdateTs ?? 0n)) this.forUpdateTs = ts
+      if (ts > (this.issuedTs ?? 0n)) this.issuedTs = ts
+    })
   }
 
   /**
@@ -215,10 +236,7 @@ export class BodyLocks {
       }
       // A write conflict means that the key was written after the request's `forUpdateTs`. Retry with a newer
       // timestamp.
-      if (errors.some(({ conflict }) => conflict !== undefined)) {
-        const ts = yield* txn.parts.timestamp(txn.deadlineMs)
-        if (ts > (this.forUpdateTs ?? 0n)) this.forUpdateTs = ts
-      }
+      if (errors.some(({ conflict }) => conflict !== undefined)) yield* this.renewTimestamp()
       const held = yield* wait.heldOf(errors.flatMap(({ locked }) => locked ?? []))
       if (held !== undefined) yield* wait.pass(held)
     })

@@ -78,7 +78,8 @@ test.each(["ReefKV", "TiKV"])("a newer version raises forUpdateTs, which is reco
   const { answers, locks, run, take } = setUp(scriptedStores({ servers }))
   answers.pessimisticLock = inTurn(grantedAt(0n), grantedAt(tsAt(5)), grantedAt(0n))
   for (const letter of "abc") run(take(letter))
-  const lockedAt = new Map([startTs, tsAt(5), tsAt(5)].map((ts, i) => [mapKey(bytes("abc"[i])), ts]))
+  // The next request stays below that version, whose timestamp the scheduler may not have issued yet.
+  const lockedAt = new Map([startTs, tsAt(5), tsAt(5) - 1n].map((ts, i) => [mapKey(bytes("abc"[i])), ts]))
   expect([locks.forUpdateTs, locks.lockedAt]).toEqual([tsAt(5), lockedAt])
 })
 
