@@ -20,3 +20,8 @@ test("overlapping calls give the results of the same calls in their order", asyn
     "exists at once"
   ])
 }, 900_000)
+
+// Fixed seed: a rerun's function locks the key of its rerun lock at that lock's own timestamp.
+test.each([944, 2665])("the release of a rerun lock leaves the function's lock (seed %d)", async (seed) => {
+  expect((await runBody(seed)).broken).toEqual([])
+})

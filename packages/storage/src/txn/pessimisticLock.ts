@@ -17,7 +17,7 @@ import { isForceLock, type LockedKey, lockPessimistically } from "../mvcc/pessim
 import { locksIn } from "../mvcc/SharedLocks.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
-import { checkStart, refusalOf, refusalOfLocks } from "./checks.ts"
+import { refusalOf, refusalOfLocks } from "./checks.ts"
 import { farLock } from "./farWrites.ts"
 
 const { PessimisticLockKeyResult, PessimisticLockKeyResultType: Result, PessimisticLockResponse } = kvrpcpb
@@ -110,8 +110,6 @@ const run = (
       }
       locked.push(one)
     }
-    // The transaction's rollback record may have been collected, and its commit would mistake this lock for its prewrite.
-    checkStart(txn, memory, request.mutations)
     return { reply: replyOf(request, locked), writes: txn.writes }
   } catch (failure) {
     if (!(failure instanceof KeyFailure)) throw failure

@@ -297,29 +297,22 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       const items = keyItems(keys)
       this.lastRead = items[0]?.key ?? this.lastRead
       const buffered = items.map(({ key }) => writes.find(key))
-      const unknown = () => items.filter((_, i) => buffered[i] === undefined)
-      const read = () =>
-        Effect.map(this.readsWith(isolation).batchGet(unknown()), (found) =>
+      const isEarly = items.map(({ key }) => this.isLocking(writes, key))
+      return Effect.map(
+        this.readsWith(isolation).batchGet(items.filter((_, i) => buffered[i] === undefined)),
+        (found) =>
           items.map(({ key }, i) => {
             const known = buffered[i]
-            return known === undefined ? found.get(mapKey(key)) : known.value && own(known.value)
+            if (known !== undefined) return known.value && own(known.value)
+            const value = found.get(mapKey(key))
+            return isEarly[i] ? this.locks.afterEarlyRead(key, value) : value
           })
-        )
-      const locked = writes === this.writes ? this.bodyLocks?.whenLocked(unknown()) : undefined
-      if (locked === undefined) return read()
-      const locking = items.map(({ key }) => this.isLocking(writes, key))
-      return Effect.andThen(
-        locked,
-        this.started(() => {
-          for (const [i, { key }] of items.entries()) if (locking[i]) buffered[i] ??= this.writes.findLocked(key)
-          return read()
-        })
       )
     })
   }
-  /** True if an earlier call is still locking the key. A read waits for it, and returns the locked value. */
+  /** True if an earlier call is still locking the key, so that a read must agree with the locked value. */
   private isLocking(writes: Buffered, key: Uint8Array): boolean {
-    return writes === this.writes && this.bodyLocks?.whenLocked([{ key }]) !== undefined
+    return writes === this.writes && this.bodyLocks?.isLocking(key) === true
   }
   private scanIn(
     view: BufferView,
@@ -482,7 +475,10 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   startHeartBeats(startTs: bigint, primary: Uint8Array): void {
     this.heartBeats ??= keepAlive(
       this.parts,
-      () => [this.writing(startTs, primary)],
+      () => {
+        const writing = this.writing(startTs, primary)
+        return [writing, ...(this.bodyLocks?.otherPrimaries ?? []).map((other) => ({ ...writing, primary: other }))]
+      },
       () => this.lockTtlMs
     )
   }

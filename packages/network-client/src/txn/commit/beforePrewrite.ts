@@ -7,7 +7,7 @@ import { isLastAttempt } from "../call/Call.ts"
 import { conflictAt, existsAlready, refusalOf } from "../contract/txnErrors.ts"
 import { heartBeatCommand } from "../requests/commands.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
-import { staleView } from "./commitConditions.ts"
+import { staleView, staleViewOfFailure } from "./commitConditions.ts"
 import { committed, conflict, failed, notCommitted, type Outcome, timeIsOver } from "./Outcome.ts"
 
 /**
@@ -36,7 +36,7 @@ export const endWithoutPrewrite = (
 }
 
 const failAsExisting = (txn: CommittingTxn, key: Uint8Array): Effect.Effect<Outcome, KvError> =>
-  Effect.map(thenUnlock(txn, staleView(txn)), (stale) => stale ?? failed(existsAlready(key)))
+  Effect.map(thenUnlock(txn, staleViewOfFailure(txn)), (stale) => stale ?? failed(existsAlready(key)))
 
 /**
  * Checks the inserts that a later delete has replaced, and returns the outcome if one of those keys exists. Reading the

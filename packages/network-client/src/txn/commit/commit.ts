@@ -31,7 +31,7 @@ import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { chooseProtocol } from "./chooseProtocol.ts"
 import { cleanUp } from "./cleanUp.ts"
-import { staleView } from "./commitConditions.ts"
+import { staleViewOfFailure } from "./commitConditions.ts"
 import type { NotSent } from "./fastPath.ts"
 import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
 import { type AbortDecision, type Decision, failed, notCommitted, type Outcome } from "./Outcome.ts"
@@ -75,7 +75,7 @@ const runSteps = Effect.fnUntraced(function* (
   if (decision.type === "Failed" && decision.error.reason === "exists") {
     // Validate before the clean-up, because a writer that waits for the locks would make the view look stale.
     const cleanedUp = Effect.sync(() => cleanUp(txn, plan, progress, decision))
-    return (yield* Effect.ensuring(Effect.mapError(staleView(txn), notCommitted), cleanedUp)) ?? decision
+    return (yield* Effect.ensuring(Effect.mapError(staleViewOfFailure(txn), notCommitted), cleanedUp)) ?? decision
   }
   cleanUp(txn, plan, progress, decision)
   return decision

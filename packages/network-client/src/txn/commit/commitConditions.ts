@@ -60,3 +60,10 @@ export const staleView = Effect.fnUntraced(function* (
   const limits = yield* renewLimits(txn, ts)
   return limits.type === "Conflict" ? limits : yield* checkReads(txn, ts, { isPrewritten: false })
 })
+
+/**
+ * Like `staleView`, for a transaction that fails anyway. With snapshot isolation it keeps its own error if the cluster
+ * does not answer.
+ */
+export const staleViewOfFailure = (txn: CommittingTxn): Effect.Effect<Conflict | undefined, KvError> =>
+  txn.isolation === "serializable" ? staleView(txn) : Effect.orElseSucceed(staleView(txn), () => undefined)

@@ -2,13 +2,11 @@
  * The pessimistic locks that a transaction's function (its body) takes in one attempt, with `getForUpdate` and `lock`.
  * The first locked key becomes the primary key.
  *
- * The body can start several calls at once. They run concurrently, except that a call waits:
- *
- * - for earlier calls that lock one of its keys, so that each key is locked once and has one value;
- * - until the primary key is locked. Each lock names that key, and expires without the heartbeats that it gets.
+ * The body can start several calls at once. A call waits for earlier calls that lock one of its keys, so that each key is
+ * locked once and has one value. Otherwise they run concurrently. A lock expires without heartbeats to the primary key that
+ * it names. So a request that starts before any key is locked names its own key, which gets heartbeats too.
  */
-import { type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { equalBytes, type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Deferred, Effect, Exit } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
@@ -26,6 +24,9 @@ import { unlockLater } from "./lockLife.ts"
 import type { QueueParts } from "./QueueWait.ts"
 import { QueueWait } from "./QueueWait.ts"
 
+/** Each of these calls can add a primary key, which needs heartbeats. Further calls wait until one has ended. */
+export const firstCallsMax = 64
+
 /** The attempt whose body takes the locks. OpenTransaction.ts describes the members. */
 export interface LockingAttempt {
   readonly parts: QueueParts & { readonly firstLocks: KeyQueue }
@@ -38,6 +39,7 @@ export interface LockingAttempt {
   readonly isOpen: boolean
   readonly holdsLocks: boolean
   readonly blocksOthers: boolean
+  readonly rerunLock: { forUpdateTsOf(key: Uint8Array): bigint | undefined } | undefined
   conflict: KvError | undefined
   writing(snapshotTs: bigint, primary: Uint8Array): Writing
   startHeartBeats(startTs: bigint, primary: Uint8Array): void
@@ -45,9 +47,14 @@ export interface LockingAttempt {
   endedError(): KvError
 }
 
+const isSameValue = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
+  a === undefined || b === undefined ? a === b : equalBytes(a, b)
+
 export class BodyLocks {
   /** The primary key of the locks. It is undefined until a key is locked. */
   primary: Uint8Array | undefined
+  /** The keys that some locks name instead, because their requests began before `primary` was locked. */
+  readonly otherPrimaries: Array<Uint8Array> = []
   /** The newest timestamp at which the body has locked keys, from its first lock request on. */
   forUpdateTs: bigint | undefined
   /** The `forUpdateTs` of each lock, by `mapKey`. See `CommitPlan.lockedAt`. */
@@ -62,8 +69,12 @@ export class BodyLocks {
   private first: QueueWait | undefined
   /** For each key that a call is still locking, by `mapKey`, the end of the last such call. */
   private readonly pending = new Map<string, Deferred.Deferred<void>>()
-  /** The end of the request for the key that is to become the primary key, while it runs. */
-  private primaryAsked: Deferred.Deferred<void> | undefined
+  /** What the body has read from the snapshot while a call was still locking the key, by `mapKey`. */
+  private readEarly: Map<string, Uint8Array | undefined> | undefined
+  /** The number of running calls that began before any key was locked. */
+  private firstCalls = 0
+  /** Wakes the calls that wait because of `firstCallsMax`. */
+  private firstCallEnded: Deferred.Deferred<void> | undefined
 
   constructor(txn: LockingAttempt, clearLocks: ClearLocks) {
     this.txn = txn
@@ -93,11 +104,25 @@ export class BodyLocks {
     })
   }
 
+  /** True if a call is still locking the key. */
+  isLocking(key: Uint8Array): boolean {
+    return this.pending.size > 0 && this.pending.has(mapKey(key))
+  }
+
   /**
-   * Returns a wait for the calls that are now locking any of the keys, or undefined if there are none. The wait also
-   * ends if such a call fails.
+   * Returns the result of a read that began while `isLocking`, and has found `value` in the snapshot. The read does not
+   * wait, because the body may have given up on the lock. If the lock then finds another value, the attempt conflicts.
    */
-  whenLocked(items: ReadonlyArray<KeyItem>): Effect.Effect<void> | undefined {
+  afterEarlyRead(key: Uint8Array, value: Uint8Array | undefined): Uint8Array | undefined {
+    const locked = this.txn.writes.findLocked(key)
+    if (locked !== undefined) return locked.value && own(locked.value)
+    this.readEarly ??= new Map()
+    if (this.isLocking(key)) this.readEarly.set(mapKey(key), value && own(value))
+    return value
+  }
+
+  /** Returns a wait for the end of the calls that are now locking any of the keys, or undefined if there are none. */
+  private whenLocked(items: ReadonlyArray<KeyItem>): Effect.Effect<void> | undefined {
     const { pending } = this
     if (pending.size === 0) return undefined
     const calls = new Set(items.flatMap(({ key }) => pending.get(mapKey(key)) ?? []))
@@ -108,15 +133,19 @@ export class BodyLocks {
     const missing = items.filter(({ key }) => !this.txn.writes.isLocked(key))
     if (missing.length === 0) return Effect.void
     if (this.primary !== undefined) return this.request(missing)
-    const goOn = () => this.takeMissing(missing)
-    if (this.primaryAsked !== undefined) return Effect.flatMap(Deferred.await(this.primaryAsked), goOn)
-    const asked = Deferred.makeUnsafe<void>()
-    this.primaryAsked = asked
-    const primary = Effect.onExit(this.request(missing.slice(0, 1)), () => {
-      this.primaryAsked = undefined
-      return Deferred.succeed(asked, undefined)
+    if (this.firstCalls === firstCallsMax) {
+      this.firstCallEnded ??= Deferred.makeUnsafe()
+      return Effect.flatMap(Deferred.await(this.firstCallEnded), () => this.takeMissing(missing))
+    }
+    this.firstCalls++
+    // Lock one key first, because the others must name a key that is locked.
+    const first = Effect.onExit(this.request(missing.slice(0, 1)), () => {
+      const ended = this.firstCallEnded
+      this.firstCalls--
+      this.firstCallEnded = undefined
+      return ended === undefined ? Effect.void : Deferred.succeed(ended, undefined)
     })
-    return missing.length === 1 ? primary : Effect.flatMap(primary, goOn)
+    return missing.length === 1 ? first : Effect.flatMap(first, () => this.takeMissing(missing))
   }
 
   private request(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
@@ -160,8 +189,7 @@ export class BodyLocks {
           isInterrupted = true
         })
       for (let left = withoutRepeats(items); left.length > 0; ) {
-        // A request for several keys fails if one is newer, and the writer of the last locked version often has them all.
-        if (left.length > 1 && (this.issuedTs ?? startTs) < (this.forUpdateTs ?? startTs)) yield* this.renewTimestamp()
+        if (this.needsNewTimestamp(left, startTs)) yield* this.renewTimestamp()
         if (!txn.isOpen) return yield* txn.endedError()
         const forUpdateTs = this.issuedTs ?? startTs
         const locking = {
@@ -173,10 +201,13 @@ export class BodyLocks {
           isFirstLock: !txn.blocksOthers
         }
         const asked = wait.ask(left, locking, (locks) =>
-          isInterrupted || !txn.isOpen ? this.removeUnwanted(locks) : this.onLocked(locks, startTs, forUpdateTs)
+          isInterrupted || !txn.isOpen
+            ? this.removeUnwanted(locks)
+            : this.onLocked(locks, locking.primary, startTs, forUpdateTs)
         )
         const refused = yield* Effect.onInterrupt(asked, onInterrupt)
         if (!txn.isOpen) return yield* txn.endedError()
+        if (this.readEarly !== undefined && txn.conflict !== undefined) return yield* txn.conflict
         left = refused.items
         if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
       }
@@ -193,10 +224,13 @@ export class BodyLocks {
     this.remove(locks.flatMap(({ key }) => (isWanted(key) ? [] : { key })))
   }
 
-  private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint, askedTs: bigint): void {
-    const { txn } = this
+  private onLocked(locks: ReadonlyArray<GrantedLock>, primary: Uint8Array, startTs: bigint, askedTs: bigint): void {
+    const { readEarly, txn } = this
+    this.primary ??= primary
+    if (primary !== this.primary) this.otherPrimaries.push(primary)
     for (const { conflictTs, key, value } of locks) {
-      this.primary ??= key
+      if (readEarly?.has(mapKey(key)) === true && !isSameValue(readEarly.get(mapKey(key)), value))
+        txn.conflict ??= conflictAt(key, "was changed by another transaction")
       txn.writes.setLocked(key, value && own(value))
       // If the key was locked at a newer version than requested, the transaction must commit after that version.
       if (conflictTs > (this.forUpdateTs ?? startTs)) this.forUpdateTs = conflictTs
@@ -205,8 +239,17 @@ export class BodyLocks {
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
     }
-    if (this.primary !== undefined) txn.startHeartBeats(startTs, this.primary)
+    txn.startHeartBeats(startTs, this.primary)
     this.stopWaiting()
+  }
+
+  private needsNewTimestamp(items: ReadonlyArray<KeyItem>, startTs: bigint): boolean {
+    const { issuedTs = startTs, forUpdateTs = startTs, txn } = this
+    // A request for several keys fails if one is newer, and the writer of the last locked version often has them all.
+    if (items.length > 1 && issuedTs < forUpdateTs) return true
+    // Only a newer request replaces a rerun lock. Otherwise the release of that lock would remove the body's.
+    const { rerunLock } = txn
+    return rerunLock !== undefined && items.some(({ key }) => (rerunLock.forUpdateTsOf(key) ?? 0n) >= issuedTs)
   }
 
   private renewTimestamp(): Effect.Effect<void, KvError> {
@@ -227,8 +270,6 @@ export class BodyLocks {
         if (error.deadlock !== undefined) {
           const key = txn.parts.routing.codec.decodeKey(error.deadlock.lockKey)
           txn.conflict = txn.lostTo(error.deadlock.lockTs, key, "is in a deadlock with other transactions")
-        } else if (codeOfText(error.abort) === "history-collected") {
-          txn.conflict = conflictAt(undefined, `began too long ago: ${error.abort}`)
         } else if (txn.holdsLocks && !isAboutRequest(error)) {
           txn.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
         }

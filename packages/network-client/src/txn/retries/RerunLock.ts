@@ -93,6 +93,9 @@ export class RerunLock implements Holder, Watched {
   hasLockAt(key: Uint8Array): boolean {
     return this.locks?.held.has(mapKey(key)) === true
   }
+  forUpdateTsOf(key: Uint8Array): bigint | undefined {
+    return this.locks?.held.get(mapKey(key))?.forUpdateTs
+  }
 
   /**
    * Protects `lockTs` from garbage collection, because a store refuses the prewrite of a transaction that began before

@@ -13,7 +13,7 @@ import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Call } from "../call/Call.ts"
 import { thenUnlock } from "../commit/beforePrewrite.ts"
 import { commit } from "../commit/commit.ts"
-import { staleView } from "../commit/commitConditions.ts"
+import { staleViewOfFailure } from "../commit/commitConditions.ts"
 import { type NotSent, tryFastPath } from "../commit/fastPath.ts"
 import { committed, conflict, type Outcome } from "../commit/Outcome.ts"
 import type { FirstRound } from "../commit/PrewriteRound.ts"
@@ -85,7 +85,7 @@ const endAttempt = <E>(
   if (txn.conflict !== undefined) return thenUnlock(txn, Effect.succeed(conflict(txn.conflict)))
   if (Exit.isFailure(exit)) {
     // An error that is based on an inconsistent view is not reported. The transaction runs again instead.
-    const stale = txn.holdsLocks && isOwnFailure(exit.cause) ? txn.holding(staleView(txn)) : Effect.undefined
+    const stale = txn.holdsLocks && isOwnFailure(exit.cause) ? txn.holding(staleViewOfFailure(txn)) : Effect.undefined
     return Effect.flatMap(thenUnlock(txn, stale), (found) =>
       found === undefined ? Effect.failCause(exit.cause) : Effect.succeed(found)
     )

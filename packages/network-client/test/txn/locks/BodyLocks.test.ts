@@ -3,7 +3,7 @@ import { mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { WriteBuffer } from "../../../src/txn/buffer/WriteBuffer.ts"
 import { conflictAt, hasEnded } from "../../../src/txn/contract/txnErrors.ts"
-import { BodyLocks } from "../../../src/txn/locks/BodyLocks.ts"
+import { BodyLocks, firstCallsMax } from "../../../src/txn/locks/BodyLocks.ts"
 import {
   bytes,
   denied,
@@ -95,11 +95,19 @@ describe("concurrent calls", () => {
   const requestsOf = (sent) =>
     sent("pessimisticLock").map(({ atMs, keys, primaryLock }) => `${keys.join("")} of ${text(primaryLock)} at ${atMs}`)
 
-  test("name one primary key, and run side by side once it is locked", () => {
-    const { answers, run, sent, take } = setUp()
+  test("start together, and each key that a lock names as its primary key is known", () => {
+    const { answers, locks, run, sent, take } = setUp()
     answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
-    run(atOnce(take("a"), take("b"), take("c")))
-    expect(requestsOf(sent)).toEqual(["a of a at 0", "b of a at 9", "c of a at 9"])
+    run(Effect.andThen(atOnce(take("a"), take("bc")), take("d")))
+    expect(requestsOf(sent)).toEqual(["a of a at 0", "b of b at 0", "c of a at 9", "d of a at 18"])
+    expect([locks.primary, ...locks.otherPrimaries].map(text)).toEqual(["a", "b"])
+  })
+
+  test("add a limited number of primary keys", () => {
+    const { answers, locks, run, txn } = setUp()
+    answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
+    run(atOnce(...Array.from({ length: 3 * firstCallsMax }, (_, i) => locks.take([{ key: bytes(`a${i}`) }]))))
+    expect([txn.writes.lockedCount, locks.otherPrimaries.length]).toEqual([3 * firstCallsMax, firstCallsMax - 1])
   })
 
   test("request each key only once", () => {
@@ -110,11 +118,13 @@ describe("concurrent calls", () => {
     expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0", "c of p at 0", "b of p at 9"])
   })
 
-  test("choose the next key as the primary key if the first is refused", () => {
-    const { answers, run, sent, take } = setUp()
-    answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, grantedAt(0n), grantedAt(0n))
-    run(atOnce(take("a"), take("b"), take("c")))
-    expect(requestsOf(sent)).toEqual(["a of a at 0", "b of b at 9", "c of b at 9"])
+  test("go on beyond that number if the first calls are refused", () => {
+    const { answers, locks, run } = setUp()
+    let requests = 0
+    answers.pessimisticLock = () =>
+      ++requests > firstCallsMax ? grantedAt(0n) : { ...refusedWith(denied), afterMs: 9 }
+    run(atOnce(...Array.from({ length: firstCallsMax + 1 }, (_, i) => locks.take([{ key: bytes(`a${i}`) }]))))
+    expect(text(locks.primary)).toBe(`a${firstCallsMax}`)
   })
 
   test("go on if an earlier call is interrupted", () => {
@@ -129,13 +139,6 @@ describe("concurrent calls", () => {
     )
     expect(txn.writes.isLocked(bytes("a"))).toBe(true)
   })
-})
-
-test("a first lock below the GC safe point is a conflict, so that the transaction runs again", () => {
-  const { answers, run, take, txn } = setUp()
-  const abort = "the data at timestamp 1 was garbage collected"
-  answers.pessimisticLock = inTurn(refusedWith(keyError({ abort })))
-  expect([run(Effect.flip(take("a"))).reason, txn.conflict.reason]).toEqual(["conflict", "conflict"])
 })
 
 describe("a refused request", () => {

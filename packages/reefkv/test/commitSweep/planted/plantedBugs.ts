@@ -41,9 +41,8 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
   },
   {
     name: "concurrent first locks are their own primary keys, and only one gets heartbeats",
-    in: "BodyLocks.takeMissing",
-    from: "this.primaryAsked !== undefined",
-    to: "false",
+    in: "BodyLocks.onLocked",
+    from: "if (primary !== this.primary) this.otherPrimaries.push(primary)",
     foundBy: 2249,
     breaks: "a living transaction has lost a lock"
   },
@@ -80,10 +79,10 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
     breaks: "the transaction is stored twice"
   },
   {
-    name: "a store grants a lock below the GC safe point",
-    in: "run",
-    from: "checkStart(txn, memory, request.mutations) return { reply: replyOf(request, locked)",
-    to: "return { reply: replyOf(request, locked)",
+    name: "a store commits a late lock below the GC safe point",
+    in: "checkPrewritten",
+    from: "startTs >= safePoints.ofKeys([key.user])",
+    to: "true",
     foundBy: {
       way: "pessimistic in two phases",
       late: [lateLock("after garbage collection")],
