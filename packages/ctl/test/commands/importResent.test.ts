@@ -57,6 +57,27 @@ test.each([
   expect(await runAt(cluster.address, "get", lastKey)).toEqual(["final"])
 })
 
+test.each([{}, { expires_at: 4_000_000_000 }])("a write whose connection is dropped is stored: %j", async (expiry) => {
+  const key = `dropped/${Object.keys(expiry)}`
+  const between = Array.from({ length: batchItemsMax }, (_, i) => ({ key: `${i}`, value: "" }))
+  const file = join(directory, "lines.jsonl")
+  const importLines = (lines: ReadonlyArray<object>) => {
+    writeFileSync(file, lines.map((line) => JSON.stringify(line)).join("\n"))
+    dropsAt = "draft"
+    return outputAt(cluster.address, "pipe", "import", "--raw", file)
+  }
+  await importLines([{ key, value: "draft", ...expiry }])
+  expect([dropsAt, await runAt(cluster.address, "get", key)]).toEqual([undefined, ["draft"]])
+  const { err } = await importLines([{ key, value: "draft", ...expiry }, ...between, { key, value: "final" }])
+  expect(err).toStartWith(`warning: check the key ${key},`)
+})
+
+test("an import does not warn of a repeated key that was sent once, after another key was resent", () => {
+  const resent = new ResentKeys()
+  for (const key of "abb") resent.onWritten([{ key: Buffer.from(key), expiresAt: 0 }], key === "a")
+  expect(resent.warning).toBeUndefined()
+})
+
 test("an import that has resent more keys than it can remember warns in general", () => {
   const resent = new ResentKeys()
   const items = Array.from({ length: resentKeysMax + 1 }, (_, i) => ({ key: Buffer.from(`${i}`), expiresAt: 0 }))

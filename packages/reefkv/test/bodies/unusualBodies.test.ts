@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { Effect, Stream } from "effect"
 import { makeWorld } from "../commitSweep/World.ts"
+import { virtualStore } from "../virtualStore.ts"
 
 const numberOf = (bytes: Uint8Array) => Number(new TextDecoder().decode(bytes))
 const increment = async (txn) => txn.put("n", `${numberOf(await txn.getAsync("n")) + 1}`)
@@ -58,6 +59,19 @@ test("the late answer to an interrupted call does not replace a lock that has ex
   })
   await world.run(client.transaction(body, { timeoutMs: 15_000 }))
   expect(numberOf(await world.rival.snapshot().getAsync("n"))).toBe(2)
+})
+
+test("a get on an embedded store agrees with an earlier call that is locking its key", async () => {
+  await using virtual = await virtualStore()
+  const { raw } = virtual.process()
+  await raw.transaction((tx) => tx.put("n", "0"))
+  let runs = 0
+  const values = await raw.transaction(async (tx) => {
+    await tx.get("n")
+    if (++runs === 1) await virtual.process().raw.transaction((rival) => rival.put("n", "1"))
+    return Promise.all([tx.getForUpdate("n"), tx.get("n")])
+  })
+  expect(values.map(numberOf)).toEqual([1, 1])
 })
 
 test("a scan is validated although a later scan, after a lock, has covered its range", async () => {
@@ -117,7 +131,7 @@ test("an insert of an existing key fails in the first run, although a rival wait
   await rival
 })
 
-test("a get waits for an earlier lock call, although a later one was interrupted", async () => {
+test("a get agrees with an earlier lock call, although a later one was interrupted", async () => {
   await using world = await makeWorld("ReefKV", {})
   const client = await world.connect(world.deliver)
   await world.rival.transactionAsync((txn) => txn.put("n", "0"))

@@ -147,6 +147,25 @@ test("a late request to resolve a lock succeeds and changes nothing, if its tran
     expect(store.count("write")).toBe(2)
   }))
 
+test("a pessimistic lock below the safe point is granted, but only a commit that has happened is confirmed", () =>
+  run(function* () {
+    const store = makeStore()
+    yield* store.versions(bytes("k"), [10, 20, 30])
+    const ask = askOf(yield* store.start({}))
+    yield* store.setSafePoint(25)
+    const lockAndCommit = function* (name: string, startVersion: bigint) {
+      const key = bytes(name)
+      const mutations = [kvrpcpb.Mutation.create({ op: kvrpcpb.Op.PessimisticLock, key })]
+      const { KvCommit, KvPessimisticLock } = services.Tikv.methods
+      const { errors } = yield* ask(KvPessimisticLock, { mutations, primaryLock: key, startVersion, forUpdateTs: 40n })
+      const { error } = yield* ask(KvCommit, { keys: [key], startVersion, commitVersion: 50n })
+      return [errors, error?.txnLockNotFound !== undefined]
+    }
+    expect(yield* lockAndCommit("a", 24n)).toEqual([[], true])
+    expect(yield* lockAndCommit("b", 25n)).toEqual([[], false])
+    expect(yield* lockAndCommit("k", 19n)).toEqual([[], false])
+  }))
+
 test("a lock below the safe point is still resolved", () =>
   run(function* () {
     const store = makeStore()

@@ -27,6 +27,19 @@ const reads = {
   scan: async (t, reader) => (await t.effect(Stream.runCollect(reader.scan({ start: "a", end: "b" }))))[0]?.[1]
 }
 
+test("a deleted insert whose check fails leaves no lock", async () => {
+  const t = scripted()
+  t.on("batchGet", "silence")
+  const body = async (txn) => {
+    await t.effect(txn.lock(["a"]))
+    txn.insert("b", "1")
+    txn.delete("b")
+  }
+  expect((await t.run(body, { timeoutMs: 500 })).reason).toBe("deadline")
+  await t.wait(100)
+  expect(t.storeLog()).toContain("pessimisticRollback a")
+})
+
 describe("reads", () => {
   test.each(Object.entries(reads))("%s returns a copy of the transaction's own write", async (_, read) => {
     const t = scripted()

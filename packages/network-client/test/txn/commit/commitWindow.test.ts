@@ -2,19 +2,19 @@
 import { describe, expect, test } from "bun:test"
 import { composeTimestamp, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
-import { failure, long, type Setting, scripted, writing } from "../scripted.ts"
+import { conflictOn, failure, long, type Setting, scripted, writing } from "../scripted.ts"
 
 const timeoutMs = 1_000
 const unconfirmed = "only a read through this client is certain to be final"
 const startMs = 1_000_000
 
 /** A client whose prewrites get no answer. The scheduler's time is `timeAt` of the client's time, or it is silent. */
-const setUp = (timeAt: (nowMs: number) => number | undefined, setting?: Setting) => {
+const setUp = (timeAt: (nowMs: number, count: number) => number | undefined, setting?: Setting) => {
   const t = scripted(setting)
   let count = 0
   const issued: Array<bigint> = []
   const issue = () => {
-    const ms = timeAt(t.time.nowMs)
+    const ms = timeAt(t.time.nowMs, count)
     return ms === undefined ? undefined : issued[issued.push(composeTimestamp(Math.floor(startMs + ms), ++count)) - 1]
   }
   t.pd.timestamp = () => Effect.suspend(() => [issue()].map((ts) => (ts ? Effect.succeed(ts) : Effect.never))[0])
@@ -55,6 +55,7 @@ describe.each([
   test.each([
     ["is right", (ms: number) => ms, timeoutMs],
     ["runs at 0.6 times the speed", (ms: number) => 0.6 * ms, 1_600],
+    ["jumps after the first timestamp", (ms: number, count: number) => (count && 1_000) + 0.6 * ms, 1_600],
     ["stands still for 2 s", (ms: number) => Math.max(0, ms - 2_000), 3_000]
   ])("is reported as undetermined after its window, if the scheduler's clock %s", async (_, timeAt, endMsMax) => {
     const t = setUp(timeAt, setting)
@@ -65,6 +66,15 @@ describe.each([
     expect(t.time.nowMs).toBeLessThanOrEqual(endMsMax)
     expect(t.parts.timestamps.needsScheduler).toBe(false)
   })
+})
+
+test("a commit that cannot be settled after a lost reply is reported after its window too", async () => {
+  const t = setUp((ms) => 0.6 * ms)
+  t.on("prewrite", "lost", conflictOn("a"))
+  t.on("checkSecondaryLocks", "silence")
+  expect((await t.run(writing("a"), { timeoutMs })).reason).toBe("undetermined")
+  expect(t.requests("checkSecondaryLocks")).not.toBeEmpty()
+  expect(t.issued.at(-1)).toBeGreaterThanOrEqual(t.latestCommitTs())
 })
 
 test("a commit that waits for most of its time still takes one phase", async () => {
@@ -125,6 +135,13 @@ describe("if the scheduler does not confirm the end of the window", () => {
     t.on("prewrite", { onePcCommitTs: 1n })
     expect(await t.run(writing("a"))).toBe("committed")
     expect(t.requests("prewrite").at(-1).startVersion).toBeGreaterThanOrEqual(latestCommitTs)
+  })
+
+  test("another commit's shorter window does not end the wait early", async () => {
+    const t = await undetermined(suspendedUntil(1_500))
+    t.parts.floor.raise(t.issued[0], t.issued[0] + 1n)
+    await t.wait(250)
+    expect(await t.readTs()).toBeGreaterThanOrEqual(t.latestCommitTs())
   })
 
   test("a read that cannot wait that long fails, and names the cause", async () => {

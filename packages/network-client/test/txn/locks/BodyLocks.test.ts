@@ -127,6 +127,27 @@ describe("concurrent calls", () => {
     expect(text(locks.primary)).toBe(`a${firstCallsMax}`)
   })
 
+  test("request a key only once, although its first call has failed", () => {
+    const { answers, fork, run, sent, take } = setUp()
+    run(take("p"))
+    const granted = { ...grantedAt(0n), afterMs: 9 }
+    answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, granted, granted)
+    fork(atOnce(take("a"), take("a")))
+    run(Effect.andThen(Effect.sleep(12), take("a")))
+    expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0", "a of p at 9"])
+  })
+
+  test("keep the lock of an interrupted call if a later call is locking the same key", () => {
+    const { answers, fork, run, sent, take } = setUp()
+    run(take("p"))
+    answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
+    const earlier = fork(take("a"))
+    run(Effect.sleep(3))
+    earlier.interruptUnsafe()
+    run(Effect.andThen(take("a"), Effect.sleep(100)))
+    expect(sent("pessimisticRollback")).toEqual([])
+  })
+
   test("go on if an earlier call is interrupted", () => {
     const { answers, fork, run, take, txn } = setUp()
     answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, grantedAt(0n))

@@ -155,6 +155,14 @@ describe("an async commit", () => {
     expect([failureOf(ask()).reason, statusOf()]).toEqual(["refused", rolledBack])
   })
 
+  test("is asked about again if this client may not end it at the primary key", () => {
+    const { answers, statusOf } = setUp()
+    answers.checkTxnStatus = inTurn(expired, {})
+    answers.checkSecondaryLocks = () => secondary(30n)
+    answers.resolveLock = () => ({ error: denied })
+    expect([statusOf(), statusOf()]).toEqual([committedAt(30n), rolledBack])
+  })
+
   test("is not decided if a secondary key cannot be checked", () => {
     const { answers, ask, failureOf, sent } = setUp()
     answers.checkTxnStatus = () => expired

@@ -6,6 +6,8 @@ import { someKey } from "../../../src/txn/history/Holds.ts"
 import { makeReads } from "../../../src/txn/reads/makeReads.ts"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { recording } from "../../../src/txn/reads/RecordedReads.ts"
+import { TimestampFloor } from "../../../src/txn/requests/TimestampFloor.ts"
+import { Timestamps } from "../../../src/txn/requests/Timestamps.ts"
 import { idle } from "../SteppedTime.ts"
 import { down, rangeOf, schedulerTs, start } from "./fakeStore.ts"
 
@@ -30,6 +32,15 @@ test("the newest value is read without a timestamp, except while a watch waits f
   expect(t.newestNow(a)).toBeUndefined()
   t.beginMoment()
   expect(t.newestNow(a)).toBeUndefined()
+})
+
+test("the newest value needs a timestamp while an undetermined transaction can still commit", () => {
+  const t = client({ isInProcess: true })
+  const floor = new TimestampFloor(t.parts.routing.pd, t.parts.routing.runner)
+  const { newestNow } = makeReads({ ...t.parts, timestamps: new Timestamps(floor) }, t.clearLocks, undefined)
+  expect(newestNow(a)).toEqual({ value: toBytes("A") })
+  floor.raise(1n, 2n)
+  expect(newestNow(a)).toBeUndefined()
 })
 
 test("synchronous reads fail on a closed client", () => {
