@@ -167,3 +167,12 @@ test("an insert and a delete beside a lock call succeed if the key was deleted s
   })
   expect(found).toBeUndefined()
 })
+
+test.each(["ReefKV", "TiKV"])("on %s, a delete keeps the check of the insert that it replaces", async (servers) => {
+  await using world = await makeWorld(servers, {})
+  await world.rival.transactionAsync((txn) => txn.put("n", "0"))
+  const insertAndDelete = (key: string) =>
+    world.rival.transactionAsync((txn) => void [txn.insert(key, "1"), txn.delete(key)]).catch(({ reason }) => reason)
+  expect([await insertAndDelete("a"), await insertAndDelete("n")]).toEqual([undefined, "exists"])
+  expect(numberOf(await world.rival.snapshot().getAsync("n"))).toBe(0)
+})

@@ -10,6 +10,8 @@ export interface Mutation extends KeyItem {
    * must still check for a conflict.
    */
   readonly isLocked: boolean
+  /** Set for a delete that has replaced an insert. The store must still check that the key does not exist. */
+  readonly mustBeAbsent?: true
   /**
    * Returns the key with its keyspace prefix, as requests need it, or undefined if that would require a copy.
    * `prefixBytes` is the current length of the prefix. It is needed because keys that were buffered before the client

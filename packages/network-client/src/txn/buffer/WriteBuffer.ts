@@ -198,23 +198,21 @@ export class WriteBuffer {
     return undefined
   }
 
-  /** Returns the keys that were inserted without a lock, and then deleted. The commit must read whether they exist. */
-  deletedInserts(): ReadonlyArray<KeyItem> {
-    return [...(this.deletedIds ?? [])].flatMap((id) => {
-      const { isLocked, key } = this.items.get(id) as BufferedMutation
-      // A lock that found no value decides. If the snapshot has one, the prewrite conflicts.
-      const lock = this.locked.get(id)
-      return isLocked || (lock !== undefined && lock.value === undefined) ? [] : { key }
-    })
-  }
-
   /** Returns all mutations in key order. A key that was locked but not written appears as a `lock` mutation. */
   mutations(): ReadonlyArray<Mutation> {
     // Strings compare much faster than arrays of bytes.
     this.ordered ??= this.ids()
       .sort()
-      .map((id) => this.items.get(id) ?? { key: (this.locked.get(id) as Known).key, op: "lock", isLocked: true })
+      .map((id) => this.mutationOf(id))
     return this.ordered
+  }
+
+  private mutationOf(id: string): Mutation {
+    const item = this.items.get(id)
+    if (item === undefined) return { key: (this.locked.get(id) as Known).key, op: "lock", isLocked: true }
+    if (this.deletedIds?.has(id) !== true || item.isLocked) return item
+    const { key, op, isLocked, size } = item
+    return { key, op, isLocked, size, requestKey: (prefixBytes) => item.requestKey(prefixBytes), mustBeAbsent: true }
   }
 
   view(): BufferView {

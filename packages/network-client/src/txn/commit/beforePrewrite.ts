@@ -1,5 +1,4 @@
 /** The cases in which a commit ends without a prewrite. Only the body's pessimistic locks must then be removed. */
-import { mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
@@ -8,7 +7,7 @@ import { conflictAt, existsAlready, refusalOf } from "../contract/txnErrors.ts"
 import { heartBeatCommand } from "../requests/commands.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { staleView, staleViewOfFailure } from "./commitConditions.ts"
-import { committed, conflict, failed, notCommitted, type Outcome, timeIsOver } from "./Outcome.ts"
+import { committed, conflict, failed, type Outcome, timeIsOver } from "./Outcome.ts"
 
 /**
  * A commit with more keys than this does not check whether reruns are queued for them. The check would cost more than
@@ -37,20 +36,6 @@ export const endWithoutPrewrite = (
 
 const failAsExisting = (txn: CommittingTxn, key: Uint8Array): Effect.Effect<Outcome, KvError> =>
   Effect.map(thenUnlock(txn, staleViewOfFailure(txn)), (stale) => stale ?? failed(existsAlready(key)))
-
-/**
- * Checks the inserts that a later delete has replaced, and returns the outcome if one of those keys exists. Reading the
- * snapshot is enough, because the prewrite of the delete conflicts with any later write.
- */
-export const checkDeletedInserts = Effect.fnUntraced(function* (
-  txn: CommittingTxn
-): Effect.fn.Return<Outcome | undefined, KvError> {
-  const items = txn.writes.deletedInserts()
-  const read = Effect.flatMap(txn.timestamp, (ts) => txn.readsAt(ts).batchGet(items))
-  const found = yield* Effect.onError(Effect.mapError(read, notCommitted), () => Effect.sync(() => txn.unlock()))
-  const existing = items.find(({ key }) => found.has(mapKey(key)))
-  return existing && (yield* failAsExisting(txn, existing.key))
-})
 
 type Obstacle = { readonly type: "DeadlinePassed" } | { readonly type: "RerunQueued"; readonly key: Uint8Array }
 

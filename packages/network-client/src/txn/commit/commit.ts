@@ -26,7 +26,7 @@ import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
 import { mustRead } from "../contract/txnErrors.ts"
-import { checkDeletedInserts, endWithoutPrewrite } from "./beforePrewrite.ts"
+import { endWithoutPrewrite } from "./beforePrewrite.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { chooseProtocol } from "./chooseProtocol.ts"
@@ -60,8 +60,6 @@ const runSteps = Effect.fnUntraced(function* (
   const mutations = sent?.plan.mutations ?? txn.writes.mutations()
   const ended = endWithoutPrewrite(txn, mutations, sent !== undefined)
   if (ended !== undefined) return yield* ended
-  const refused = txn.writes.deletedInserts().length === 0 ? undefined : yield* checkDeletedInserts(txn)
-  if (refused !== undefined) return refused
 
   const unlock = () => Effect.sync(() => txn.unlock())
   const chosen = sent?.plan ?? (yield* Effect.onError(chooseProtocol(txn, mutations), unlock))

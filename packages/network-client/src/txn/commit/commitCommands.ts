@@ -7,7 +7,7 @@ import { forItems, onLocks } from "../requests/commands.ts"
 import { type CommitPlan, type OnlyRead, protocolOf } from "./CommitPlan.ts"
 import { noteLostReply } from "./settle.ts"
 
-const { Op, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
+const { Assertion, AssertionLevel, Op, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
 
 /**
  * How far beyond `minCommitTs` the store validates absence conditions, since the client cannot know the commit
@@ -54,7 +54,7 @@ const inRequest = (codec: KeyCodec, mutations: ReadonlyArray<Mutation>): Array<k
     op: ops[mutation.op],
     key: mutation.requestKey?.(prefixBytes) ?? codec.encodeKey(mutation.key),
     value: mutation.value ?? EMPTY,
-    assertion: kvrpcpb.Assertion.None
+    assertion: mutation.mustBeAbsent ? Assertion.NotExist : Assertion.None
   }))
 }
 
@@ -89,6 +89,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
         mutations: inRequest(codec, taken),
+        assertionLevel: taken.some(({ mustBeAbsent }) => mustBeAbsent) ? AssertionLevel.Strict : AssertionLevel.Off,
         primaryLock: codec.encodeKey(plan.primary),
         startVersion: plan.startTs,
         lockTtl: plan.lockTtlMs,

@@ -135,11 +135,12 @@ const handleRefusals = Effect.fnUntraced(function* (
 /** Returns the error that ends the prewrite, or undefined if the key is merely locked and a retry may succeed. */
 const finalErrorOf = (txn: CommittingTxn, plan: CommitPlan, error: kvrpcpb.KeyError): KvError | undefined => {
   const { codec } = txn.parts.routing
-  const { abort, alreadyExist, conflict, locked } = error
+  const { abort, alreadyExist, assertionFailed, conflict, locked } = error
   if (conflict !== undefined) {
     return txn.lostTo(conflict.conflictTs, codec.decodeKey(conflict.key), "was changed by another transaction")
   }
-  if (alreadyExist !== undefined) return existsAlready(codec.decodeKey(alreadyExist.key))
+  const existing = alreadyExist ?? assertionFailed
+  if (existing !== undefined) return existsAlready(codec.decodeKey(existing.key))
   if (locked !== undefined) return undefined
   // The store accepted this transaction's pessimistic locks earlier, so an abort now means that they were lost.
   if (abort !== "" && plan.forUpdateTs !== undefined && !isAboutRequest(error))

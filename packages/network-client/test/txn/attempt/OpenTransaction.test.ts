@@ -27,17 +27,14 @@ const reads = {
   scan: async (t, reader) => (await t.effect(Stream.runCollect(reader.scan({ start: "a", end: "b" }))))[0]?.[1]
 }
 
-test("a deleted insert whose check fails leaves no lock", async () => {
+test("a deleted insert needs no read", async () => {
   const t = scripted()
-  t.on("batchGet", "silence")
-  const body = async (txn) => {
-    await t.effect(txn.lock(["a"]))
+  await t.run((txn) => {
     txn.insert("b", "1")
     txn.delete("b")
-  }
-  expect((await t.run(body, { timeoutMs: 500 })).reason).toBe("deadline")
-  await t.wait(100)
-  expect(t.storeLog()).toContain("pessimisticRollback a")
+  })
+  expect(t.requests("batchGet")).toBeEmpty()
+  expect(t.requests("prewrite")).toHaveLength(1)
 })
 
 describe("reads", () => {
