@@ -127,9 +127,23 @@ const from09: ReadonlyArray<Accepted> = [
   }
 ]
 
+const from012: ReadonlyArray<Accepted> = [
+  {
+    reason: "A raw insert fails after the transaction's own put of the key.",
+    example: "counters/unchecked/4",
+    covers: ({ at, context: { step }, today }) => {
+      const keysOf = (method: string) =>
+        step?.calls.flatMap(({ args, name }) => (name === `KvTransaction#${method}` ? args.split(", ")[0] : [])) ?? []
+      const isPut = (key: string) => keysOf("put").includes(key)
+      return at === "ByteStore#transaction" && today.includes('reason: "exists"') && keysOf("insert").some(isPut)
+    }
+  }
+]
+
 /** By the previous release. */
 export const accepted: Readonly<Record<string, ReadonlyArray<Accepted>>> = {
   "0.7": [...from07, lateWrite],
   "0.8": [...from08, lateWrite],
-  "0.9": from09
+  "0.9": from09,
+  "0.12": from012
 }
