@@ -74,6 +74,8 @@ export class RaftFile {
   nextSeq = 1
   /** Counts the inserted rows. Most steps of a move insert none, and must then write no page. */
   private inserted = 0
+  /** The `next_seq` that `store_info` lacks, in a new file or one of release 0.1. It is saved with the first rows. */
+  private unsavedNextSeq: number | undefined
   private replaced: Array<DeadRun> = []
   /** The rows of compacted entries. They can be deleted once their groups' truncation marks are in the file. */
   private compacted: Array<DeadRun> = []
@@ -127,6 +129,7 @@ export class RaftFile {
     this.digests.compare(groups)
     this.dead = index.dead
     this.nextSeq = Math.max(index.nextSeq, nextSeq ?? 0)
+    if (nextSeq === undefined) this.unsavedNextSeq = this.nextSeq
     return groups
   }
 
@@ -136,10 +139,14 @@ export class RaftFile {
    */
   write(records: ReadonlyArray<JournalRecord>, groups: ReadonlyMap<number, GroupIndex>, end?: MoveEnd): void {
     let { nextSeq } = this
+    const { inserted, unsavedNextSeq } = this
+    const hasWritten = () => end !== undefined || this.inserted > inserted
     this.transaction(() => {
-      const { inserted } = this
       for (const { change, seq } of records) nextSeq = this.insertNeeded(change.appends, seq, groups)
-      if (end === undefined) return this.inserted > inserted
+      if (!hasWritten()) return false
+      // Without `next_seq`, the rows of an interrupted move would count as entries.
+      if (unsavedNextSeq !== undefined) this.statements.setInfo.run("next_seq", String(unsavedNextSeq))
+      if (end === undefined) return true
       for (const groupId of end.changed) this.writeGroup(groupId, groups.get(groupId))
       for (const [from, to] of this.replaced) this.statements.deleteRows.run(from, to)
       this.statements.setInfo.run("last_record", String(end.last))
@@ -148,6 +155,7 @@ export class RaftFile {
       this.digests.write(groups, end.changed, [end.last, end.lastMoved, end.nextSeq])
       return true
     })
+    if (hasWritten()) this.unsavedNextSeq = undefined
     this.nextSeq = end?.nextSeq ?? nextSeq
     if (end === undefined) return
     this.digests.onCommitted()
