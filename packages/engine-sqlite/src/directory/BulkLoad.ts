@@ -12,6 +12,7 @@ import type { RunningDigest } from "../digest/RunningDigest.ts"
 import { OpenFile } from "../file/OpenFile.ts"
 import { getValue, rowSums, rowsFrom } from "../generated/statements.ts"
 import { dataRole, filePath } from "../info/storeFile.ts"
+import { removeDraft } from "../worker/Draft.ts"
 import { writerStatements } from "../worker/writerStatements.ts"
 import { openDirectory } from "./storeDirectory.ts"
 
@@ -77,6 +78,9 @@ export class BulkLoad {
     this.release = release
     try {
       if (memtables.length > 0) throw new Error("the store could not write its journal to data.db when it closed")
+      // A load does not change `last_batch`, so a draft would still fit, and replace the file without the loaded rows.
+      // `write` syncs the directory before the first commit.
+      removeDraft(filePath(directory, dataRole))
       this.file = new OpenFile(
         filePath(directory, dataRole),
         dataRole,
