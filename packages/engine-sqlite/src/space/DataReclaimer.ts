@@ -129,7 +129,8 @@ export class DataReclaimer {
   /** Runs one step of reclaiming space. A step must not be interrupted, and two steps must not overlap. */
   readonly step: Reclaim = Effect.suspend(() => {
     const { file, isCopied, journal, path, memtables } = this.parts
-    if (memtables.isFlushing) return Effect.succeed("idle" as const)
+    // A rebuild can pause flushes whenever this fiber yields. It waits for this step, which must then not flush.
+    if (memtables.isFlushing || !this.parts.mayContinue()) return Effect.succeed("idle" as const)
     this.hasChecked = false
     // Do nothing while the file is being copied or if it is gone. Some programs delete the directory of a store that is
     // still open.
