@@ -89,15 +89,21 @@ export const differences: ReadonlyArray<Difference> = [
     pattern: /KvPrewrite: -min_commit_ts$|KvPessimisticLock: \+results$/,
     when: ({ resp }) => "errors" in resp
   },
+  {
+    reason: "TiKV forces a lock on a key that its transaction has committed. We refuse it, or it could commit twice.",
+    count: 1,
+    pattern: atSteps("txn-11-6:5"),
+    diverges: true
+  },
   { reason: "We also name the key of a deadlock.", count: 2, pattern: /: \+errors.deadlock.deadlock_key$/ },
   {
     reason: "Our MvccGetByKey shows more fields of locks and writes.",
-    count: 350,
+    count: 348,
     pattern: /MvccGetByKey: \+info.(lock.\w+|writes.has_overlapped_rollback)$/
   },
   {
     reason: "We do not store the position of a key's last change, with which TiKV skips versions.",
-    count: 107,
+    count: 105,
     pattern: /MvccGetByKey: -.*last_change/
   },
 

@@ -36,7 +36,7 @@ test(
     }
     expect(tally.unlisted).toEqual([])
     expect(tally.counts).toEqual(countsOf(differences))
-    expect(steps).toEqual({ equal: 5012, different: 547, diverged: 35, skipped: 394 })
+    expect(steps).toEqual({ equal: 5006, different: 546, diverged: 36, skipped: 400 })
   },
   scaled(120_000)
 )

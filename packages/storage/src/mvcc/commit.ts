@@ -28,7 +28,7 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
   }
   // The transaction may have locked a version with this calculated timestamp, which its commit would replace. A client
   // of 0.12 does not check that, but tries again with a new timestamp.
-  if (commitTs === lock.forUpdateTs && lock.type !== "pessimistic" && equalBytes(key.user, lock.primary))
+  if (commitTs === lock.forUpdateTs && isInTwoPhases(lock) && equalBytes(key.user, lock.primary))
     throw commitTsExpired(key, { ...lock, minCommitTs: commitTs + 1n }, commitTs)
   // A pessimistic lock that was never prewritten is left over from a retried statement. It is removed without a write
   // record.
@@ -48,13 +48,12 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
   txn.unlock(key)
 }
 
+const isInTwoPhases = ({ secondaries, type }: LockRecord): boolean =>
+  type !== "pessimistic" && secondaries === undefined
+
 /**
  * Releases up to 0.12 could give a secondary key of a pessimistic transaction a `minCommitTs` above its commit timestamp: by
  * a push, if that key had been the primary key before the prewrite, or by a commit at `forUpdateTs`. The primary key has decided, so a refusal would block this key for good.
  */
 const isPushedSecondary = (key: MvccKey, lock: LockRecord, commitTs: bigint): boolean =>
-  lock.type !== "pessimistic" &&
-  lock.secondaries === undefined &&
-  lock.forUpdateTs !== 0n &&
-  lock.forUpdateTs <= commitTs &&
-  !equalBytes(key.user, lock.primary)
+  isInTwoPhases(lock) && lock.forUpdateTs !== 0n && lock.forUpdateTs <= commitTs && !equalBytes(key.user, lock.primary)

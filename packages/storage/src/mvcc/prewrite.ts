@@ -347,7 +347,9 @@ const lockKey = (
   value: Uint8Array,
   pessimistic: LockRecord | undefined
 ): NewLock => {
-  const calculated = pessimistic === undefined ? calculatedTs : max(calculatedTs, pessimistic.minCommitTs)
+  // A forced lock can be at a newer version than the request's `forUpdateTs`, and the commit must follow that version.
+  const lockedTs = pessimistic === undefined ? 0n : max(pessimistic.minCommitTs, pessimistic.forUpdateTs + 1n)
+  const calculated = max(calculatedTs, lockedTs)
   const isShort = value.length <= shortValueMaxBytes
   if (type === "put" && !isShort) txn.putValue(key, value)
   return {

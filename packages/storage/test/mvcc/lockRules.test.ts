@@ -173,6 +173,12 @@ describe("commit", () =>
     ["a secondary key at its forUpdateTs", region().lock(pushedSecondary), commit(52n), "put a@52, -lock a"],
     ["a pushed key that is only locked", region().lock({ ...pushedSecondary, type: "lock" }), commit(52n), "-lock a"],
     ["a primary key at its forUpdateTs", region().lock({ forUpdateTs: 52n }), commit(52n), "commitTsExpired"],
+    [
+      "an async key at its forUpdateTs",
+      region().lock({ forUpdateTs: 52n, secondaries: [] }),
+      commit(52n),
+      "put a@52, -lock a"
+    ],
     ["a primary key above its forUpdateTs", region().lock({ forUpdateTs: 52n }), commit(53n), "put a@53, -lock a"],
     [
       "an optimistic secondary key",

@@ -139,6 +139,12 @@ describe("locks", () =>
       "lock a"
     ],
     [
+      "a commit follows the version of such a lock",
+      lock(lateLock),
+      { ...locked, ...once, forUpdateTsConstraints: [{ index: 0, expectedForUpdateTs: 61n }] },
+      "committed 62, put a@62, -lock a"
+    ],
+    [
       "a late lock and a late prewrite do not commit twice",
       () => region().version(61n, { startTs: 50n }).lock(lateLock),
       { ...locked, ...once },
