@@ -1,5 +1,6 @@
 /** A lock call that waits for another transaction must not hold up the function's other calls. */
 import { expect, test } from "bun:test"
+import { Effect } from "effect"
 import { makeWorld, type World } from "../commitSweep/World.ts"
 
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
@@ -70,5 +71,62 @@ test("the function's own error is reported although its locked reads cannot be v
     world.isSchedulerDown = true
     throw new Error("sold out")
   })
+  const startMs = world.clock.nowMs()
   expect(await failed.catch(({ message }) => message)).toBe("sold out")
+  expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(500)
 })
+
+test("a call for a key returns once an earlier call has locked it, although that call waits for another key", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  const { ended } = await holdLock(world, 2_000)
+  const startMs = world.clock.nowMs()
+  await client.transactionAsync((txn) =>
+    Promise.any([world.run(txn.lock(["a", "n"])), world.run(txn.getForUpdate("a"))])
+  )
+  expect(world.clock.nowMs() - startMs).toBe(0)
+  await ended
+})
+
+test("thousands of concurrent calls for one key return in their order", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  const numbers = Array.from({ length: 5_000 }, (_, i) => i)
+  const returned: Array<number> = []
+  const lock = (txn, i: number) => Effect.map(txn.getForUpdate("a"), () => returned.push(i))
+  await world.run(
+    client.transaction((txn) => Effect.forEach(numbers, (i) => lock(txn, i), { concurrency: "unbounded" }))
+  )
+  expect(returned).toEqual(numbers)
+})
+
+test.each([
+  ["its removal is late", 300, [], 1_000],
+  ["the function has another primary key by then", 0, ["a"], 6_000]
+])(
+  "a key that an interrupted call has locked stays locked for the next call, although %s",
+  async (_, lateMs, others, holdMs) => {
+    await using world = await makeWorld("ReefKV", {})
+    let isFirst = true
+    const client = await world.connect(async (request) => {
+      if (request.case === "pessimisticRollback") await world.clock.pause(lateMs)
+      const reply = await world.deliver(request)
+      if (request.case !== "pessimisticLock" || !isFirst) return reply
+      isFirst = false
+      return world.clock.pause(lateMs === 0 ? 200 : 50).then(() => reply)
+    })
+    const order: Array<string> = []
+    const body = Effect.fnUntraced(function* (txn) {
+      yield* Effect.timeoutOption(txn.lock(["n"]), 10)
+      yield* Effect.sleep(90)
+      yield* txn.lock([...others, "n"])
+      yield* Effect.sleep(holdMs)
+      order.push("own")
+    })
+    const own = world.run(client.transaction(body))
+    await world.clock.pause(holdMs / 2)
+    await world.rival.transactionAsync((txn) => world.run(txn.lock(["n"])).then(() => order.push("rival")))
+    await own
+    expect(order).toEqual(["own", "rival"])
+  }
+)

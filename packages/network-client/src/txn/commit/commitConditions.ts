@@ -61,9 +61,16 @@ export const staleView = Effect.fnUntraced(function* (
   return limits.type === "Conflict" ? limits : yield* checkReads(txn, ts, { isPrewritten: false })
 })
 
+/** With snapshot isolation, a transaction that fails anyway waits at most this long for its validation. */
+const failureCheckMsMax = 500
+
 /**
  * Like `staleView`, for a transaction that fails anyway. With snapshot isolation it keeps its own error if the cluster
- * does not answer.
+ * does not answer soon.
  */
-export const staleViewOfFailure = (txn: CommittingTxn): Effect.Effect<Conflict | undefined, KvError> =>
-  txn.isolation === "serializable" ? staleView(txn) : Effect.orElseSucceed(staleView(txn), () => undefined)
+export const staleViewOfFailure = (txn: CommittingTxn): Effect.Effect<Conflict | undefined, KvError> => {
+  if (txn.isolation === "serializable" || !mayBeStale(txn)) return staleView(txn)
+  const untilMs = txn.parts.routing.runner.nowMs() + failureCheckMsMax
+  const checked = txn.parts.until(untilMs, staleView(txn), () => Effect.undefined)
+  return Effect.orElseSucceed(checked, () => undefined)
+}

@@ -2,12 +2,12 @@
  * The pessimistic locks that a transaction's function (its body) takes in one attempt, with `getForUpdate` and `lock`.
  * The first locked key becomes the primary key.
  *
- * The body can start several calls at once. A call waits for earlier calls that lock one of its keys, so that each key is
- * locked once and has one value. Otherwise they run concurrently. A lock expires without heartbeats to the primary key that
+ * The body can start several calls at once. They run concurrently, except that only one requests each key
+ * (KeyClaims.ts). A lock expires without heartbeats to the primary key that
  * it names. So a request that starts before any key is locked names its own key, which gets heartbeats too.
  */
 import { equalBytes, type kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { Deferred, Effect, Exit } from "effect"
+import { Deferred, Effect } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
@@ -18,6 +18,7 @@ import { conflictAt, isAboutRequest, refusalOf } from "../contract/txnErrors.ts"
 import type { Writing } from "../requests/commands.ts"
 import { withoutRepeats } from "../requests/commands.ts"
 import type { ClearLocks } from "./clearLocks.ts"
+import { KeyClaims } from "./KeyClaims.ts"
 import type { KeyQueue } from "./KeyQueue.ts"
 import { type GrantedLock, LockWait } from "./LockWait.ts"
 import { unlockLater } from "./lockLife.ts"
@@ -66,9 +67,10 @@ export class BodyLocks {
    * calculated timestamp of a locked version can be one higher.
    */
   private issuedTs: bigint | undefined
+  /** The highest `forUpdateTs` of a lock that an interrupted call may have got. Only a newer request replaces it. */
+  private unwantedTs = 0n
   private first: QueueWait | undefined
-  /** For each key that a call is still locking, by `mapKey`, the end of the last such call. */
-  private readonly pending = new Map<string, Deferred.Deferred<void>>()
+  private readonly claims = new KeyClaims()
   /** What the body has read from the snapshot while a call was still locking the key, by `mapKey`. */
   private readEarly: Map<string, Uint8Array | undefined> | undefined
   /** The number of running calls that began before any key was locked. */
@@ -83,30 +85,18 @@ export class BodyLocks {
 
   /** Locks the keys, and puts their values into the buffer. */
   take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
-    return Effect.suspend(() => {
-      const { pending } = this
-      const earlier = this.whenLocked(items)
-      const ids = items.map(({ key }) => mapKey(key))
-      const ended = Deferred.makeUnsafe<void>()
-      for (const id of ids) pending.set(id, ended)
-      const taken =
-        earlier === undefined ? this.takeMissing(items) : Effect.flatMap(earlier, () => this.takeMissing(items))
-      const end = Effect.suspend(() => {
-        for (const id of ids) if (pending.get(id) === ended) pending.delete(id)
-        return Deferred.succeed(ended, undefined)
-      })
-      // Later calls wait only for this one. So if it is interrupted, it must still end after the earlier calls.
-      return Effect.onExit(taken, (exit) =>
-        earlier !== undefined && Exit.hasInterrupts(exit)
-          ? Effect.sync(() => void this.txn.parts.routing.fork(Effect.asVoid(Effect.andThen(earlier, end))))
-          : end
-      )
+    const call = items.map(({ key }) => mapKey(key))
+    const claimAndTake: Effect.Effect<void, KvError> = Effect.suspend(() => {
+      const missing = call.filter((_, i) => !this.txn.writes.isLocked((items[i] as KeyItem).key))
+      const wait = this.claims.claim(call, missing)
+      return wait === undefined ? this.takeMissing(items) : Effect.flatMap(wait, () => claimAndTake)
     })
+    return this.claims.during(call, claimAndTake)
   }
 
   /** True if a call is still locking the key. */
   isLocking(key: Uint8Array): boolean {
-    return this.pending.size > 0 && this.pending.has(mapKey(key))
+    return this.claims.isWanted(mapKey(key))
   }
 
   /**
@@ -119,14 +109,6 @@ export class BodyLocks {
     this.readEarly ??= new Map()
     if (this.isLocking(key)) this.readEarly.set(mapKey(key), value && own(value))
     return value
-  }
-
-  /** Returns a wait for the end of the calls that are now locking any of the keys, or undefined if there are none. */
-  private whenLocked(items: ReadonlyArray<KeyItem>): Effect.Effect<void> | undefined {
-    const { pending } = this
-    if (pending.size === 0) return undefined
-    const calls = new Set(items.flatMap(({ key }) => pending.get(mapKey(key)) ?? []))
-    return calls.size === 0 ? undefined : Effect.forEach(calls, Deferred.await, { discard: true })
   }
 
   private takeMissing(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
@@ -175,9 +157,9 @@ export class BodyLocks {
     this.first?.leave()
   }
 
-  remove(items: ReadonlyArray<KeyItem>): void {
+  remove(items: ReadonlyArray<KeyItem>, forUpdateTs = TIMESTAMP_MAX): void {
     const { lockTs, parts } = this.txn
-    if (lockTs !== undefined) unlockLater(parts, items, lockTs, TIMESTAMP_MAX)
+    if (lockTs !== undefined) unlockLater(parts, items, lockTs, forUpdateTs)
   }
 
   private ask(items: ReadonlyArray<KeyItem>, startTs: bigint, wait: LockWait): Effect.Effect<void, KvError> {
@@ -187,6 +169,8 @@ export class BodyLocks {
       const onInterrupt = () =>
         Effect.sync(() => {
           isInterrupted = true
+          const askedTs = this.issuedTs ?? startTs
+          if (askedTs > this.unwantedTs) this.unwantedTs = askedTs
         })
       for (let left = withoutRepeats(items); left.length > 0; ) {
         if (this.needsNewTimestamp(left, startTs)) yield* this.renewTimestamp()
@@ -220,8 +204,10 @@ export class BodyLocks {
    */
   private removeUnwanted(locks: ReadonlyArray<GrantedLock>): void {
     const { isOpen, writes } = this.txn
-    const isWanted = (key: Uint8Array): boolean => writes.isLocked(key) || (isOpen && this.pending.has(mapKey(key)))
-    this.remove(locks.flatMap(({ key }) => (isWanted(key) ? [] : { key })))
+    const isWanted = (key: Uint8Array): boolean => writes.isLocked(key) || (isOpen && this.isLocking(key))
+    for (const { conflictTs } of locks) if (conflictTs > this.unwantedTs) this.unwantedTs = conflictTs
+    const unwanted = locks.flatMap(({ key }) => (isWanted(key) ? [] : { key }))
+    this.remove(unwanted, isOpen ? this.unwantedTs : TIMESTAMP_MAX)
   }
 
   private onLocked(locks: ReadonlyArray<GrantedLock>, primary: Uint8Array, startTs: bigint, askedTs: bigint): void {
@@ -238,6 +224,7 @@ export class BodyLocks {
       this.lockedAt ??= new Map()
       const ts = conflictTs > askedTs ? conflictTs : askedTs
       if (ts > (this.lockedAt.get(mapKey(key)) ?? 0n)) this.lockedAt.set(mapKey(key), ts)
+      this.claims.release(mapKey(key))
     }
     txn.startHeartBeats(startTs, this.primary)
     this.stopWaiting()
@@ -245,6 +232,7 @@ export class BodyLocks {
 
   private needsNewTimestamp(items: ReadonlyArray<KeyItem>, startTs: bigint): boolean {
     const { issuedTs = startTs, forUpdateTs = startTs, txn } = this
+    if (issuedTs <= this.unwantedTs) return true
     // A request for several keys fails if one is newer, and the writer of the last locked version often has them all.
     if (items.length > 1 && issuedTs < forUpdateTs) return true
     // Only a newer request replaces a rerun lock. Otherwise the release of that lock would remove the body's.

@@ -115,7 +115,7 @@ describe("concurrent calls", () => {
     run(take("p"))
     answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
     run(atOnce(take("a"), take("ab"), take("b"), take("c")))
-    expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0", "c of p at 0", "b of p at 9"])
+    expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0", "b of p at 0", "c of p at 0"])
   })
 
   test("go on beyond that number if the first calls are refused", () => {

@@ -33,8 +33,8 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
   {
     name: "overlapping calls lock a key twice, and the later reply has an older value",
     in: "BodyLocks.take",
-    from: "const earlier = this.whenLocked(items)",
-    to: "const earlier = undefined",
+    from: "const wait = this.claims.claim(call, missing)",
+    to: "const wait = undefined",
     also: [{ in: "lockAgain", from: "isValueNeeded && forUpdateTs < lock.forUpdateTs", to: "false" }],
     foundBy: 3838,
     breaks: "a call has a wrong result"
