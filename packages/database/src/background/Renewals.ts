@@ -62,6 +62,31 @@ export class Renewals {
     return Math.min(timerMsMax, this.startMs < this.endMs ? this.endMs - this.startMs : this.intervalMs)
   }
 
+  /**
+   * Returns whether `attempt` is still running after `timeoutMs`, the result of `begin`. A transaction can outlast its
+   * timeout by seconds while it finds out whether it has committed, and another process can take over meanwhile.
+   *
+   * If this process was blocked, the reply may be waiting to be read. So the attempt gets as much more time as the
+   * timer was late, up to one interval.
+   */
+  async isOverdue(attempt: Promise<unknown>, timeoutMs: number): Promise<boolean> {
+    const { clock, intervalMs } = this
+    const ended = new AbortController()
+    const end = (): void => ended.abort()
+    attempt.then(end, end)
+    const lateMsAfter = async (ms: number): Promise<number> => {
+      const dueMs = clock.nowMs() + ms
+      await clock.pause(ms, ended.signal)
+      return clock.nowMs() - dueMs
+    }
+    let lateMs = await lateMsAfter(timeoutMs)
+    if (lateMs > 0) {
+      do lateMs = await lateMsAfter(Math.min(lateMs, intervalMs))
+      while (lateMs > intervalMs)
+    }
+    return !ended.signal.aborted
+  }
+
   renewed(): void {
     this.endMs = this.startMs + this.leaseMs
     this.isOver = false

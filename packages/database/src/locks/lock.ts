@@ -262,15 +262,20 @@ const renew = async (
   lost: AbortController
 ): Promise<void> => {
   const lease = new Renewals(clock, ttlMs, firstEndMs)
+  let attempt: Promise<boolean | undefined> | undefined
   for (;;) {
     await lease.untilDue(done)
     if (done.aborted) return
     if (lease.isOverAfterPause()) break
     // Renew even if the lease has ended, because the token shows whether another process has taken the lock meanwhile.
     const timeoutMs = lease.begin()
-    const isRenewed = await change(store, key, token, (nowMs) => nowMs + ttlMs, timeoutMs).catch(() => undefined)
+    attempt = change(store, key, token, (nowMs) => nowMs + ttlMs, timeoutMs).catch(() => undefined)
+    if (await lease.isOverdue(attempt, timeoutMs)) break
+    const isRenewed = await attempt
     if (isRenewed === true) lease.renewed()
     else if (isRenewed === false || lease.isOverAfterFailure()) break
   }
   lost.abort(new KvError({ reason: "deadline", message: "the lease of the lock could not be renewed in time" }))
+  // An overdue renewal may still commit, so the release must follow it.
+  await attempt
 }

@@ -120,7 +120,10 @@ export class JobLease {
       if (signal.aborted) return
       if (lease.isOverAfterPause()) lose()
       try {
-        const { hasMessage, hasSlot } = await this.renew({ timeoutMs: lease.begin() })
+        const timeoutMs = lease.begin()
+        const attempt = this.renew({ timeoutMs })
+        if ((await lease.isOverdue(attempt, timeoutMs)) && !signal.aborted) lose()
+        const { hasMessage, hasSlot } = await attempt
         if ((!hasMessage && !this.isDone) || (!hasSlot && this.slot !== undefined)) lose()
         if (!hasMessage && !hasSlot) return
         lease.renewed()

@@ -175,3 +175,42 @@ test("the signal is aborted at the end of the lease if the store does not answer
   })
   expect(lostAfterMs).toBe(30_000)
 })
+
+/** Holds a lock for a minute, and runs `delay` before the reply to the first renewal, which begins after 10 s. */
+const holdWithLateRenewal = (delay: () => Promise<void>) => {
+  let calls = 0
+  const transaction: Kv["transaction"] = async (body, options) => {
+    const isFirstRenewal = ++calls === 2
+    const result = await store.transaction(body, options)
+    if (isFirstRenewal) await delay()
+    return result
+  }
+  return world.process({}, { transaction }).lock(["report"], { ttl: "30s" }, async ({ signal }) => {
+    const startMs = world.clock.nowMs()
+    await world.clock.pause(60_000, signal)
+    return { isAborted: signal.aborted, heldMs: world.clock.nowMs() - startMs }
+  })
+}
+
+test("the signal is aborted at the end of the lease, also if a renewal outlasts its timeout", async () => {
+  expect(await holdWithLateRenewal(() => world.clock.pause(22_000))).toEqual({ isAborted: true, heldMs: 30_000 })
+  expect(await record()).toEqual({ token: 1n, until: 0 })
+})
+
+test("a renewal that is answered just before the end of the lease keeps the lock", async () => {
+  expect(await holdWithLateRenewal(() => world.clock.pause(19_900))).toEqual({ isAborted: false, heldMs: 60_000 })
+})
+
+test.each([[[21_000]], [[35_000]], [[21_000, 20_000]]])(
+  "a renewal whose reply waits while the process is blocked for %j ms keeps the lock",
+  async (blocksMs) => {
+    const held = await holdWithLateRenewal(async () => {
+      for (const ms of blocksMs) {
+        await world.clock.pause(20)
+        world.block(ms)
+      }
+      await world.clock.pause(20)
+    })
+    expect(held).toEqual({ isAborted: false, heldMs: 60_000 })
+  }
+)
