@@ -34,7 +34,7 @@ export class Run {
   readonly rng: Rng
   /** What the workload has counted, for the result of the run. */
   readonly counts: Record<string, number> = {}
-  private readonly records: TransactionRecords | undefined
+  readonly records: TransactionRecords | undefined
   private readonly clients: Array<KvClient> = []
 
   constructor(world: World, options: RunOptions) {

@@ -130,6 +130,7 @@ export class Witness {
     const key = this.doomed.shift()
     if (key === undefined) return Effect.void
     this.rangeDeletions++
+    this.run.records?.onRangeDeletion(key)
     this.run.count("rangeDeletions")
     this.run.world.log(`witness: a range deletion of ${key}`)
     const range = { startKey: Buffer.from(key), endKey: Buffer.from(`${key}\0`) }
