@@ -1,5 +1,5 @@
 /** A power loss at the first append to a reused file of the Raft log's journal. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { copyRunningStore, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
@@ -58,5 +58,22 @@ test("a corrupt record of a reused file is refused if raft.db lacks it", () =>
       damaged[logFormat.recordsAt + 600]! ^= 1
       writeFileSync(journalIn(image), damaged)
       expect(yield* failureReason(lastIndexIn(image))).toBe("corrupt")
+    })
+  ))
+
+test("a corrupt record is refused if just one later record is missing from raft.db", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { append, directory } = yield* untilReuse
+      for (let i = 0; i < 4; i++) yield* append
+      const image = yield* newPath
+      copyRunningStore(directory, image)
+      using reads = spyOn(logFormat, "readRecords")
+      yield* lastIndexIn(image)
+      const [bytes, head, path] = reads.mock.calls.find((call) => call[2] === journalIn(image))!
+      const last = logFormat.readRecords(bytes, head, path, 0).at(-1)!.number
+      bytes[logFormat.recordsAt + 600]! ^= 1
+      expect(() => logFormat.readRecords(bytes, head, path, last - 1)).toThrow("corrupt")
+      expect(logFormat.readRecords(bytes, head, path, last)).toHaveLength(1)
     })
   ))

@@ -2,16 +2,18 @@
 import { expect, spyOn, test } from "bun:test"
 import { statSync } from "node:fs"
 import { join } from "node:path"
-import { WriteBatch } from "@reefkv/engine"
+import { type ReadView, WriteBatch } from "@reefkv/engine"
 import { overrideLimits } from "@reefkv/engine/internal/testing"
-import { bytes, runScoped } from "@reefkv/engine/testing"
-import { Effect, Fiber, Scheduler } from "effect"
+import { bytes, dumpView, runScoped } from "@reefkv/engine/testing"
+import { Effect, Exit, Fiber, Scheduler, Scope } from "effect"
 import { DataFile } from "../../src/data/DataFile.ts"
 import { spaceLimits } from "../../src/file/fileSpace.ts"
 import { makeSqliteEngine, type SqliteEngineHandle } from "../../src/index.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
 import { flushLimits } from "../../src/table/flushPieces.ts"
+import { FileWorker } from "../../src/worker/FileWorker.ts"
 import { newPath } from "../temporary.ts"
+import { watchThreads } from "../threads.ts"
 
 const noSync = { sync: false }
 const tableBytes = 100_000
@@ -96,6 +98,69 @@ test.each([
         yield* engine.flush
         expect(["idle", "worked"]).toContain(yield* Fiber.join(step))
       }
+    })
+  )
+})
+
+test("a synced write during a replacement sends no mark to the old file", async () => {
+  using _limits = copying()
+  await runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, tableBytes, blockingSyncs: false })
+      const sent: Array<string> = []
+      const write = Effect.gen(function* () {
+        const requests = spyOn(FileWorker.prototype, "request")
+        yield* engine.write(put(2, 1), { sync: true })
+        sent.push("write", ...requests.mock.calls.map(([work]) => work.type))
+        requests.mockRestore()
+      })
+      using _swaps = duringSwaps(1, write)
+      yield* engine.reclaim
+      yield* shrink(engine, directory)
+      expect(sent).toEqual(["write"])
+    })
+  )
+})
+
+test("a snapshot that is taken during a replacement stays readable", async () => {
+  using _limits = copying()
+  await runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const engine = yield* makeSqliteEngine({ directory, tableBytes, blockingSyncs: false })
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const views: Array<ReadView> = []
+      using _swaps = duringSwaps(
+        1,
+        Effect.map(Scope.provide(engine.snapshot, scope), (view) => void views.push(view))
+      )
+      yield* Effect.andThen(engine.write(put(1, 500_000), noSync), engine.flush)
+      yield* Effect.andThen(engine.write(put(1, 1), noSync), engine.flush)
+      for (let i = 0; i < 20 && views.length === 0; i++) yield* engine.reclaim
+      expect(views.map(dumpView)).toEqual([["default 01 00"]])
+      yield* Scope.close(scope, Exit.void)
+      yield* shrink(engine, directory)
+    })
+  )
+})
+
+test("a check of pages that begins during the close leaves no thread", async () => {
+  using _limits = copying()
+  using threads = watchThreads()
+  await runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeSqliteEngine({ directory: yield* newPath, blockingSyncs: false })
+      const { endThreads } = DataFile.prototype
+      const checks: Array<Promise<unknown>> = []
+      using _late = spyOn(DataFile.prototype, "endThreads").mockImplementation(function (this: DataFile, done) {
+        endThreads.call(this, done)
+        const check = () => new Promise((end) => this.copier.request({ type: "checkPages" }, end))
+        checks.push(Promise.resolve().then(check))
+      })
+      yield* Effect.andThen(engine.write(put(1, 500_000), noSync), engine.close)
+      expect(yield* Effect.promise(() => Promise.all(checks))).toHaveLength(1)
+      expect(threads.unclosed().length).toBe(0)
     })
   )
 })

@@ -209,3 +209,33 @@ test("a store keeps serving if the snapshot for a hash has to wait", () =>
       expect(typesOf(store)).toEqual([])
     })
   ))
+
+test("a snapshot that has to wait briefly is still hashed", () =>
+  runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore({
+        engine: (engine) => ({ ...engine, snapshot: Effect.andThen(Effect.sleep(5), engine.snapshot) })
+      })
+      yield* store.admin("a", { type: "consistencyCheck" })
+      yield* store.forMs(100)
+      expect(store.state.counters.regionsHashed).toBe(1)
+    })
+  ))
+
+test("a hash whose snapshot comes too late ends its round, and leaves no snapshot open", () =>
+  runTest(
+    Effect.gen(function* () {
+      let open = 0
+      const counted = Effect.acquireRelease(
+        Effect.sync(() => open++),
+        () => Effect.sync(() => open--)
+      )
+      const store = yield* startOneStore({
+        engine: (engine) => ({ ...engine, snapshot: Effect.andThen(Effect.delay(counted, 50), engine.snapshot) })
+      })
+      yield* store.admin("a", { type: "consistencyCheck" })
+      yield* store.forMs(200)
+      const check = store.state.checks.at(store.region("a").id, peerOf(store).appliedIndex)
+      expect({ open, busyMs: check?.busyMs }).toEqual({ open: 0, busyMs: 0 })
+    })
+  ))
