@@ -67,19 +67,19 @@ export class WriteAheadLog {
   }
 }
 
+/** Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has prevented that. */
+export const checkpoint = (db: Database): boolean => {
+  const [result] = db.pragma("wal_checkpoint(PASSIVE)") as [Record<"busy" | "checkpointed" | "log", number>]
+  return result.busy === 0 && result.checkpointed === result.log
+}
+
 /**
- * Copies the log into the file without waiting. Returns false if a reader, such as a snapshot, has kept that from
- * finishing.
- *
- * Also empties a log whose only frame marks the store as open. Otherwise a copy of the running store would contain that
- * frame. If the closed store were later copied to the same directory, the stale log would remain and prevent the copy
- * from opening (walMisfit.ts). A longer log keeps its space for the next flush.
+ * Like `checkpoint`, but also empties a log whose only frame marks the store as open. Otherwise a copy of the running
+ * store would contain that frame. If the closed store were later copied to the same directory, the stale log would
+ * remain and prevent the copy from opening (walMisfit.ts). A longer log keeps its space for the next flush.
  */
 export const checkpointFully = (db: Database): boolean => {
-  const [{ busy, checkpointed, log }] = db.pragma("wal_checkpoint(PASSIVE)") as [
-    Record<"busy" | "checkpointed" | "log", number>
-  ]
-  if (busy !== 0 || checkpointed !== log) return false
+  if (!checkpoint(db)) return false
   const wal = `${db.name}-wal`
   if (sizeOf(wal) !== walHeadBytes + frameBytes) return true
   truncateLog(db)

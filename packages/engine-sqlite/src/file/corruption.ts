@@ -20,7 +20,7 @@ export const isUnreadablePage = (cause: unknown): boolean => codeOf(cause) === "
 export const isCorruptPage = (cause: unknown): cause is Error =>
   codeOf(cause).startsWith("SQLITE_CORRUPT") || codeOf(cause) === wrongContentCode
 
-/** The maximum number of attempts at a read. */
+/** A read can fail once although its sectors are intact, for example while a cable or a network volume reconnects. */
 export const readAttemptsMax = 3
 
 /**

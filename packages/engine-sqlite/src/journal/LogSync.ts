@@ -28,13 +28,14 @@ export class LogSync {
   private readonly poolFd: number
   private readonly what: string
   private readonly names: FileNames | undefined
-  private isRunning = false
+  /** True during a sync on the pool. */
+  busy = false
   /** Work that runs at the end of the running sync, before its callers continue. */
   private readonly afterRunning: Array<() => void> = []
   /** The callers that the next sync on the pool covers. */
   private waiting: Array<Done> = []
   private onIdle: (() => void) | undefined
-  private failedWith: EngineError | undefined
+  failed: EngineError | undefined
   private averageMs = 0
   isClosing = false
   /** Set when the descriptors are closed. Their numbers may then belong to other files. */
@@ -57,13 +58,6 @@ export class LogSync {
     }
   }
 
-  get failed(): EngineError | undefined {
-    return this.failedWith
-  }
-  get busy(): boolean {
-    return this.isRunning
-  }
-
   /** Syncs without blocking the calling thread, which can send and receive messages meanwhile. */
   readonly sync: Effect.Effect<void, EngineError> = Effect.callback<void, EngineError>((resume) => {
     this.start((error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
@@ -76,7 +70,7 @@ export class LogSync {
       return
     }
     this.waiting.push(done)
-    if (!this.isRunning) this.runOnPool()
+    if (!this.busy) this.runOnPool()
   }
 
   /**
@@ -84,24 +78,24 @@ export class LogSync {
    * running, runs `work` at once.
    */
   afterSync(work: () => void): void {
-    if (this.isRunning) this.afterRunning.push(work)
+    if (this.busy) this.afterRunning.push(work)
     else work()
   }
 
   private runOnPool(): void {
     const { waiting, written } = this
     this.waiting = []
-    this.isRunning = true
+    this.busy = true
     const startedMs = performance.now()
     const end = (cause: unknown): void => {
       this.note(startedMs)
-      const error = cause === undefined ? this.failedWith : this.fail(cause)
+      const error = cause === undefined ? this.failed : this.fail(cause)
       if (error === undefined && written > this.synced) this.synced = written
-      this.isRunning = false
+      this.busy = false
       if (this.waiting.length > 0) this.runOnPool()
       if (this.afterRunning.length > 0) for (const work of this.afterRunning.splice(0)) work()
       for (const done of waiting) done(error)
-      if (!this.isRunning) this.onIdle?.()
+      if (!this.busy) this.onIdle?.()
     }
     if (this.names?.areDurable ?? true) syncDataLater(this.poolFd, end)
     else this.names?.syncLater((cause) => (cause === undefined ? syncDataLater(this.poolFd, end) : end(cause)))
@@ -119,12 +113,12 @@ export class LogSync {
    * of the write.
    */
   readonly syncSmall: Effect.Effect<void, EngineError> = Effect.suspend(() =>
-    !this.isRunning && this.averageMs < quickMs ? this.syncHere : this.sync
+    !this.busy && this.averageMs < quickMs ? this.syncHere : this.sync
   )
 
   /** Syncs on the calling thread; returns the error if it fails. */
   syncNow(): EngineError | undefined {
-    const refusal = this.failedWith ?? this.closed
+    const refusal = this.failed ?? this.closed
     if (refusal !== undefined) return refusal
     try {
       const startedMs = performance.now()
@@ -143,8 +137,8 @@ export class LogSync {
 
   /** Records a failed sync of the file or its directory. Returns the first failure, which all later syncs report. */
   fail(cause: unknown): EngineError {
-    this.failedWith ??= toEngineError(cause, this.what, this.path)
-    return this.failedWith
+    this.failed ??= toEngineError(cause, this.what, this.path)
+    return this.failed
   }
 
   /** Closes the descriptors after all requested syncs, then calls `last`. A later sync fails with reason "closed". */
@@ -156,7 +150,7 @@ export class LogSync {
       closeSync(this.poolFd)
       last()
     }
-    if (this.isRunning) this.onIdle = finish
+    if (this.busy) this.onIdle = finish
     else finish()
   }
 }

@@ -5,11 +5,9 @@
  */
 import { closeSync } from "node:fs"
 import { pageBytes } from "../contract/options.ts"
+import { frameBytes, frameHeadBytes, walHeadBytes } from "../file/WriteAheadLog.ts"
 import { openIfPresent, readSectors, sizeOf } from "./sectors.ts"
 
-const logHeadBytes = 32
-const frameHeadBytes = 24
-const frameBytes = frameHeadBytes + pageBytes
 const freeListAt = 32
 const lastRootAt = 52
 const mapEntryBytes = 5
@@ -51,7 +49,7 @@ export class Pages {
     this.file = openIfPresent(path)
     this.log = openIfPresent(`${path}-wal`)
     this.count = Math.ceil(sizeOf(this.file) / pageBytes)
-    if (sizeOf(this.log) > logHeadBytes) this.readLog()
+    if (sizeOf(this.log) > walHeadBytes) this.readLog()
     this.hasPointerMap = this.read(2)[0] === rootType || this.read(1).readUInt32BE(lastRootAt) > 0
     if (this.hasPointerMap) this.readPointerMap()
   }
@@ -84,13 +82,13 @@ export class Pages {
    * copied later frames into the file.
    */
   private readLog(): void {
-    const head = readSectors(this.log, 0, logHeadBytes).bytes
+    const head = readSectors(this.log, 0, walHeadBytes).bytes
     let before = head.subarray(24)
     this.isLogDamaged = head[0] === 0 || !hasChecksum(Buffer.alloc(8), [head.subarray(0, 24)], before)
     let salt = this.isLogDamaged ? undefined : head.subarray(16, 24)
     let isBroken = false
     const uncommitted: Array<readonly [page: number, place: number]> = []
-    for (let at = logHeadBytes, size = sizeOf(this.log); at + frameBytes <= size; at += frameBytes) {
+    for (let at = walHeadBytes, size = sizeOf(this.log); at + frameBytes <= size; at += frameBytes) {
       const { bytes: frame, holes } = readSectors(this.log, at, frameBytes)
       // An unreadable frame counts as corruption, because it may have been committed. A frame that only fails its
       // checksum may be the normal result of a crash.

@@ -1,11 +1,10 @@
 /** Reads files on a disk that has unreadable sectors. */
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
 import { codeOf } from "@reefkv/disk"
+import { readAttemptsMax } from "../file/corruption.ts"
 
 /** The operating system reads whole blocks of this size, so one bad sector makes its block unreadable. */
 const blockBytes = 4096
-/** A read can fail once although its sectors are intact, for example while a cable or a network volume reconnects. */
-const readAttemptsMax = 3
 
 export interface ReadBytes {
   /** The bytes that were read. Missing and unreadable bytes are filled with zeros, which fail every checksum. */

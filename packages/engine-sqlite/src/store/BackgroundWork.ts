@@ -35,11 +35,10 @@ export class BackgroundWork {
 
   /** Runs one step. If the engine cannot write, only a rebuild runs. */
   step(): Reclaim {
-    const { digests, rebuild, reclaimer } = this.parts
+    const { rebuild, reclaimer } = this.parts
     if (rebuild.isDue) return rebuild.step
     if (!this.mayReclaim()) return Effect.succeed("idle")
-    const step = digests.mismatches.length === 0 ? reclaimer.step : Effect.succeed("idle" as const)
-    return Effect.flatMap(step, (result) => (result === "worked" ? Effect.succeed(result) : this.buildDigests()))
+    return Effect.flatMap(reclaimer.step, (end) => (end === "worked" ? Effect.succeed(end) : this.buildDigests()))
   }
 
   /** Runs steps until no work is left or the time has passed. A failure is logged. */

@@ -19,7 +19,7 @@ import { type FamilyRange, mismatched, taggedFamilies } from "../digest/RangeDig
 import { countedTransaction, counterName, parseCounter } from "../file/commitCounter.ts"
 import { connect } from "../file/connection.ts"
 import { repeatingFailedReads, wrongContent } from "../file/corruption.ts"
-import { WriteAheadLog } from "../file/WriteAheadLog.ts"
+import { checkpoint, WriteAheadLog } from "../file/WriteAheadLog.ts"
 import { MemTableWriter, type WriterStatements } from "./MemTableWriter.ts"
 
 export const draftPath = (path: string): string => `${path}.next`
@@ -241,12 +241,6 @@ export class Draft {
     this.wal.close()
     this.db.close()
   }
-}
-
-/** Runs a checkpoint. Returns false if a reader has kept pages in the write-ahead log. */
-const checkpoint = (db: Database): boolean => {
-  const [result] = db.pragma("wal_checkpoint(PASSIVE)") as [Record<"busy" | "checkpointed" | "log", number>]
-  return result.busy === 0 && result.checkpointed === result.log
 }
 
 /**
