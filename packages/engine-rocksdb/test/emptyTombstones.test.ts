@@ -7,8 +7,9 @@ import { bytes, dumpView, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { loadBinding } from "../src/binding.ts"
 import { makeRocksdbEngine, type RocksdbEngineHandle } from "../src/index.ts"
+import { maybeRefilled, RangeTombstones } from "../src/RangeTombstones.ts"
 import { Rows } from "../src/Rows.ts"
-import { sweepLimits } from "../src/Sweeper.ts"
+import { sweep, sweepLimits } from "../src/Sweeper.ts"
 import { ownSpace, spaceOf } from "../src/spaces.ts"
 import { readTombstones } from "../src/tombstoneRecords.ts"
 import { newPath } from "./temporary.ts"
@@ -93,3 +94,25 @@ test.each([
     })
   )
 )
+
+test("a sweep forgets the empty records, so that no later change deletes a new record with the same key", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      yield* inLife(directory, fill)
+      const after = yield* withRows(directory, (rows) => {
+        const { families, number } = readTombstones(rows)
+        const range = { start: bytes(5), end: bytes(9), number: number + 1, refilled: maybeRefilled() }
+        const before = {
+          number: number + 1,
+          families: { ...families, default: new RangeTombstones([range]) },
+          emptyRecords: [bytes(5)]
+        }
+        const stage = rows.stage()
+        const swept = sweep(rows, stage, before, 1, { deletes: 0, deletedBytes: 0 })
+        stage.commit()
+        return swept
+      })
+      expect([after.emptyRecords ?? [], after.families.default.list]).toEqual([[], []])
+    })
+  ))

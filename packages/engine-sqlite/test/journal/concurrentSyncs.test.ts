@@ -5,6 +5,7 @@ import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engin
 import { Effect, Fiber, Scheduler } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { FileNames } from "../../src/journal/FileNames.ts"
+import { Journal } from "../../src/journal/Journal.ts"
 import { newPath } from "../temporary.ts"
 
 test.each([true, false])(
@@ -59,3 +60,19 @@ test("a sync after a kill and a restart makes the names of the recovered journal
       expect(syncLater).toHaveBeenCalledTimes(1)
     })
   ))
+
+test.each([true, false])("no sync of a closed journal reports unsynced batches as durable (here: %p)", (here) =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeSqliteEngine({ directory: yield* newPath })
+      using syncs = spyOn(Journal.prototype, "sync")
+      yield* engine.sync
+      const journal = syncs.mock.contexts[0] as Journal
+      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes()), { sync: false })
+      // These syncs were requested before the close, and their fibers continue after it.
+      const late = [journal.sync(here), journal.sync(here)]
+      yield* engine.close
+      expect(yield* Effect.forEach(late, failureReason)).toEqual(["closed", "closed"])
+    })
+  )
+)
