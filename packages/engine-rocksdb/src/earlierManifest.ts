@@ -4,12 +4,20 @@
  * MANIFEST. The earlier MANIFEST is then still present and valid, because RocksDB deletes it, and the files that only
  * it lists, after that sync.
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs"
 import { join } from "node:path"
-import { writeWholeFile } from "@reefkv/disk/internal"
+import { syncDirectory, writeWholeFile } from "@reefkv/disk/internal"
 
 const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray<number> =>
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
+
+/** Writes under another name first, because `writeWholeFile` removes its file if the last sync fails. */
+const replaceCurrent = (folder: string, content: string): void => {
+  const next = join(folder, "CURRENT.next")
+  writeWholeFile(next, content)
+  renameSync(next, join(folder, "CURRENT"))
+  syncDirectory(folder)
+}
 
 /**
  * Points CURRENT at the earlier MANIFEST if a power loss has lost the new MANIFEST. Returns a function that undoes the
@@ -30,9 +38,9 @@ export const useEarlierManifest = (folder: string): (() => void) | undefined => 
   const wasInUse = writtenAfterSync.some((number) => number > wanted)
   if (earlier === 0 || earlier >= wanted || wasInUse) return undefined
   const repaired = `MANIFEST-${String(earlier).padStart(6, "0")}\n`
-  writeWholeFile(path, repaired)
+  replaceCurrent(folder, repaired)
   return () => {
     // If CURRENT has changed, an open for writing has made it valid, so keep it.
-    if (readFileSync(path, "latin1") === repaired) writeWholeFile(path, current)
+    if (readFileSync(path, "latin1") === repaired) replaceCurrent(folder, current)
   }
 }

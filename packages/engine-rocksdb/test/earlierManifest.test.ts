@@ -1,5 +1,6 @@
 /** After a power loss, the new CURRENT file exists, but the MANIFEST that it names has no directory entry. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
@@ -107,5 +108,19 @@ test("undoing the repair keeps a CURRENT that RocksDB has written since", () =>
       writeFileSync(join(folder, "CURRENT"), "MANIFEST-000060\n")
       undo()
       expect(readFileSync(join(folder, "CURRENT"), "latin1")).toBe("MANIFEST-000060\n")
+    })
+  ))
+
+test("a failed sync of the folder during the repair does not delete CURRENT", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const folder = join(yield* withoutManifest, "data")
+      const { fsyncSync } = fs
+      using _sync = spyOn(fs, "fsyncSync").mockImplementation((fd) => {
+        if (fs.fstatSync(fd).isDirectory()) throw Object.assign(new Error("EIO"), { code: "EIO", syscall: "fsync" })
+        fsyncSync(fd)
+      })
+      expect(() => useEarlierManifest(folder)).toThrow("EIO")
+      expect(readdirSync(folder)).toContain("CURRENT")
     })
   ))
