@@ -12,23 +12,35 @@ import { missingFile } from "./rocksdbError.ts"
 
 const blockBytes = 32_768
 /** A checksum, two bytes of length, and the type. */
-const headerBytes = 7
+export const headerBytes = 7
 const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
 
-/** Throws EngineError if the MANIFEST in RocksDB's `folder` is missing or has such a corrupt record type. */
-export const checkManifest = (folder: string): void => {
+/** Reads the MANIFEST that CURRENT names, if it names one. Throws EngineError if that file is missing. */
+export const readManifest = (folder: string): { readonly name: string; readonly bytes: Buffer } | undefined => {
   const current = join(folder, "CURRENT")
   const name = isPresent(current) ? /^MANIFEST-\d+/.exec(readFileSync(current, "latin1"))?.[0] : undefined
-  if (name === undefined) return
+  if (name === undefined) return undefined
   // Report the missing file here, because RocksDB would only say that the database does not exist.
   if (!isPresent(join(folder, name))) throw missingFile(dirname(folder), `${basename(folder)}/${name}`)
-  const bytes = readFileSync(join(folder, name))
+  return { name, bytes: readFileSync(join(folder, name)) }
+}
+
+/** Yields the offset of each header that RocksDB reads. */
+export function* headersIn(bytes: Buffer): Generator<number> {
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const end = Math.min(bytes.length, block + blockBytes)
     for (let at = block; at + headerBytes <= end; at += headerBytes + bytes.readUInt16LE(at + 4)) {
       // RocksDB skips the rest of the block after an empty header, which a power loss leaves for an unsynced record.
       if (bytes.readUIntLE(at + 4, 3) === 0) break
-      if (recycledTypes.has(bytes[at + 6]!)) throw damagedFile(`a record of ${name}`, folder)
+      yield at
     }
   }
+}
+
+/** Throws EngineError if the MANIFEST in RocksDB's `folder` is missing or has such a corrupt record type. */
+export const checkManifest = (folder: string): void => {
+  const manifest = readManifest(folder)
+  if (manifest === undefined) return
+  for (const at of headersIn(manifest.bytes))
+    if (recycledTypes.has(manifest.bytes[at + 6]!)) throw damagedFile(`a record of ${manifest.name}`, folder)
 }

@@ -25,13 +25,13 @@ const wholeRecord = 1
 type Field = number | ReadonlyArray<number>
 
 /** Encodes a number as a varint, and a byte string as its length followed by its bytes. */
-const encode = (field: Field): Array<number> => {
+export const encode = (field: Field): Array<number> => {
   if (typeof field !== "number") return [field.length, ...field]
   return field < 128 ? [field] : [128 + (field % 128), ...encode(Math.floor(field / 128))]
 }
 
 /** CRC-32C, which RocksDB stores rotated and with an offset. */
-const checksumOf = (bytes: Uint8Array): number => {
+export const checksumOf = (bytes: Uint8Array): number => {
   let crc = -1
   for (const byte of bytes) {
     crc ^= byte

@@ -14,6 +14,7 @@ import { Rows } from "./Rows.ts"
 import { toEngineError } from "./rocksdbError.ts"
 import { dataFolder, openDirectory, raftFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
+import { cutTornRecord } from "./tornManifest.ts"
 
 export const peekRocksdb = Effect.fnUntraced(function* (
   directory: string
@@ -29,6 +30,10 @@ export const peekRocksdb = Effect.fnUntraced(function* (
     ({ release }) => Effect.sync(release)
   )
   yield* peekSqlite(join(directory, raftFolder), "raftLog")
+  yield* Effect.acquireRelease(
+    attempt(() => cutTornRecord(binding, directory)),
+    (undo) => Effect.sync(() => undo?.())
+  )
   const { cacheBytes, writeBufferBytes } = defaults
   const rows = yield* Effect.acquireRelease(
     attempt(

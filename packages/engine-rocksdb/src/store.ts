@@ -20,10 +20,12 @@ import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"
 import { type RocksdbOptions, sharesOf } from "./options.ts"
+import { refuseOutdatedManifest } from "./outdatedManifest.ts"
 import { peekRocksdb } from "./peek.ts"
 import { openRocksdbEngine, type RocksdbEngineHandle } from "./RocksdbEngine.ts"
 import { toEngineError } from "./rocksdbError.ts"
 import { dataFolder, type Folder, openDirectory, raftFolder } from "./storeDirectory.ts"
+import { cutTornRecord } from "./tornManifest.ts"
 
 export interface RocksdbStore {
   readonly engine: RocksdbEngineHandle
@@ -49,6 +51,8 @@ const parts = <A>(
       Effect.catch(attempt(options, directory.adoptFiles), ({ message }) => Effect.logWarning(message))
     )
     const other = yield* others
+    yield* attempt(options, () => cutTornRecord(binding, options.directory))
+    yield* attempt(options, () => refuseOutdatedManifest(binding, options.directory))
     const engine = yield* Effect.acquireRelease(
       attempt(options, () => openRocksdbEngine(binding, options)),
       ({ close }) => close

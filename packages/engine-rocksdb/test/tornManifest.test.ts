@@ -1,11 +1,13 @@
 import { expect, test } from "bun:test"
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { checkManifest } from "../src/checkManifest.ts"
-import { makeRocksdbEngine } from "../src/index.ts"
+import { checkManifest, headersIn } from "../src/checkManifest.ts"
+import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
+import { checksumOf } from "../src/manifestOf.ts"
+import { peekRocksdb } from "../src/peek.ts"
 import { newPath } from "./temporary.ts"
 
 const sectorBytes = 512
@@ -32,5 +34,70 @@ test("an empty header in the MANIFEST does not hide a corrupt record type in the
       writeFileSync(join(folder, "CURRENT"), "MANIFEST-000001\n")
       writeFileSync(join(folder, "MANIFEST-000001"), Buffer.concat([Buffer.alloc(32_768), Buffer.alloc(40, 5)]))
       expect(() => checkManifest(folder)).toThrow("a record of MANIFEST-000001")
+    })
+  ))
+
+/** A closed store with one row. The MANIFEST's last record but one adds its table, and has the row's key. */
+const storeWith = Effect.fnUntraced(function* (key: Uint8Array) {
+  const directory = yield* newPath
+  const write = ({ engine }) => engine.write(new WriteBatch().put("default", key, bytes(2)), { sync: true })
+  yield* Effect.scoped(Effect.flatMap(makeRocksdbStore({ directory }), write))
+  const folder = join(directory, "data")
+  const files = () =>
+    readdirSync(folder)
+      .filter((name) => !name.startsWith("LOG"))
+      .sort()
+      .map((name) => `${name} ${Bun.hash(readFileSync(join(folder, name)))}`)
+  const read = Effect.scoped(
+    Effect.map(makeRocksdbStore({ directory }), ({ engine }) => engine.latest.get("default", key))
+  )
+  return { directory, files, read, manifest: join(folder, readFileSync(join(folder, "CURRENT"), "latin1").trim()) }
+})
+
+/** Appends a record of several sectors, of which one was lost. */
+const appendTorn = (manifest: string, lostSector: number) => {
+  const record = Buffer.alloc(3 * sectorBytes, 9)
+  record.writeUInt16LE(record.length - 7, 4)
+  record[6] = 1
+  record.writeUInt32LE(checksumOf(record.subarray(6)))
+  const from = lostSector * sectorBytes - (readFileSync(manifest).length % sectorBytes)
+  appendFileSync(manifest, record.fill(0, from, Math.min(record.length, from + sectorBytes)))
+}
+
+test.each([1, 3])("the store opens if a power loss has lost sector %d of an unsynced record of the MANIFEST", (lost) =>
+  runScoped(
+    Effect.gen(function* () {
+      const { directory, files, manifest, read } = yield* storeWith(bytes(1))
+      appendTorn(manifest, lost)
+      const before = files()
+      const peeked = yield* Effect.scoped(Effect.map(peekRocksdb(directory), (peek) => peek.get("default", bytes(1))))
+      expect([peeked, files()]).toEqual([bytes(2), before])
+      expect([yield* read, yield* read]).toEqual([bytes(2), bytes(2)])
+    })
+  )
+)
+
+test.each([true, false])("a lost sector of a needed record is refused unchanged (data.durable: %p)", (hasDurable) =>
+  runScoped(
+    Effect.gen(function* () {
+      const { directory, files, manifest, read } = yield* storeWith(new Uint8Array(2_000).fill(9))
+      const content = readFileSync(manifest)
+      const last = [...headersIn(content)].at(-2)!
+      const from = last - (last % sectorBytes) + 2 * sectorBytes
+      writeFileSync(manifest, content.fill(0, from, from + sectorBytes))
+      if (!hasDurable) rmSync(join(directory, "data.durable"))
+      const before = files()
+      expect((yield* Effect.flip(read)).reason).toBe("corrupt")
+      expect(files()).toEqual(before)
+    })
+  )
+)
+
+test("an intact record with a sector of zeros is kept", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { manifest, read } = yield* storeWith(new Uint8Array(2_000))
+      expect(readFileSync(manifest).includes(Buffer.alloc(2 * sectorBytes))).toBe(true)
+      expect(yield* read).toEqual(bytes(2))
     })
   ))

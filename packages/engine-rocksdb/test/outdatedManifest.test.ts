@@ -1,0 +1,37 @@
+import { expect, spyOn, test } from "bun:test"
+import { readdirSync, readFileSync, statSync, truncateSync } from "node:fs"
+import { join } from "node:path"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
+import { loadBinding, makeRocksdbEngine } from "../src/index.ts"
+import { newPath } from "./temporary.ts"
+
+test("an open that is refused for an outdated MANIFEST deletes no table", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const batch = new WriteBatch().put("default", new Uint8Array(400).fill(1), bytes(2))
+      yield* Effect.scoped(Effect.flatMap(makeRocksdbEngine({ directory }), (one) => one.write(batch, { sync: true })))
+      const manifest = join(directory, "data", readFileSync(join(directory, "data/CURRENT"), "latin1").trim())
+      truncateSync(manifest, statSync(manifest).size - 100)
+      expect((yield* Effect.flip(makeRocksdbEngine({ directory }))).message).toContain("batch 1 was durable")
+      expect(readdirSync(join(directory, "data")).filter((name) => name.endsWith(".sst"))).toHaveLength(1)
+    })
+  ))
+
+test("a start whose MANIFEST lists every table needs no read-only open", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      using opens = spyOn((yield* loadBinding()).RocksDatabase, "open")
+      for (const n of [1, 2, 3]) {
+        const batch = new WriteBatch().put("default", bytes(n), bytes(2))
+        yield* Effect.scoped(
+          Effect.flatMap(makeRocksdbEngine({ directory }), (one) => one.write(batch, { sync: true }))
+        )
+      }
+      const readOnly = opens.mock.calls.map(([, options]) => options.readOnly)
+      expect([...new Set(readOnly)]).toEqual([false])
+    })
+  ))
