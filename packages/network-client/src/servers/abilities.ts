@@ -74,6 +74,8 @@ const abilities = {
   asyncCommit: onlyReefKv,
   /** Large requests can commit in one phase. TiKV's own clients never do that, so it is untested there. */
   largeOnePhase: onlyReefKv,
+  /** Pessimistic locks survive the loss of a leader. They still expire, so no check may be skipped for this reason. */
+  replicatedLocks: onlyReefKv,
   /**
    * Reads and locks hold back the GC safe point, and a read below it is refused. TiKV answers such a read with whatever
    * versions remain.

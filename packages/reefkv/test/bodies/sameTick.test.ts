@@ -3,6 +3,7 @@
  * version. No time passes, so the scheduler issues exactly that timestamp next.
  */
 import { expect, test } from "bun:test"
+import { Effect } from "effect"
 import { StoreView } from "../commitSweep/StoreView.ts"
 import { makeWorld } from "../commitSweep/World.ts"
 
@@ -74,4 +75,35 @@ test("a request for the rival's other keys is not refused", async () => {
   await using world = await start()
   await world.afterRival("abc", (txn) => world.run(txn.lock(["a", "b", "c"])))
   expect(world.requests.filter((name) => name === "pessimisticLock")).toHaveLength(2)
+})
+
+test("the late removal of an interrupted call's lock at that version spares the next lock", async () => {
+  await using world = await start()
+  const [isSent, isChanged, isRemoving] = [0, 1, 2].map(() => Promise.withResolvers<void>())
+  const client = await world.connect(async (request) => {
+    if (request.case === "pessimisticLock") {
+      isSent.resolve()
+      await isChanged.promise
+    } else if (request.case === "pessimisticRollback") {
+      isRemoving.resolve()
+      await world.clock.pause(300)
+    }
+    return world.deliver(request)
+  })
+  const order: Array<string> = []
+  const body = Effect.fnUntraced(function* (txn) {
+    const sent = Effect.promise(() => isSent.promise)
+    yield* Effect.raceFirst(txn.lock(["n"]), sent)
+    yield* Effect.promise(() => world.rival.transactionAsync((other) => other.put("n", "1")))
+    isChanged.resolve()
+    yield* Effect.promise(() => isRemoving.promise)
+    yield* txn.lock(["n"])
+    yield* Effect.sleep(1_000)
+    order.push("own")
+  })
+  const own = world.run(client.transaction(body))
+  await world.clock.pause(500)
+  await world.rival.transactionAsync((txn) => world.run(txn.lock(["n"])).then(() => order.push("rival")))
+  await own
+  expect(order).toEqual(["own", "rival"])
 })

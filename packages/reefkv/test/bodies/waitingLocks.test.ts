@@ -76,17 +76,20 @@ test("the function's own error is reported although its locked reads cannot be v
   expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(500)
 })
 
-test("a call for a key returns once an earlier call has locked it, although that call waits for another key", async () => {
-  await using world = await makeWorld("ReefKV", {})
-  const client = await world.connect(world.deliver)
-  const { ended } = await holdLock(world, 2_000)
-  const startMs = world.clock.nowMs()
-  await client.transactionAsync((txn) =>
-    Promise.any([world.run(txn.lock(["a", "n"])), world.run(txn.getForUpdate("a"))])
-  )
-  expect(world.clock.nowMs() - startMs).toBe(0)
-  await ended
-})
+test.each(["an", "na"])(
+  "a call for a free key returns, although an earlier call for the keys %s waits",
+  async (keys) => {
+    await using world = await makeWorld("ReefKV", {})
+    const client = await world.connect(world.deliver)
+    const { ended } = await holdLock(world, 2_000)
+    const startMs = world.clock.nowMs()
+    await client.transactionAsync((txn) =>
+      Promise.any([world.run(txn.lock([...keys])), world.run(txn.getForUpdate("a"))])
+    )
+    expect(world.clock.nowMs() - startMs).toBe(0)
+    await ended
+  }
+)
 
 test("thousands of concurrent calls for one key return in their order", async () => {
   await using world = await makeWorld("ReefKV", {})
@@ -128,5 +131,27 @@ test.each([
     await world.rival.transactionAsync((txn) => world.run(txn.lock(["n"])).then(() => order.push("rival")))
     await own
     expect(order).toEqual(["own", "rival"])
+  }
+)
+
+test.each(["TiKV", "ReefKV"])(
+  "on %s, an error from a lost lock is not reported, although the validation is slow",
+  async (servers) => {
+    await using world = await makeWorld(servers, {})
+    await world.rival.transactionAsync((txn) => [..."an"].map((key) => txn.put(key, "old")))
+    const client = await world.connect(async (request) => {
+      if (request.case === "batchGet") await world.clock.pause(600)
+      return request.case === "txnHeartBeat" && runs === 1 ? "lost" : world.deliver(request)
+    })
+    let runs = 0
+    await client.transactionAsync(async (txn) => {
+      const a = await world.run(txn.getForUpdate("a"))
+      if (++runs === 1) {
+        await (servers === "TiKV" ? world.changeLeader() : world.clock.pause(3_500))
+        await world.rival.transactionAsync((other) => [..."an"].map((key) => other.put(key, "new")))
+      }
+      if (textOf(a) !== textOf(await world.run(txn.getForUpdate("n")))) throw new Error("two points in time")
+    })
+    expect(runs).toBe(2)
   }
 )

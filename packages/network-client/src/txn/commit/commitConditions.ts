@@ -4,7 +4,9 @@
  */
 import { Effect, Result } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
+import { isKnownToHave } from "../../servers/abilities.ts"
 import { conflictAt } from "../contract/txnErrors.ts"
+import { lockTtlMs } from "../locks/lockLife.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { checkReads } from "./checkReads.ts"
 import { type Conflict, conflict, timeIsOver } from "./Outcome.ts"
@@ -66,11 +68,14 @@ const failureCheckMsMax = 500
 
 /**
  * Like `staleView`, for a transaction that fails anyway. With snapshot isolation it keeps its own error if the cluster
- * does not answer soon.
+ * does not answer. It waits until its deadline only if a lost lock is plausible: after a lock's life, beside a rerun
+ * lock, or on TiKV.
  */
 export const staleViewOfFailure = (txn: CommittingTxn): Effect.Effect<Conflict | undefined, KvError> => {
   if (txn.isolation === "serializable" || !mayBeStale(txn)) return staleView(txn)
-  const untilMs = txn.parts.routing.runner.nowMs() + failureCheckMsMax
+  const { routing } = txn.parts
+  const mayLoseLocks = txn.ageMs >= lockTtlMs || txn.hasTwoTimestamps || !isKnownToHave(routing, "replicatedLocks")
+  const untilMs = mayLoseLocks ? txn.deadlineMs : routing.runner.nowMs() + failureCheckMsMax
   const checked = txn.parts.until(untilMs, staleView(txn), () => Effect.undefined)
   return Effect.orElseSucceed(checked, () => undefined)
 }

@@ -86,12 +86,7 @@ export class BodyLocks {
   /** Locks the keys, and puts their values into the buffer. */
   take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
     const call = items.map(({ key }) => mapKey(key))
-    const claimAndTake: Effect.Effect<void, KvError> = Effect.suspend(() => {
-      const missing = call.filter((_, i) => !this.txn.writes.isLocked((items[i] as KeyItem).key))
-      const wait = this.claims.claim(call, missing)
-      return wait === undefined ? this.takeMissing(items) : Effect.flatMap(wait, () => claimAndTake)
-    })
-    return this.claims.during(call, claimAndTake)
+    return this.claims.during(call, this.takeMissing(call, items))
   }
 
   /** True if a call is still locking the key. */
@@ -111,23 +106,31 @@ export class BodyLocks {
     return value
   }
 
-  private takeMissing(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
-    const missing = items.filter(({ key }) => !this.txn.writes.isLocked(key))
-    if (missing.length === 0) return Effect.void
-    if (this.primary !== undefined) return this.request(missing)
-    if (this.firstCalls === firstCallsMax) {
-      this.firstCallEnded ??= Deferred.makeUnsafe()
-      return Effect.flatMap(Deferred.await(this.firstCallEnded), () => this.takeMissing(missing))
-    }
-    this.firstCalls++
-    // Lock one key first, because the others must name a key that is locked.
-    const first = Effect.onExit(this.request(missing.slice(0, 1)), () => {
-      const ended = this.firstCallEnded
-      this.firstCalls--
-      this.firstCallEnded = undefined
-      return ended === undefined ? Effect.void : Deferred.succeed(ended, undefined)
+  private takeMissing(call: ReadonlyArray<string>, items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
+    return Effect.suspend(() => {
+      const missing = items.filter(({ key }) => !this.txn.writes.isLocked(key))
+      if (missing.length === 0) return Effect.void
+      const goOn = () => this.takeMissing(call, missing)
+      const isFirst = this.primary === undefined
+      if (isFirst && this.firstCalls === firstCallsMax) {
+        this.firstCallEnded ??= Deferred.makeUnsafe()
+        return Effect.flatMap(Deferred.await(this.firstCallEnded), goOn)
+      }
+      // Lock one key first, because the others must name a key that is locked.
+      const asked = isFirst ? missing.slice(0, 1) : missing
+      const ids = asked.map(({ key }) => mapKey(key))
+      const wait = this.claims.claim(call, ids)
+      if (wait !== undefined) return Effect.flatMap(wait, goOn)
+      if (!isFirst) return this.request(asked)
+      this.firstCalls++
+      const first = Effect.onExit(this.request(asked), () => {
+        const ended = this.firstCallEnded
+        this.firstCalls--
+        this.firstCallEnded = undefined
+        return ended === undefined ? Effect.void : Deferred.succeed(ended, undefined)
+      })
+      return missing.length === 1 ? first : Effect.flatMap(first, goOn)
     })
-    return missing.length === 1 ? first : Effect.flatMap(first, () => this.takeMissing(missing))
   }
 
   private request(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
@@ -174,6 +177,8 @@ export class BodyLocks {
         })
       for (let left = withoutRepeats(items); left.length > 0; ) {
         if (this.needsNewTimestamp(left, startTs)) yield* this.renewTimestamp()
+        // An unwanted lock can be at a calculated timestamp, which is the one that the scheduler has just issued.
+        if (this.issuedTs === this.unwantedTs) yield* this.renewTimestamp()
         if (!txn.isOpen) return yield* txn.endedError()
         const forUpdateTs = this.issuedTs ?? startTs
         const locking = {

@@ -148,6 +148,28 @@ describe("concurrent calls", () => {
     expect(sent("pessimisticRollback")).toEqual([])
   })
 
+  test("remove the lock of an interrupted call at the newer version that it has locked", () => {
+    const { answers, fork, run, sent, take } = setUp()
+    answers.pessimisticLock = () => ({ ...grantedAt(tsAt(5)), afterMs: 9 })
+    const interrupted = fork(take("a"))
+    run(Effect.sleep(3))
+    interrupted.interruptUnsafe()
+    run(Effect.sleep(100))
+    expect(sent("pessimisticRollback")).toMatchObject([{ keys: ["a"], forUpdateTs: tsAt(5) }])
+  })
+
+  test("request a key only once, although a call that waits for it is interrupted", () => {
+    const { answers, fork, run, sent, take } = setUp()
+    run(take("p"))
+    answers.pessimisticLock = () => ({ ...grantedAt(0n), afterMs: 9 })
+    fork(take("a"))
+    const waiting = fork(take("a"))
+    run(Effect.sleep(3))
+    waiting.interruptUnsafe()
+    run(take("a"))
+    expect(requestsOf(sent).slice(1)).toEqual(["a of p at 0"])
+  })
+
   test("go on if an earlier call is interrupted", () => {
     const { answers, fork, run, take, txn } = setUp()
     answers.pessimisticLock = inTurn({ ...refusedWith(denied), afterMs: 9 }, grantedAt(0n))

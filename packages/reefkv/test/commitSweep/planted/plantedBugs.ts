@@ -32,8 +32,8 @@ const latePrewriteAfterRead = (way: string, request: string): Plan => ({
 export const plantedBugs: ReadonlyArray<PlantedBug> = [
   {
     name: "overlapping calls lock a key twice, and the later reply has an older value",
-    in: "BodyLocks.take",
-    from: "const wait = this.claims.claim(call, missing)",
+    in: "BodyLocks.takeMissing",
+    from: "const wait = this.claims.claim(call, ids)",
     to: "const wait = undefined",
     also: [{ in: "lockAgain", from: "isValueNeeded && forUpdateTs < lock.forUpdateTs", to: "false" }],
     foundBy: 3838,
