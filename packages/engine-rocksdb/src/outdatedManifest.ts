@@ -4,6 +4,7 @@
  */
 import { readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { EngineError } from "@reefkv/engine"
 import { MemTable } from "@reefkv/engine/table"
 import type { Binding } from "./binding.ts"
 import { headerBytes, headersIn, readManifest } from "./checkManifest.ts"
@@ -54,5 +55,11 @@ const hasUnlistedTable = (folder: string): boolean => {
 
 /** Runs `checkBatches` only if a table is at risk, because a second open would slow down every start. */
 export const refuseOutdatedManifest = (binding: Binding, directory: string): void => {
-  if (readDurableBatch(directory) > 0 && hasUnlistedTable(join(directory, dataFolder))) checkBatches(binding, directory)
+  if (readDurableBatch(directory) === 0 || !hasUnlistedTable(join(directory, dataFolder))) return
+  try {
+    checkBatches(binding, directory)
+  } catch (cause) {
+    // Only an open for writing restores a lost IDENTITY file from the MANIFEST. That open checks the journal again.
+    if (!(cause instanceof EngineError && cause.reason === "other-store")) throw cause
+  }
 }

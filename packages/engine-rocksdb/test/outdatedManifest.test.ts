@@ -1,8 +1,8 @@
 import { expect, spyOn, test } from "bun:test"
-import { readdirSync, readFileSync, statSync, truncateSync } from "node:fs"
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
-import { bytes, runScoped } from "@reefkv/engine/testing"
+import { bytes, copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { loadBinding, makeRocksdbEngine } from "../src/index.ts"
 import { newPath } from "./temporary.ts"
@@ -33,5 +33,18 @@ test("a start whose MANIFEST lists every table needs no read-only open", () =>
       }
       const readOnly = opens.mock.calls.map(([, options]) => options.readOnly)
       expect([...new Set(readOnly)]).toEqual([false])
+    })
+  ))
+
+test("a store that was killed during a flush opens without its IDENTITY file", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, killed] = [yield* newPath, yield* newPath]
+      const engine = yield* makeRocksdbEngine({ directory })
+      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: true })
+      copyRunningStore(directory, killed)
+      writeFileSync(join(killed, "data/000099.sst"), "unfinished")
+      rmSync(join(killed, "data/IDENTITY"))
+      expect((yield* makeRocksdbEngine({ directory: killed })).latest.get("default", bytes(1))).toEqual(bytes(2))
     })
   ))
