@@ -24,6 +24,10 @@ export const schedulerKeys = {
     initialCluster: list(
       [],
       "All members of the scheduler group, including this one, each as name=host:port or host:port. If the list is empty, the scheduler runs alone."
+    ),
+    leaderLease: flag(
+      true,
+      "Whether the leader of the scheduler group answers by its lease. Without it, the leader asks a quorum before each timestamp or other answer, and relies on no clock for that."
     )
   },
   storage: {

@@ -97,7 +97,7 @@ export const storeKeys = {
     ),
     leaseMs: durationMs(
       d.leaseMs,
-      "The length of a leader's lease, during which it serves reads without asking its followers. On every store of the cluster, election-ticks minus one tick must last at least as long as the lease plus the possible clock drift in that time."
+      "The length of a leader's lease, during which it serves reads without asking its followers. On every store of the cluster, election-ticks minus one tick must last at least as long as the lease plus the possible clock drift in that time. 0s makes every read ask a quorum, so that reads rely on no clock. On a node, 0s also applies to its scheduler."
     ),
     maxEntriesBytesPerMessage: sizeBytes(
       d.maxEntriesBytesPerMessage,

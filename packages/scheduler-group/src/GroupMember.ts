@@ -40,7 +40,9 @@ export interface GroupMemberOptions<A> extends LocalOptions {
 
 export type MemberError = GroupError | SchedulerError | StoreStartError
 
-export interface GroupMember<A> extends LeaderRequests, Pick<Leadership<{ readonly served: A }>, "now" | "confirmed"> {
+export interface GroupMember<A>
+  extends LeaderRequests,
+    Pick<Leadership<{ readonly served: A }>, "now" | "presumed" | "confirmed"> {
   readonly view: GroupView
   readonly health: GroupHealth
   /** The wall clock of the group, in Unix milliseconds. */
@@ -172,7 +174,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       Effect.suspend(() => own.resign(() => to)).pipe(Effect.forkIn(scope), Effect.flatMap(Fiber.join), Effect.asVoid)
     const open = (write: Write) =>
       Effect.provideService(makeTermScheduler(member, { router, write, handOver }, options.serve), Engine, engine)
-    const own: NonNullable<typeof leadership> = yield* makeLeadership(router, open)
+    const own: NonNullable<typeof leadership> = yield* makeLeadership(router, open, options.replica?.leaseMs !== 0)
     leadership = own
     const reportMinority = Effect.suspend(() => member.onWait(whyNoMajority(view)))
     const duties: ReadonlyArray<Effect.Effect<void, MemberError>> = [
@@ -213,8 +215,11 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     hello: (request) => answerGreeting(member, request),
     isRemovedWith: (storeId) => standby.removedStoreIds().includes(storeId),
     now: () => leadership?.now(),
+    presumed: () => leadership?.presumed(),
     confirmed: Effect.suspend(() => leadership?.confirmed ?? Effect.undefined),
-    retire: Effect.suspend(() => (leadership?.now() !== undefined && successor() === undefined ? Effect.void : retire)),
+    retire: Effect.suspend(() =>
+      leadership?.presumed() !== undefined && successor() === undefined ? Effect.void : retire
+    ),
     keepAlone: keepAlone(member),
     start,
     failed: Deferred.await(failure)

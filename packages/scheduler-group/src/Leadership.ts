@@ -29,6 +29,7 @@ const reopenPauseMs = 100
  * transfer.
  */
 const transferTimeoutMs = 1_200
+const successorPollMs = 5
 
 /** An atomic write that returns when a majority has it on disk. A failure ends the term, and the write may still be committed. */
 export type Write = (commands: ReadonlyArray<WriteCommand>) => Effect.Effect<void, SchedulerError>
@@ -49,6 +50,11 @@ export interface Term<A> extends RaftTerm {
 export interface Leadership<A> {
   /** The open term, if the lease proves that no other member leads. */
   now(): (A & RaftTerm) | undefined
+  /**
+   * Like `now`, for duties and metrics, which need no proof. If leases are turned off, it returns the open term without
+   * one.
+   */
+  presumed(): (A & RaftTerm) | undefined
   /**
    * Like `now`, but waits for a term that is still loading, and confirms the leadership with a read index if there is
    * no lease. On a follower it returns undefined at once.
@@ -100,7 +106,8 @@ const failedReadIn = (error: unknown): EngineError | undefined => {
 
 export const makeLeadership = Effect.fnUntraced(function* <A>(
   router: RouterService,
-  open: (write: Write) => Effect.Effect<A, SchedulerError, Scope.Scope>
+  open: (write: Write) => Effect.Effect<A, SchedulerError, Scope.Scope>,
+  usesLease = true
 ): Effect.fn.Return<Leadership<A>, never, Scope.Scope> {
   const state = new LeaderState<A & RaftTerm>()
   /** The number of writes that Raft has not answered, including writes of earlier tenures. */
@@ -227,6 +234,11 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     }
     return isFollower()
   })
+  // A successor that has just restarted wins only with this member's vote (core/src/raft/promises.ts), which is sent
+  // after this member has become a follower.
+  const successorKnown = Effect.gen(function* () {
+    while (router.region(regionId)?.leaderPeerId === 0) yield* Effect.sleep(successorPollMs)
+  }).pipe(Effect.timeoutOption(transferTimeoutMs), Effect.asVoid)
   const leadAgain = Effect.sync(() => {
     if (state.intent === "resign") state.intent = "lead"
     state.wake()
@@ -237,6 +249,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
 
   return {
     now,
+    presumed: usesLease ? now : () => state.term(),
     confirmed: Effect.suspend(() => {
       const term = now()
       return term !== undefined || isFollower() ? Effect.succeed(term) : confirm
@@ -245,7 +258,8 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     retire: (toId) =>
       Effect.suspend(() => {
         state.intent = "retire"
-        return Effect.asVoid(resigning.withPermit(transfer(toId)))
+        const hasLed = !isFollower()
+        return Effect.andThen(resigning.withPermit(transfer(toId)), hasLed ? successorKnown : Effect.void)
       }),
     failed: Deferred.await(failure)
   }

@@ -43,19 +43,19 @@ const preferredLeader = Effect.fnUntraced(function* (member: LocalMember) {
  */
 export const resignIfDemoted = Effect.fnUntraced(function* (member: LocalMember, leadership: Leadership<unknown>) {
   const { health, self, view } = member
-  const own = leadership.now() && view.router?.region(regionId)?.region.peers.find(({ id }) => id === self.id)
+  const own = leadership.presumed() && view.router?.region(regionId)?.region.peers.find(({ id }) => id === self.id)
   const to = own?.role === metapb.PeerRole.DemotingVoter ? view.member(successorOf(view, health) ?? 0) : undefined
   if (to !== undefined && (yield* wouldServe(member, to))) yield* leadership.resign(() => to.id)
 })
 
 export const followPriorities = Effect.fnUntraced(function* (member: LocalMember, leadership: Leadership<unknown>) {
-  const better = leadership.now() && (yield* preferredLeader(member))
+  const better = leadership.presumed() && (yield* preferredLeader(member))
   if (better !== undefined) yield* leadership.resign(() => better)
 })
 
 export const resignIfFaulty = ({ health, self, view }: LocalMember, leadership: Leadership<unknown>) =>
   Effect.suspend(() => {
-    const to = leadership.now() && healthySuccessor(view, health)
+    const to = leadership.presumed() && healthySuccessor(view, health)
     if (to === undefined) return Effect.void
     const why = `scheduler ${self.name} is stepping down as leader because of a fault: ${health.faultOf(self.id)?.kind}`
     return Effect.all([Effect.logWarning(why), leadership.resign(() => to), Effect.sleep(preferIntervalMs)])

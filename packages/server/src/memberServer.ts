@@ -55,6 +55,8 @@ export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "por
    */
   readonly node?: GroupMemberOptions<Served>["node"]
   readonly config?: SchedulerOptions["config"]
+  /** If false, the leader asks a quorum before each answer. The default is true. */
+  readonly leaderLease?: boolean | undefined
   /**
    * The access rules for calls between members. They identify which clients are servers, in case the port's own rules
    * give all rights to every certificate.
@@ -127,7 +129,8 @@ const makeMemberServer = Effect.fnUntraced(function* (
 
   const peers = yield* makePeers
   const transport = GrpcTransport.make()
-  const member = yield* makeGroupMember({ seat, initialMembers, node, config, links: peers, transport, serve })
+  const replica = options.leaderLease === false ? { leaseMs: 0 } : {}
+  const member = yield* makeGroupMember({ seat, initialMembers, node, config, replica, links: peers, transport, serve })
   const access = yield* PortAccess
   access.clients?.time.use(member.groupTimeMs)
   const port: MemberPort = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }

@@ -10,24 +10,22 @@
 
 import { openTerm } from "./leader.ts"
 import { allVoters } from "./membership.ts"
-import { campaignTransfer, type Message, MessageType, makeMessage } from "./message.ts"
+import { campaignTransfer, isCampaignTransfer, type Message, MessageType, makeMessage } from "./message.ts"
 import { jointVote, type VoteResult } from "./quorum.ts"
 import type { Raft } from "./raft.ts"
-import type { Candidate, PreCandidate } from "./role.ts"
+import type { Candidate, PreCandidate, Transfer } from "./role.ts"
 import { emptyBytes } from "./types.ts"
-
-type CampaignKind = "preElection" | "election" | "transfer"
 
 /** Starts an election, after a timeout or at the caller's request. Returns false if this peer must not campaign now. */
 export function hup(raft: Raft): boolean {
-  if (raft.role.kind === "leader" || raft.votePromiseTicks > 0 || !mayCampaign(raft)) return false
+  if (raft.role.kind === "leader" || raft.promises.withholdsVote || !mayCampaign(raft)) return false
   campaign(raft, raft.config.preVote ? "preElection" : "election")
   return true
 }
 
 /** Campaigns because the leader sent TimeoutNow. Skips pre-vote, and the voters ignore their vote promise. */
-export function hupForTransfer(raft: Raft): void {
-  if (mayCampaign(raft)) campaign(raft, "transfer")
+export function hupForTransfer(raft: Raft, transfer: Transfer): void {
+  if (mayCampaign(raft)) campaign(raft, "election", transfer)
 }
 
 /** A peer must apply a committed membership change before it campaigns: until then it may count the wrong voters. */
@@ -36,9 +34,9 @@ function mayCampaign(raft: Raft): boolean {
 }
 
 /** Becomes candidate or pre-candidate and asks all other voters. An only voter wins its pre-vote at once. */
-function campaign(raft: Raft, kind: CampaignKind): void {
+function campaign(raft: Raft, kind: "preElection" | "election", transfer?: Transfer): void {
   if (kind === "preElection") raft.becomePreCandidate()
-  else raft.becomeCandidate()
+  else raft.becomeCandidate(transfer)
   const type = kind === "preElection" ? MessageType.requestPreVote : MessageType.requestVote
   const { log } = raft
   const commitTerm = log.term(log.committed)
@@ -54,7 +52,7 @@ function campaign(raft: Raft, kind: CampaignKind): void {
         logTerm: log.lastTerm,
         commit: log.committed,
         commitTerm: typeof commitTerm === "number" ? commitTerm : 0,
-        context: kind === "transfer" ? campaignTransfer : emptyBytes
+        context: transfer === undefined ? emptyBytes : campaignTransfer
       })
     )
   }
@@ -66,7 +64,10 @@ function campaign(raft: Raft, kind: CampaignKind): void {
 export function stepCandidate(raft: Raft, role: Candidate | PreCandidate, m: Message): void {
   switch (m.type) {
     case MessageType.requestVoteResponse:
-      if (role.kind === "candidate") onVote(raft, role, m)
+      // A vote for a transfer can reach an ordinary campaign of the same term, if this peer crashed before it had
+      // stored that term. Such a vote may break the voter's promise.
+      if (role.kind === "candidate" && (role.transfer !== undefined || !isCampaignTransfer(m.context)))
+        onVote(raft, role, m)
       break
     case MessageType.requestPreVoteResponse:
       // A grant carries the term of its request: ignore grants for an earlier pre-vote.
@@ -110,5 +111,11 @@ function countVote(raft: Raft, role: Candidate | PreCandidate, from: number, gra
  */
 function tally(raft: Raft, role: Candidate | PreCandidate): VoteResult {
   const result = jointVote(raft.confState.voters, raft.confState.votersOutgoing, role.votes)
+  if (result === "won" && awaitsOldLeader(role)) return "pending"
   return result === "won" && !role.votes.has(raft.id) ? "pending" : result
+}
+
+function awaitsOldLeader(role: Candidate | PreCandidate): boolean {
+  const awaitedId = role.kind === "candidate" ? (role.transfer?.awaitedId ?? 0) : 0
+  return awaitedId !== 0 && !role.votes.has(awaitedId)
 }

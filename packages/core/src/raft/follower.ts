@@ -93,8 +93,7 @@ function contradictsCommitted({ log }: Raft, m: Message): boolean {
 function onHeartbeat(raft: Raft, role: Follower, m: Message): void {
   // `m.commit` is at most the index up to which the logs matched. This log may be shorter now, if a crash cut off its end.
   raft.log.commitTo(Math.min(m.commit, raft.log.lastIndex))
-  const round = decodeRound(m.context)
-  if (round > role.leaderRound) role.leaderRound = round
+  raft.promises.onHeartbeat(raft.term, decodeRound(m.context), m.commit)
   raft.push({
     type: MessageType.heartbeatResponse,
     to: m.from,
@@ -156,9 +155,11 @@ function isUsable(c: ConfState, id: number): boolean {
 function onTimeoutNow(raft: Raft, role: Follower, m: Message): void {
   if (role.leader !== 0 && role.leader !== m.from) return
   // Ignore a TimeoutNow that a later heartbeat round has overtaken: the leader may have ended the transfer, and be
-  // using its lease again. See lease.ts.
-  if (m.context.length > 0 && role.leaderRound > decodeRound(m.context)) return
-  hupForTransfer(raft)
+  // using its lease again. See promises.ts.
+  const round = m.context.length > 0 ? decodeRound(m.context) : Number.POSITIVE_INFINITY
+  const isOvertaken = raft.promises.hasAnsweredAfter(raft.term, round)
+  if (isOvertaken === "yes") return
+  hupForTransfer(raft, { awaitedId: isOvertaken === "unknown" ? m.from : 0 })
 }
 
 /**

@@ -61,7 +61,7 @@ export interface Message {
   readonly reject: boolean
   /** Rejected append: the last entry of the follower that may match the leader's log. */
   readonly rejectHint: number
-  /** Heartbeats, their responses and TimeoutNow: the round number. Vote requests: `campaignTransfer` or empty. */
+  /** Heartbeats, their responses and TimeoutNow: the round number. Vote requests and votes: `campaignTransfer` or empty. */
   readonly context: Uint8Array
 }
 

@@ -10,9 +10,10 @@ import { LeaseBlocks } from "./lease.ts"
 import { RaftLog } from "./log.ts"
 import { allMembers, isVoter, normalizeConfState } from "./membership.ts"
 import { isForwarded, type Message, MessageType, makeMessage, mustFollowSync } from "./message.ts"
+import type { VoterPromises } from "./promises.ts"
 import { ReadOnly } from "./readOnly.ts"
 import type { ReadState } from "./ready.ts"
-import type { Leader, Role } from "./role.ts"
+import type { Leader, Role, Transfer } from "./role.ts"
 import type { Storage } from "./storage.ts"
 import { Tracker } from "./tracker.ts"
 import { type Config, type ConfState, EntryKind, type HardState, type Snapshot } from "./types.ts"
@@ -37,7 +38,7 @@ export interface RaftStart {
   /** Sorted, as `normalizeConfState` returns it. */
   readonly confState: ConfState
   readonly appliedIndex: number
-  readonly votePromiseTicks: number
+  readonly promises: VoterPromises
   /** Chosen at random if absent. */
   readonly electionTimeout?: number
 }
@@ -48,18 +49,13 @@ export class Raft {
   readonly storage: Storage
   readonly log: RaftLog
   readonly maxPendingReads: number
+  readonly promises: VoterPromises
   term: number
   vote: number
   confState: ConfState
   role: Role
   /** The caller's monotonic clock at the last `setNow`, in milliseconds. */
   now: number | undefined = undefined
-  /**
-   * The vote promise: ticks for which this peer still ignores vote requests, because it received a message from a live
-   * leader. That leader's lease relies on it, so neither a change of role nor the election timer may end it early. Always 0
-   * without `checkQuorum`.
-   */
-  votePromiseTicks: number
   messages: Message[] = []
   messagesAfterSync: Message[] = []
   readStates: ReadState[] = []
@@ -82,7 +78,7 @@ export class Raft {
     this.durableTerm = hardState.term
     this.durableVote = hardState.vote
     this.confState = start.confState
-    this.votePromiseTicks = start.votePromiseTicks
+    this.promises = start.promises
     this.role = this.makeFollower(0, start.electionTimeout)
   }
 
@@ -98,7 +94,7 @@ export class Raft {
 
   /** True while this peer ignores vote requests: it leads, or its vote promise holds. See `onHigherTerm`. */
   get ignoresVoteRequests(): boolean {
-    return this.config.checkQuorum && (this.votePromiseTicks > 0 || this.role.kind === "leader")
+    return this.config.checkQuorum && (this.promises.withholdsVote || this.role.kind === "leader")
   }
 
   // --- transitions: the only places that assign `role` ---
@@ -120,11 +116,17 @@ export class Raft {
     }
   }
 
-  becomeCandidate(): void {
+  becomeCandidate(transfer?: Transfer): void {
     if (this.role.kind === "leader") fail("a leader cannot become candidate")
     this.enterTerm(this.term + 1)
     this.vote = this.id
-    this.role = { kind: "candidate", electionElapsed: 0, electionTimeout: this.drawElectionTimeout(), votes: new Map() }
+    this.role = {
+      kind: "candidate",
+      electionElapsed: 0,
+      electionTimeout: this.drawElectionTimeout(),
+      votes: new Map(),
+      transfer
+    }
   }
 
   becomeLeader(): Leader {
@@ -142,7 +144,7 @@ export class Raft {
       maxInflightMessages: config.maxInflightMessages,
       maxInflightBytes: config.maxInflightBytes ?? 0
     })
-    this.votePromiseTicks = 0
+    this.promises.onElected()
     const role = {
       kind: "leader",
       tracker,
@@ -266,7 +268,7 @@ export class Raft {
 
   /** Called for each message of the current leader: the vote promise starts again. */
   renewVotePromise(): void {
-    if (this.config.checkQuorum) this.votePromiseTicks = this.config.electionTicks
+    if (this.config.checkQuorum) this.promises.onLeaderMessage(this.config.electionTicks)
   }
 
   assertInvariants(): void {
@@ -304,7 +306,6 @@ export class Raft {
       electionElapsed: 0,
       electionTimeout,
       lostTimeout: 0,
-      leaderRound: 0,
       requestedSnapshot: 0
     }
   }

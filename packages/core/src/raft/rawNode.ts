@@ -16,6 +16,7 @@ import { flushLeader } from "./leader.ts"
 import { leaseBasis, proposeRead, quorumAckedAt } from "./leaderReads.ts"
 import { normalizeConfState } from "./membership.ts"
 import { type Message, MessageType, makeMessage } from "./message.ts"
+import { VoterPromises } from "./promises.ts"
 import { maybeAutoLeave, onCommittedHanded, propose, proposeConfChange } from "./proposals.ts"
 import { Raft } from "./raft.ts"
 import type { Ready } from "./ready.ts"
@@ -64,7 +65,8 @@ export class RawNode {
       hardState,
       confState: normalizeConfState(confState),
       appliedIndex: start.appliedIndex,
-      votePromiseTicks: config.checkQuorum ? quietTicks : 0
+      promises:
+        start.promises ?? new VoterPromises(config.checkQuorum ? quietTicks : 0, hardState.term, storage.lastIndex())
     })
     this.handedTerm = hardState.term
     this.handedVote = hardState.vote
@@ -387,6 +389,11 @@ export class RawNode {
     const { state } = this
     if (state instanceof Rested) return state.readsElsewhere
     return state.role.kind === "leader" && state.role.readsElsewhere
+  }
+
+  /** For `PeerStart.promises` of the node that replaces this one. */
+  get promises(): VoterPromises {
+    return this.state.promises
   }
 
   get id(): number {

@@ -10,6 +10,7 @@
  * Two things are lost. The send times of the heartbeat rounds are dropped, so a leader has no lease until a quorum has
  * answered a new round. And the tick counts since the last message or quorum check restart from 0.
  */
+import type { VoterPromises } from "./promises.ts"
 import { Raft } from "./raft.ts"
 import type { Leader } from "./role.ts"
 import type { Storage } from "./storage.ts"
@@ -20,10 +21,10 @@ export class Rested {
   readonly config: Config
   readonly storage: Storage
   readonly confState: ConfState
-  readonly votePromiseTicks: number
+  readonly promises: VoterPromises
   /** 0 for a leader. */
   readonly electionTimeout: number
-  /** The last heartbeat round: sent by this leader, or received by this follower. */
+  /** The last heartbeat round that this leader has sent. */
   readonly round: number
   readonly readsElsewhere: boolean
 
@@ -33,29 +34,26 @@ export class Rested {
     this.config = raft.config
     this.storage = raft.storage
     this.confState = raft.confState
-    this.votePromiseTicks = raft.votePromiseTicks
+    this.promises = raft.promises
     this.electionTimeout = role.kind === "leader" ? 0 : role.electionTimeout
-    this.round = role.kind === "leader" ? role.reads.round : role.kind === "follower" ? role.leaderRound : 0
+    this.round = role.kind === "leader" ? role.reads.round : 0
     this.readsElsewhere = role.kind === "leader" && role.readsElsewhere
   }
 
   /** Rebuilds the full state. `hardState` and `leader` are the values from when the peer began to rest. */
   resume(hardState: HardState, leader: number): Raft {
-    const { config, confState, electionTimeout, id, readsElsewhere, round, storage, votePromiseTicks } = this
+    const { config, confState, electionTimeout, id, promises, readsElsewhere, round, storage } = this
     const appliedIndex = hardState.commit
     const raft = new Raft(config, storage, {
       id,
       hardState,
       confState,
       appliedIndex,
-      votePromiseTicks,
+      promises,
       electionTimeout
     })
     if (leader === id) resumeLeader(raft, hardState.commit, round, readsElsewhere)
-    else if (raft.role.kind === "follower") {
-      raft.role.leader = leader
-      raft.role.leaderRound = round
-    }
+    else if (raft.role.kind === "follower") raft.role.leader = leader
     return raft
   }
 }

@@ -25,8 +25,6 @@ export interface Follower {
    * arrived since. See `RawNode.reportLeaderLost`.
    */
   lostTimeout: number
-  /** Highest heartbeat round received from `leader` in this term. */
-  leaderRound: number
   /** This peer asked the leader for a snapshot at or above this index; 0 if it did not. */
   requestedSnapshot: number
 }
@@ -38,8 +36,15 @@ export interface PreCandidate {
   readonly votes: Map<number, boolean>
 }
 
+/** A campaign that a TimeoutNow has started. */
+export interface Transfer {
+  /** The old leader, if the candidate must not win before that peer has answered (promises.ts). Otherwise 0. */
+  readonly awaitedId: number
+}
+
 export interface Candidate {
   readonly kind: "candidate"
+  readonly transfer: Transfer | undefined
   electionElapsed: number
   readonly electionTimeout: number
   /** Contains the candidate's own vote once that is durable; before that the candidate cannot win. */

@@ -10,13 +10,13 @@ import { checkMessage } from "./gateway.ts"
 import { onMembershipChanged, stepLeader, tickLeader } from "./leader.ts"
 import { isCampaignTransfer, isForwarded, type Message, MessageType, makeMessage } from "./message.ts"
 import type { Raft } from "./raft.ts"
-import type { ConfChangeV2, ConfState, StepRefusal } from "./types.ts"
+import { type ConfChangeV2, type ConfState, emptyBytes, type StepRefusal } from "./types.ts"
 
 /** Returns true if this tick produced something for the next Ready. `campaignDelayTicks` lengthens the election timeout. */
 export function tick(raft: Raft, campaignDelayTicks: number): boolean {
   const role = raft.role
   if (role.kind === "leader") return tickLeader(raft, role)
-  if (raft.votePromiseTicks > 0) raft.votePromiseTicks--
+  raft.promises.onTick()
   // Do not take the shorter of the two timeouts: two voters could then campaign at the same time and split the votes.
   const timeout = role.kind === "follower" && role.lostTimeout > 0 ? role.lostTimeout : role.electionTimeout
   if (++role.electionElapsed < timeout + campaignDelayTicks) return false
@@ -60,7 +60,7 @@ export function step(raft: Raft, m: Message): StepRefusal | undefined {
  * 3. If B voted, C would lead and could commit a write with B, while A still answers reads without that write.
  *
  * So B ignores C until `electionTicks` after A's last message. A transfer is the exception: A itself asked for it, and
- * stops its lease first (lease.ts).
+ * stops its lease first (promises.ts).
  */
 function onHigherTerm(raft: Raft, m: Message): boolean {
   const type = m.type
@@ -115,8 +115,11 @@ function onVoteRequest(raft: Raft, m: Message): void {
   const granted = free && raft.log.isUpToDate(m.index, m.logTerm)
   const type = isPreVote ? MessageType.requestPreVoteResponse : MessageType.requestVoteResponse
   if (granted) {
+    // `onHigherTerm` does not see every request, because a late response may have raised this peer's term already.
+    const isEarly = raft.promises.withholdsVote
+    if (isEarly && !isCampaignTransfer(m.context)) return
     // Answer with the term of the request. This peer's own term may be lower: the candidate would ignore it as outdated.
-    raft.send(makeMessage({ type, to: m.from, from: raft.id, term: m.term }))
+    raft.send(makeMessage({ type, to: m.from, from: raft.id, term: m.term, context: isEarly ? m.context : emptyBytes }))
     if (!isPreVote) {
       raft.vote = m.from
       if (raft.role.kind !== "leader") raft.role.electionElapsed = 0

@@ -4,6 +4,7 @@
  * Plain data only. Ids, terms and indexes are numbers; the caller has checked that they are safe integers. Peer id 0
  * means "no peer"; term 0 and index 0 mean "before the first".
  */
+import type { VoterPromises } from "./promises.ts"
 
 /** Kind of a log entry; the numbers are those of eraftpb.EntryType. `confChange` (V1) is never written by this package. */
 export const EntryKind = { normal: 0, confChange: 1, confChangeV2: 2 } as const
@@ -145,6 +146,8 @@ export interface PeerStart {
    * applied its own removal may still hold a lease.
    */
   readonly voteQuietTicks?: number
+  /** The promises of the node that this one replaces, which had the same id. `voteQuietTicks` is then ignored. */
+  readonly promises?: VoterPromises | undefined
 }
 
 export type ProposeRefusal =

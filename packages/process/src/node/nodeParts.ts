@@ -121,7 +121,13 @@ export const nodeParts = Effect.fnUntraced(function* (
     raftstore
   }
   const member: SchedulerValues = {
-    server: { addr: addressOf(listen.host, listen.port), advertiseAddr: address, name: address, initialCluster: peers },
+    server: {
+      addr: addressOf(listen.host, listen.port),
+      advertiseAddr: address,
+      name: address,
+      initialCluster: peers,
+      leaderLease: raftstore.leaseMs !== 0
+    },
     storage: { engine: storage.engine, dataDir: join(directory, "scheduler"), memory: storage.memory },
     log,
     security,

@@ -110,7 +110,8 @@ export const memberProcess = (
           : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
       const dashboard = { connectKeys, files: dashboardFiles, publicNames }
       const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
-      const options = { host, port, ...seats, config: values.schedule, dashboard, peers, startBackup }
+      const { leaderLease } = values.server
+      const options = { host, port, ...seats, config: values.schedule, leaderLease, dashboard, peers, startBackup }
       return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)
     })
   ).pipe(Layer.provide(servicesOf(values)))

@@ -128,7 +128,7 @@ export const memberHttp = (
     })
 
   const metrics = Effect.fnUntraced(function* (request: HttpRequest): Effect.fn.Return<HttpResponse> {
-    const term = member.now()
+    const term = member.presumed()
     const ofLeader = term && (yield* term.served.http(request))
     const others =
       ofLeader?.status === 200 && typeof ofLeader.body === "string"

@@ -73,8 +73,8 @@ export const inMerges: MutantsByName = {
     what: "a frozen replica serves again after a restart",
     workload: "scenario/merge/frozen-source",
     in: "load",
-    from: "peer.freeze = yield*",
-    to: "yield*"
+    from: "peer.life.setFreeze(yield*",
+    to: "void (yield*"
   },
   "merge-frozen-source-serves": {
     what: "a frozen source accepts requests that have its new epoch",
@@ -86,8 +86,9 @@ export const inMerges: MutantsByName = {
   "merge-frozen-source-has-a-lease": {
     what: "a frozen source answers reads of the same process by its lease",
     workload: "scenario/merge/frozen-source",
-    in: "Peer.hasLease",
-    from: "if (this.freeze !== undefined) return false"
+    in: "verdicts",
+    from: 'frozen: { local: "refuse", lease: "refuse"',
+    to: 'frozen: { local: "refuse", lease: "if leased"'
   },
   "merge-frozen-source-hibernates": {
     what: "a frozen source falls asleep, and does not repeat its request for the commit",

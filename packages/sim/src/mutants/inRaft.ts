@@ -60,14 +60,15 @@ export const inRaft: MutantsByName = {
     what: "a peer obeys a late TimeoutNow message although its leader has ended the transfer and uses its lease again",
     workload: "reads",
     in: "onTimeoutNow",
-    from: "if (m.context.length > 0 && role.leaderRound > decodeRound(m.context)) return"
+    from: 'if (isOvertaken === "yes") return'
   },
   "vote-promise-ignored": {
     what: "followers vote although they have just received a heartbeat, while the leader relies on its lease",
     workload: "reads",
     in: "onHigherTerm",
     from: "if (raft.ignoresVoteRequests && !isCampaignTransfer(m.context)) return false",
-    to: "if (m.term < 0) return false"
+    to: "if (m.term < 0) return false",
+    also: [{ in: "onVoteRequest", from: "if (isEarly && !isCampaignTransfer(m.context)) return" }]
   },
   "lease-from-answer": {
     what: "the lease starts when a heartbeat is answered, not when it was sent",
@@ -157,7 +158,8 @@ export const inRaft: MutantsByName = {
     workload: "scenario/prevote_isolated_follower_leader_does_not_change",
     in: "onHigherTerm",
     from: "if (raft.ignoresVoteRequests && !isCampaignTransfer(m.context)) return false",
-    to: "if (type === MessageType.requestVote && raft.ignoresVoteRequests && !isCampaignTransfer(m.context)) return false"
+    to: "if (type === MessageType.requestVote && raft.ignoresVoteRequests && !isCampaignTransfer(m.context)) return false",
+    also: [{ in: "onVoteRequest", from: "if (isEarly && !isCampaignTransfer(m.context)) return" }]
   },
   "campaigns-before-a-change": {
     what: "a peer campaigns although its log contains a committed conf change that it has not applied",

@@ -26,7 +26,7 @@ export const inRepair: MutantsByName = {
     workload: "scenario/found/empty-peer-with-unreadable-votes",
     in: "createOrHalt",
     from: "haltDamaged(store, peer, error.message)",
-    to: "peer.damaged = error.message"
+    to: 'peer.life.setDamage({ message: error.message, kind: "halt" })'
   },
   "unreadable-votes-end-the-store": {
     what: "a store does not start because the votes in the log of a removed peer are unreadable",
@@ -106,7 +106,8 @@ export const inRepair: MutantsByName = {
     what: "a replica whose log has lost a write votes again when its region has no leader",
     workload: "scenario/two-damaged/one-has-lost-its-vote",
     in: "voteIfLeaderless",
-    from: 'if (peer.haltKind !== "halt unless needed") return'
+    from: 'damage?.kind !== "halt unless needed"',
+    to: "damage === undefined"
   },
   "damaged-leader-stays": {
     what: "a damaged replica that was elected keeps the leadership",
@@ -260,7 +261,7 @@ export const inRepair: MutantsByName = {
     workload: "scenario/removed-voter-waits-for-members",
     in: "askMembersIfRemoved",
     from: "for (const to of region.peers) sendExtra(store, peer, to, MsgCheckStalePeer, own)",
-    to: 'peer.destroyOrder = { cause: "stale", epoch: epochOf(region) }\n  store.touch(peer)'
+    to: 'peer.life.orderDestruction({ cause: "stale", epoch: epochOf(region) })\n  store.touch(peer)'
   },
   "transfer-to-the-silent": {
     what: "a leader transfer begins before its target has responded",

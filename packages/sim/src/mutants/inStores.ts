@@ -104,8 +104,8 @@ export const inStores: MutantsByName = {
   "follower-told-more": {
     what: "a leader serves reads by its lease from older data than one of its followers has already served",
     workload: "reads",
-    in: "Peer.hasReadLease",
-    from: "if (this.raft.readsElsewhere && this.raft.commit > this.appliedIndex) return false"
+    in: "isLeased",
+    from: "if (peer.raft.readsElsewhere && peer.raft.commit > peer.appliedIndex) return false"
   },
   "lease-by-wall-clock": {
     what: "the lease is measured with the wall clock, which can jump",
@@ -117,16 +117,16 @@ export const inStores: MutantsByName = {
   "lease-over-split": {
     what: "a leader serves reads by its lease although a split is committed and not applied",
     workload: "splits",
-    in: "Peer.hasLease",
-    from: "this.rangeChangeIndex > this.appliedIndex && raft.commit >= this.rangeChangeIndex",
+    in: "mayRead",
+    from: "peer.rangeChanges.hasUnapplied(peer.appliedIndex, peer.raft.commit)",
     to: "false"
   },
   "replica-read-without-index": {
     what: "a follower serves reads from its applied data without a read index from its leader",
     workload: "reads",
     in: "askReadIndex",
-    from: "if (peer.hasLease(store.nowMs, store.config.leaseMs)) {",
-    to: "if (!raft.isLeader || peer.hasLease(store.nowMs, store.config.leaseMs)) {"
+    from: 'if (mayRead(store, peer, "leaseIndex") === "serve") {',
+    to: 'if (!raft.isLeader || mayRead(store, peer, "leaseIndex") === "serve") {'
   },
   "read-outlives-leadership": {
     what: "reads with a read index are answered before that index is applied",

@@ -1,7 +1,7 @@
 /** The first step of every request in the loop: find and wake its peer, then accept, hold or reject the request. */
 import type { RegionError } from "../contract/RegionError.ts"
 import type { Answer, RequestHeader } from "../contract/Router.ts"
-import { wake } from "../peer/hibernate.ts"
+import { wakeWithLeader } from "../peer/hibernate.ts"
 import { regionNotFound } from "../peer/requestChecks.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -16,9 +16,9 @@ export const deadlineExceeded: RegionError = { _tag: "DeadlineExceeded" }
 export const deadlineOf = (store: StoreState, { deadlineMs }: RequestHeader): number =>
   deadlineMs === 0 ? store.nowMs + store.config.requestTimeoutMs : deadlineMs
 
-/** True if writes that arrived before this read are still held. They return to the mailbox at the end of this pass. */
+/** True if the request must not overtake writes that are still held. Those return to the mailbox later in this pass. */
 const isBehindHeld = (peer: Peer, message: HeldRequest): boolean =>
-  peer.held !== undefined && message.type === "read" && message.request.isAfterWrites === true
+  peer.held !== undefined && (message.type === "write" || message.request.isAfterWrites === true)
 
 /**
  * Returns the peer that handles the request, or undefined if the request was rejected or is held during a leader transfer.
@@ -31,7 +31,7 @@ export const admit = (
 ): Peer | undefined => {
   const { header } = message.request
   const peer = store.peers.get(header.regionId)
-  if (peer?.hibernating) wake(store, peer)
+  if (peer?.hibernating) wakeWithLeader(store, peer)
   const deadlineMs = deadlineOf(store, header)
   if (
     peer !== undefined &&

@@ -288,6 +288,8 @@ const publishPeer = (store: StoreState, apply: PeerApply, writtenMs: number): vo
   const before = peer.storage.applyState
   if (truncatedIndex > before.truncatedIndex) onTruncated(store, apply, before.truncatedIndex)
   peer.storage.onApplied(peer.region, { appliedIndex, appliedTerm, truncatedIndex, truncatedTerm })
+  // A split may have deleted rows. This follows all changes of the region, because one pass can apply several splits.
+  if (peer.isReplacing && !store.incoming.replacesData(peer.regionId)) peer.life.endReplacing()
   peer.raft.advanceApply(appliedIndex)
   peer.applyBacklog = apply.rest
   store.touch(peer)

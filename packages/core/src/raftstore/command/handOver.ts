@@ -11,7 +11,8 @@
  * as a store, so this file also moves the leadership of the scheduler group.
  */
 import { isVoter, metapb } from "@reefkv/wire"
-import type { HandOvers, Peer } from "../state/Peer.ts"
+import type { HandOvers } from "../state/Lifecycle.ts"
+import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { startTransferIfReady, transferLeader, waitingTransfer } from "./transferLeader.ts"
 

@@ -4,8 +4,9 @@
  */
 
 import type { RegionError } from "../contract/RegionError.ts"
-import type { ReadDone } from "../contract/Router.ts"
-import { checkRead } from "../peer/requestChecks.ts"
+import type { ReadDone, ReadRequest } from "../contract/Router.ts"
+import { mayRead } from "../peer/mayRead.ts"
+import { checkRead, regionNotFound } from "../peer/requestChecks.ts"
 import type { Peer } from "../state/Peer.ts"
 import { decodeReadContext, encodeReadContext, readsMaxPerRegion } from "../state/reads.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -18,6 +19,10 @@ export const readDone = (store: StoreState, peer: Peer): ReadDone => ({
   view: store.engine.latest,
   term: peer.raft.term
 })
+
+/** The error for a read that `mayRead` has refused. */
+export const readRefusal = (store: StoreState, peer: Peer, request: ReadRequest): RegionError =>
+  checkRead(store, peer, request) ?? regionNotFound(peer.regionId)
 
 export const onRead = (store: StoreState, message: Extract<HeldRequest, { readonly type: "read" }>): void => {
   const { answer, request } = message
@@ -38,7 +43,7 @@ export const askReadIndex = (store: StoreState, peer: Peer): void => {
   if (reads.waiting.length === 0) return
   // The writes that arrived before these reads have been proposed by now.
   const atLeast = reads.isAfterWrites ? raft.lastIndex : 0
-  if (peer.hasLease(store.nowMs, store.config.leaseMs)) {
+  if (mayRead(store, peer, "leaseIndex") === "serve") {
     reads.onLeaseIndex(Math.max(raft.commit, atLeast))
     return
   }
@@ -77,10 +82,10 @@ export const onReadStates = (
 
 /** Answers the reads whose read index is applied. The region may have changed since they arrived, so check them again. */
 export const answerReads = (store: StoreState, peer: Peer): void => {
-  // While a snapshot is applied, the data is neither the old state nor the new one.
-  if (store.incoming.replacesData(peer.regionId)) return
+  const verdict = mayRead(store, peer, "index")
+  if (verdict === "wait") return
   for (const { request, answer } of peer.reads.takeReadable(peer.appliedIndex)) {
-    const refusal = checkRead(store, peer, request)
+    const refusal = verdict === "serve" ? checkRead(store, peer, request) : readRefusal(store, peer, request)
     if (refusal !== undefined) {
       store.answers.add(answer, refusal)
       continue

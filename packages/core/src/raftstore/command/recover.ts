@@ -64,7 +64,7 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   const commit = committableIndex(peer)
   if (peer.appliedIndex < commit) {
     yield* saveHardState(store, peer, { term: raft.term, vote: raft.vote, commit })
-    restartPeer(store, peer, region).freeze = peer.freeze
+    restartPeer(store, peer, region).life.setFreeze(peer.freeze)
     return later("the rest of the log is being applied")
   }
   const { freeze } = peer
@@ -201,7 +201,7 @@ const restartPeer = (store: StoreState, old: Peer, region: metapb.Region): Peer 
   refuseAll(store, old, { _tag: "RegionNotFound", regionId: old.regionId }, "the region is being recovered")
   store.checks.forget(old.regionId)
   store.regions.restart(old, peer)
-  peer.raft.setNow(store.nowMs)
+  peer.raft.setNow(store.leaseNowMs)
   store.touch(peer)
   return peer
 }
@@ -232,7 +232,7 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   const storage = new PeerStorage(store.services.raftLog, region, initialApplyState, store.outgoing)
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: 0 })
   store.regions.add(peer, "bootstrap")
-  peer.raft.setNow(store.nowMs)
+  peer.raft.setNow(store.leaseNowMs)
   peer.raft.campaign()
   store.touch(peer)
   return { _tag: "Recovered", region } satisfies RecoveryAnswer as RecoveryAnswer

@@ -279,7 +279,7 @@ const onSplitIds = (
     caller?.answer ?? (() => {})
   )
   if (index === undefined) return
-  peer.rangeChangeIndex = index
+  peer.onRangeChangeProposed(index)
   store.emit({
     type: "SplitProposed",
     storeId: store.storeId,
@@ -329,8 +329,10 @@ export const applySplit = (
     } else {
       // The parent does not cover this range any more, and no child takes it over. Delete its data.
       const orphaned = ownedRange(child)
-      if (orphaned !== undefined && !isCoveredByOther(store, region.id, child))
+      if (orphaned !== undefined && !isCoveredByOther(store, region.id, child)) {
+        apply.peer.life.beginReplacing()
         deleteOwnedData(store.engine, pass.batch, orphaned)
+      }
     }
     return { region: child, meta, skip }
   })
@@ -426,7 +428,7 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
     store.counters.peersCreated++
     store.touch(child)
     if (leads && child.damaged === undefined) {
-      child.raft.setNow(store.nowMs)
+      child.raft.setNow(store.leaseNowMs)
       child.raft.campaign()
       sendRegionHeartbeat(store, child)
     }
@@ -469,14 +471,16 @@ const damageOfChild = (store: StoreState, regionId: RegionId): string | undefine
 
 /**
  * Creates the child's peer. If a vote request has already created an uninitialised peer for the region, the child
- * replaces that peer and takes over its log, because the votes recorded there still count.
+ * replaces that peer and takes over its log and its promises, because its votes and its answers to a leader still count.
  */
 const makeChild = (store: StoreState, region: metapb.Region, meta: metapb.Peer, log: LogReads): Peer => {
   const uninitialized = store.peers.get(region.id)
   if (uninitialized !== undefined) {
-    uninitialized.destroyed = true
+    uninitialized.life.destroy()
     uninitialized.reads.clear({ _tag: "RegionNotFound", regionId: region.id }, store.answers)
   }
   const storage = new PeerStorage(log, region, initialApplyState, store.outgoing)
-  return store.makePeer({ region, meta, storage, voteQuietTicks: 0 })
+  // A log without a peer is from an uninitialised peer that ran before the store's restart.
+  const voteQuietTicks = log.group(region.id) === undefined ? 0 : undefined
+  return store.makePeer({ region, meta, storage, voteQuietTicks, promises: uninitialized?.raft.promises })
 }

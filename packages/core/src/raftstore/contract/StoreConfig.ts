@@ -17,7 +17,8 @@ export interface StoreConfig {
   readonly electionTicks: number
   /**
    * Length of a leader's lease, in which it serves reads without asking its followers. It starts when the leader sends a round
-   * of heartbeats, and is valid once a quorum has answered that round. At most `leaseBoundMs`.
+   * of heartbeats, and is valid once a quorum has answered that round. At most `leaseBoundMs`. With 0, every read
+   * asks a quorum.
    */
   readonly leaseMs: number
   readonly maxEntriesBytesPerMessage: number
@@ -157,6 +158,7 @@ const zeroAllowed: ReadonlySet<string> = new Set([
   "consistencyCheckIntervalMs",
   "diskReserveBytes",
   "hibernateAfterTicks",
+  "leaseMs",
   "scrubIntervalMs"
 ])
 

@@ -246,8 +246,7 @@ const diskFailures = <A, R>(effect: Effect.Effect<A, EngineError, R>): Effect.Ef
 
 const trimLogsAtStop = (store: StoreState): Effect.Effect<void> => {
   const sound = [...store.peers.values()].filter(
-    (peer) =>
-      peer.damaged === undefined && peer.destroyOrder === undefined && !store.incoming.replacesData(peer.regionId)
+    (peer) => peer.damaged === undefined && peer.destroyOrder === undefined && !peer.isReplacing
   )
   const regions = sound.map(({ region }) => region)
   // If this fails, the next start truncates the logs.
@@ -321,7 +320,7 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
       isOnlyVoter(region, store.storeId) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
     // An only voter or a founding peer may vote at once, because no leader's lease relies on it ignoring vote requests.
     const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
-    peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
+    peer.life.setFreeze(yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze))
     store.regions.add(peer, "restart")
     const mismatch = logMismatchOf(raftLog, region.id)
     if (mismatch !== undefined) contain(store, peer, "lost write in the log", mismatch)

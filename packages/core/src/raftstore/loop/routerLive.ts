@@ -9,7 +9,7 @@ import type { EngineError } from "@reefkv/engine"
 import { isShortage } from "@reefkv/engine/internal"
 import { Clock, Context, Effect, Layer } from "effect"
 import { refusalWhileStopping } from "../command/gracefulStop.ts"
-import { readDone } from "../command/readFlow.ts"
+import { readDone, readRefusal } from "../command/readFlow.ts"
 import type { RecoveryAnswer } from "../contract/Recovery.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import {
@@ -32,6 +32,7 @@ import { isFailedRead, isProvenDamage } from "../disk/unreadable.ts"
 import { contain, containReadDamage, isOnlyCopy } from "../peer/damage.ts"
 import { historyOf } from "../peer/feedHistory.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
+import { mayRead } from "../peer/mayRead.ts"
 import { containMismatches, onMismatchFound, ownersOf } from "../peer/mismatch.ts"
 import { healthReport, noteProbes } from "../peer/probes.ts"
 import { onFailedPageCheck, schedulePageRecheck } from "../peer/recheckPages.ts"
@@ -92,14 +93,18 @@ export const makeRouter = (store: StoreState): RouterService => {
       answer(refusalOfAll)
       return
     }
-    if (store.phase === "running") {
-      const peer = store.peers.get(request.header.regionId)
-      // While a snapshot is applied, the data is neither the old state nor the new one.
-      if (request.isLocal && peer !== undefined && !store.incoming.replacesData(peer.regionId)) {
-        answer(checkRead(store, peer, request) ?? readDone(store, peer))
+    const peer = store.phase === "running" ? store.peers.get(request.header.regionId) : undefined
+    if (peer !== undefined) {
+      const local = request.isLocal ? mayRead(store, peer, "local") : "wait"
+      if (local !== "wait") {
+        answer(
+          local === "serve"
+            ? (checkRead(store, peer, request) ?? readDone(store, peer))
+            : readRefusal(store, peer, request)
+        )
         return
       }
-      if (!request.isAfterWrites && peer?.hasReadLease(store.readClockMs(), store.config.leaseMs)) {
+      if (!request.isAfterWrites && mayRead(store, peer, "lease") === "serve") {
         const refusal = checkRead(store, peer, request)
         if (refusal === undefined) store.counters.readsByLease++
         answer(refusal ?? readDone(store, peer))
@@ -113,8 +118,7 @@ export const makeRouter = (store: StoreState): RouterService => {
     if (store.phase !== "running" || store.stopping?.rejectsRequests === true) return undefined
     const region = store.regions.byKey(key)
     const peer = region && store.peers.get(region.id)
-    if (peer === undefined || peer.destroyed) return undefined
-    if (!peer.hasReadLease(store.readClockMs(), store.config.leaseMs)) return undefined
+    if (peer === undefined || mayRead(store, peer, "lease") !== "serve") return undefined
     store.counters.readsByLease++
     return readDone(store, peer)
   }

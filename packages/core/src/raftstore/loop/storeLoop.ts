@@ -103,6 +103,7 @@ export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.f
 const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.counters.passes++
   store.nowMs = store.readClockMs()
+  store.leaseNowMs = store.leaseClock.read(store.nowMs)
   // Discard the traces of writes that the last pass rejected.
   if (store.traced.length > 0 && store.waitingPeers.size === 0) store.traced = []
   const taken = store.gathering.select(store.mailbox.takeAll(), store.nowMs, store.stopping !== undefined)
@@ -282,7 +283,7 @@ const prepare = (store: StoreState, peer: Peer): void => {
   if (peer.destroyed || peer.isHalted) return
   releaseHeld(store, peer)
   if (peer.pendingWrites !== undefined || peer.reads.waiting.length > 0) wake(store, peer)
-  peer.raft.setNow(store.nowMs)
+  peer.raft.setNow(store.leaseNowMs)
   proposePending(store, peer)
   askReadIndex(store, peer)
 }
@@ -296,6 +297,12 @@ interface PeerReady {
   readonly ready: Ready
   readonly inPlace: SnapshotInPlace | undefined
 }
+
+/**
+ * An uninitialised peer may have stored nothing yet. After a crash it would then count as new, and vote although its
+ * heartbeat response has promised not to (raft/promises.ts).
+ */
+const sendsAllAfterSync = (peer: Peer, ready: Ready): boolean => !peer.isInitialized && ready.snapshot === undefined
 
 const collect = (store: StoreState, touched: ReadonlyArray<Peer>): Array<PeerReady> => {
   const readies: Array<PeerReady> = []
@@ -314,7 +321,7 @@ const collect = (store: StoreState, touched: ReadonlyArray<Peer>): Array<PeerRea
     }
     onLeadership(store, peer)
     if (ready.committedEntries.length > 0) noteCommit(store, peer)
-    sendAll(store, peer, ready.messages)
+    if (!sendsAllAfterSync(peer, ready)) sendAll(store, peer, ready.messages)
     onReadStates(store, peer, ready.readStates)
     if (ready.snapshot !== undefined) {
       // The Ready is outstanding until the worker has applied the snapshot.
@@ -346,6 +353,7 @@ const groupsOf = (readies: ReadonlyArray<PeerReady>): Array<GroupAppend> => {
 }
 
 const afterAppend = (store: StoreState, { peer, ready, inPlace }: PeerReady): void => {
+  if (sendsAllAfterSync(peer, ready)) sendAll(store, peer, ready.messages)
   if (inPlace !== undefined) finishSnapshot(store, peer, inPlace)
   peer.storage.onAppended(ready.entries)
   for (const entry of ready.entries) peer.logBytes += entry.data.length

@@ -99,7 +99,7 @@ const tickHibernating = (store: StoreState, peer: Peer, slow: boolean): void => 
 
 const tickAwake = (store: StoreState, peer: Peer, slow: boolean): void => {
   if (!hibernateIfIdle(store, peer)) {
-    peer.raft.setNow(store.nowMs)
+    peer.raft.setNow(store.leaseNowMs)
     if (peer.raft.tick(campaignDelayTicks(store)) || peer.raft.hasReady()) store.touch(peer)
     noticeLogDamage(store, peer)
   }

@@ -189,9 +189,7 @@ const halt = (store: StoreState, peer: Peer, kind: HaltKind, message: string): v
     haltDamaged(store, peer, message, isFinal ? "halt" : kind)
   } else if (peer.haltKind !== "halt" && peer.haltKind !== kind) {
     // A second cause makes the halt final.
-    peer.damaged = adviceForEngine(message, store.services.engineKind)
-    peer.haltKind = "halt"
-    peer.voting = undefined
+    peer.life.setDamage({ message: adviceForEngine(message, store.services.engineKind), kind: "halt" })
   } else return
   store.damageDue.push(peer)
   store.touch(peer)
@@ -202,8 +200,7 @@ const hasProvenMismatch = ({ mismatch }: Peer): boolean => mismatch !== undefine
 /** Halts the peer without writing a damage record. */
 export const haltDamaged = (store: StoreState, peer: Peer, cause: string, kind: HaltKind = "halt"): void => {
   const message = adviceForEngine(cause, store.services.engineKind)
-  peer.damaged = message
-  peer.haltKind = kind
+  peer.life.setDamage({ message, kind })
   store.counters.peersDamaged++
   report(store, peer, { message, ...(kind === "halt until readable" && { isUnreadable: true }) })
   store.damagedRegionIds.add(peer.regionId)

@@ -25,7 +25,8 @@ import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import type { ConfChangePosition } from "../disk/records.ts"
 import { putTombstone } from "../disk/tombstone.ts"
 import type { ApplyPass } from "../state/ApplyPass.ts"
-import type { DestroyCause, DestroyOrder, Peer } from "../state/Peer.ts"
+import type { DestroyCause, DestroyOrder } from "../state/Lifecycle.ts"
+import type { Peer } from "../state/Peer.ts"
 import { undetermined } from "../state/proposals.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { rangeOf } from "./directSnapshot.ts"
@@ -42,7 +43,7 @@ export const destroyLater = (
   order: Pick<DestroyOrder, "epoch" | "removal" | "mergedInto">
 ): void => {
   if (peer.destroyed || peer.destroyOrder !== undefined) return
-  peer.destroyOrder = { cause, ...order }
+  peer.life.orderDestruction({ cause, ...order })
   store.touch(peer)
 }
 
@@ -67,6 +68,7 @@ export const writeTombstone = (
   removal: ConfChangePosition | undefined
 ): void => {
   const { batch } = pass
+  peer.life.beginDeleting()
   for (const region of owned) {
     const range = ownedRange(region)
     if (range === undefined) continue

@@ -110,8 +110,7 @@ export const hibernateIfIdle = (store: StoreState, peer: Peer): boolean => {
 /** True if the group has no work left, and every peer has the whole log and sent a message lately. */
 const isQuiet = (store: StoreState, peer: Peer): boolean => {
   const { raft } = peer
-  if (!isSettled(store, peer) || !raft.committedInOwnTerm || raft.hasPendingConf || raft.leadTransferee !== 0)
-    return false
+  if (!isSettled(peer) || !raft.committedInOwnTerm || raft.hasPendingConf || raft.leadTransferee !== 0) return false
   if (peer.pendingSplit !== undefined || peer.mergeRound !== undefined || isJoint(peer.region)) return false
   const heardSinceMs = store.nowMs - store.config.electionTicks * store.config.raftTickMs
   const { progress } = raft.status()
@@ -127,10 +126,7 @@ const isQuiet = (store: StoreState, peer: Peer): boolean => {
   })
 }
 
-const isSettled = (
-  { incoming }: StoreState,
-  { raft, proposals, reads, pendingWrites, held, appliedIndex, regionId, freeze }: Peer
-): boolean =>
+const isSettled = ({ raft, proposals, reads, pendingWrites, held, appliedIndex, isReplacing, freeze }: Peer): boolean =>
   freeze === undefined &&
   raft.commit === raft.lastIndex &&
   appliedIndex === raft.lastIndex &&
@@ -138,7 +134,7 @@ const isSettled = (
   reads.size === 0 &&
   pendingWrites === undefined &&
   held === undefined &&
-  !incoming.replacesData(regionId)
+  !isReplacing
 
 const fallAsleep = (store: StoreState, peer: Peer): void => {
   peer.hibernation.ask = undefined
@@ -161,7 +157,7 @@ export const onExtraMessage = (
   switch (extra.type) {
     case ExtraMessageType.MsgHibernateRequest:
       // A follower that has work left, or follows another leader, does not reply. The sender then stays awake.
-      if (peer.isLeader || peer.raft.leaderId !== from.id || !isSettled(store, peer)) return
+      if (peer.isLeader || peer.raft.leaderId !== from.id || !isSettled(peer)) return
       fallAsleep(store, peer)
       sendExtra(store, peer, from, ExtraMessageType.MsgHibernateResponse, extra.index)
       return
@@ -185,7 +181,11 @@ export const onExtraMessage = (
  * If the leader then sends no heartbeat, the follower's election timer starts an election.
  */
 export const runSlowCheck = (store: StoreState, peer: Peer): void => {
-  if (store.tick < peer.hibernation.slowCheckTick) return
+  if (store.tick >= peer.hibernation.slowCheckTick) wakeWithLeader(store, peer)
+}
+
+/** Wakes a hibernating peer, and a follower's leader too. A follower that woke alone would depose its silent leader. */
+export const wakeWithLeader = (store: StoreState, peer: Peer): void => {
   const leader = peer.leader
   wake(store, peer)
   if (!peer.isLeader && leader !== undefined) sendExtra(store, peer, leader, ExtraMessageType.MsgRegionWakeUp, 0)

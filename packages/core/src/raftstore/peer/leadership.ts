@@ -44,7 +44,7 @@ export const onLeadership = (store: StoreState, peer: Peer): void => {
 const onLost = (store: StoreState, peer: Peer, term: number): void => {
   const { config, answers } = store
   peer.lastHeardMs = undefined
-  peer.rangeChangeIndex = 0
+  peer.forgetRangeChanges()
   peer.proposals.onLeadershipLost(store.nowMs + graceElectionTimeouts * config.electionTicks * config.raftTickMs)
   const error = peer.notLeader()
   peer.reads.onLeaderChange(error, answers)

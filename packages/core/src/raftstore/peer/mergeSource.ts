@@ -62,7 +62,7 @@ const isRunning = (peer: Peer): boolean =>
  * which the caller must write.
  */
 export const takeSource = (source: Peer, target: metapb.Region): Tombstone => {
-  source.destroyOrder = { cause: "merged", epoch: epochOf(source.region), mergedInto: target, isByTarget: true }
+  source.life.orderDestruction({ cause: "merged", epoch: epochOf(source.region), mergedInto: target, isByTarget: true })
   return { region: source.region, removedPeerId: source.id, mergedInto: target }
 }
 
@@ -83,7 +83,7 @@ export const whyNotReplaceSource = (store: StoreState, sourceId: RegionId | unde
 export const endReplacedSource = (store: StoreState, source: Peer, isReplaced: boolean): void => {
   if (isReplaced) publishDestroyed(store, source, "merged")
   else if (source.destroyOrder !== undefined) {
-    source.destroyOrder = { ...source.destroyOrder, isByTarget: false }
+    source.life.orderDestruction({ ...source.destroyOrder, isByTarget: false })
     store.touch(source)
   }
 }

@@ -79,7 +79,7 @@ export const ownersOf = (store: StoreState, { cf, range }: EngineError): Readonl
   return store.regions
     .overlapping(range.start, range.end)
     .map(({ id }) => store.peers.get(id)!)
-    .filter((peer) => peer.destroyOrder === undefined && !store.incoming.replacesData(peer.regionId))
+    .filter((peer) => peer.destroyOrder === undefined && !peer.isReplacing)
 }
 
 /**

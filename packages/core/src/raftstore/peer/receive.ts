@@ -84,7 +84,7 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
   wakeByMessage(store, peer, raft.type)
   if (peer.lastHeardMs !== undefined) peer.lastHeardMs.set(from.id, store.nowMs)
   if (raft.type === MessageType.append || raft.type === MessageType.heartbeat) peer.leaderHeardMs = store.nowMs
-  peer.raft.setNow(store.nowMs)
+  peer.raft.setNow(store.leaseNowMs)
   const refusal = peer.raft.step(raft)
   if (refusal === "conflictsWithCommitted") {
     markDamaged(

@@ -42,7 +42,7 @@ export const startRecheck = (store: StoreState): void => {
   const [oldest] = rechecks.values()
   for (const [peer, recheck] of rechecks) {
     if (peer?.destroyed || peer?.damaged !== undefined) endRecheck(store, peer, recheck)
-    else if (peer !== undefined && store.incoming.replacesData(peer.regionId)) continue
+    else if (peer?.isReplacing) continue
     else if (recheck.dueMs <= (next?.[1].dueMs ?? nowMs)) next = [peer, recheck]
     if (next?.[1] === recheck && recheck === oldest && recheck.failures < failedChecksMax) break
   }

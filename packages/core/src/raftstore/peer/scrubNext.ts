@@ -13,7 +13,7 @@ export const scrubNext = (store: StoreState): void => {
   let next: Peer | undefined
   let first: Peer | undefined
   for (const peer of store.peers.values()) {
-    if (peer.damaged !== undefined || !peer.isInitialized || store.incoming.replacesData(peer.regionId)) continue
+    if (peer.damaged !== undefined || !peer.isInitialized || peer.isReplacing) continue
     if (first === undefined || peer.regionId < first.regionId) first = peer
     if (peer.regionId > store.lastScrubbedRegionId && (next === undefined || peer.regionId < next.regionId)) next = peer
   }

@@ -323,7 +323,7 @@ const refuseRange = (
 const answerApplied = (store: StoreState, head: raft_serverpb.RaftMessage): void => {
   const peer = store.peers.get(head.regionId)
   if (peer === undefined || peer.id !== head.toPeer?.id) return
-  if (peer.isHalted || peer.destroyOrder !== undefined || store.incoming.replacesData(peer.regionId)) return
+  if (peer.isHalted || peer.destroyOrder !== undefined || peer.isReplacing) return
   const index = fromEraft(head.message)?.snapshot?.metadata.index ?? Number.POSITIVE_INFINITY
   if (index <= peer.appliedIndex) stepIntoRaft(store, head)
 }
@@ -333,7 +333,7 @@ const stepIntoRaft = (store: StoreState, head: raft_serverpb.RaftMessage): Peer 
   const message = fromEraft(head.message)
   if (peer === undefined || message === undefined) return undefined
   if (head.fromPeer !== undefined) peer.rememberPeer(head.fromPeer)
-  peer.raft.setNow(store.nowMs)
+  peer.raft.setNow(store.leaseNowMs)
   peer.raft.step(message)
   store.touch(peer)
   return peer
@@ -398,7 +398,7 @@ export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, byte
   store.incoming.close(regionId)
   store.checks.forget(regionId)
   peer.storage.onReset(region, applyState)
-  peer.freeze = freeze
+  peer.life.setFreeze(freeze)
   store.regions.change(peer, region, "replaced")
   peer.peerCache = undefined
   peer.lastConfChange = undefined

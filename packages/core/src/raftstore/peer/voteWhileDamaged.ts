@@ -20,12 +20,13 @@ const leaderlessElectionTimeouts = 3
 
 /** Called for each Raft message to a halted peer. */
 export const voteIfLeaderless = (store: StoreState, peer: Peer, type: eraftpb.MessageType | undefined): void => {
-  if (peer.haltKind !== "halt unless needed") return
+  const { damage } = peer.life
+  if (damage?.kind !== "halt unless needed") return
   if (type === MsgAppend || type === MsgHeartbeat) peer.leaderlessSinceTick = undefined
   if (type !== MsgRequestPreVote && type !== MsgRequestVote) return
   peer.leaderlessSinceTick ??= store.tick
   if (store.tick - peer.leaderlessSinceTick < leaderlessElectionTimeouts * store.config.electionTicks) return
-  peer.voting = { handOvers: 0, nextHandOverTick: 0 }
+  peer.life.setDamage({ ...damage, voting: { handOvers: 0, nextHandOverTick: 0 } })
   // Send a store heartbeat soon, because the scheduler counts this voter as lost until a heartbeat says that it votes.
   store.nextStoreHeartbeatMs = store.nowMs
   store.touch(peer)

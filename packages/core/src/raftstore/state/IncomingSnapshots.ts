@@ -30,6 +30,7 @@ import type { ApplyState, Freeze } from "../disk/records.ts"
 import type { MergeRecords } from "../workers/snapshot/format.ts"
 import type { ReservedRange } from "../workers/snapshot/overlap.ts"
 import type { SnapshotHead, StagedSnapshot } from "../workers/snapshot/stage.ts"
+import type { Lifecycle } from "./Lifecycle.ts"
 
 export type IncomingProgress =
   | { readonly state: "receiving" }
@@ -94,13 +95,22 @@ class Incoming implements IncomingSnapshot {
   }
 }
 
+/** Returns the lifecycle of the region's peer, which must show when a snapshot replaces the rows. */
+type LifeOf = (regionId: RegionId) => Lifecycle | undefined
+
 export class IncomingSnapshots {
   private readonly receivesMax: number
   private readonly assertInLoop: () => void
+  private readonly lifeOf: LifeOf
   private readonly byRegion = new Map<RegionId, Incoming>()
 
   /** `assertInLoop` throws if the caller is not the store's loop. */
-  constructor(limits: Pick<StoreConfig, "snapshotReceivesMax">, assertInLoop: () => void) {
+  constructor(
+    limits: Pick<StoreConfig, "snapshotReceivesMax">,
+    assertInLoop: () => void,
+    lifeOf: LifeOf = () => undefined
+  ) {
+    this.lifeOf = lifeOf
     this.receivesMax = limits.snapshotReceivesMax
     this.assertInLoop = assertInLoop
   }
@@ -150,6 +160,7 @@ export class IncomingSnapshots {
       )
     }
     known.progress = to
+    if (to.state === "applying") this.lifeOf(regionId)?.beginReplacing()
   }
 
   /**
@@ -158,6 +169,7 @@ export class IncomingSnapshots {
    */
   close(regionId: RegionId): void {
     this.assertInLoop()
+    if (this.replacesData(regionId)) this.lifeOf(regionId)?.endReplacing()
     this.byRegion.delete(regionId)
   }
 

@@ -1,27 +1,21 @@
 /**
  * The replica of one region on this store: its Raft node, its log, and the requests that wait for it. The store's loop drives
  * it: a peer has no fiber and no timer.
- *
- * - Uninitialised: created by a Raft message. It votes, but has no range until it receives a snapshot or its parent splits.
- * - Initialised: it has a range. While a snapshot replaces its data, it applies no entries and answers no reads.
- * - Frozen: it is the source of a merge. It takes part in Raft, but rejects reads, writes, splits and conf changes.
- * - Damaged: it rejects requests, but stays in the peer map (damage.ts). Unless it is `voting`, it is also halted:
- *   it ignores Raft messages and applies no entries.
- * - Destroyed: removed from the peer map. Code that kept a reference must check `destroyed` before it uses the peer.
  */
 
 import type { EngineError } from "@reefkv/engine"
 import { findPeerById, type metapb, type PeerId, type RegionId } from "@reefkv/wire"
-import { type Config, type Entry, RawNode } from "../../raft/index.ts"
+import { type Config, type Entry, type PeerStart, RawNode } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
-import type { StoreEvent } from "../contract/StoreEvent.ts"
 import type { HaltKind } from "../disk/damageRecord.ts"
 import type { ConfChangePosition, Freeze } from "../disk/records.ts"
 import type { KeySampler } from "./KeySampler.ts"
+import { type DestroyOrder, type HandOvers, Lifecycle } from "./Lifecycle.ts"
 import type { PeerStorage } from "./PeerStorage.ts"
 import { type PendingWrite, ProposalQueue } from "./proposals.ts"
+import { RangeChanges } from "./RangeChanges.ts"
 import { ReadQueue } from "./reads.ts"
 import type { RegionSize } from "./regionSize.ts"
 import type { HeldRequest } from "./storeMessage.ts"
@@ -31,29 +25,6 @@ export interface PendingSplit {
   /** The region's version when the ids were requested. */
   readonly version: number
   readonly caller: { readonly answer: Answer<AdminDone>; readonly deadlineMs: number } | undefined
-}
-
-export type DestroyCause = Extract<StoreEvent, { type: "RegionDestroyed" }>["cause"]
-
-export interface DestroyOrder {
-  readonly cause: DestroyCause
-  /**
-   * The region's epoch after this peer's removal. The tombstone of an uninitialised peer needs it, because such a peer
-   * has no epoch of its own.
-   */
-  readonly epoch: metapb.RegionEpoch
-  /**
-   * The log position of the conf change that removed this peer, or of a later conf change, as reported by a peer that
-   * applied it.
-   */
-  readonly removal?: ConfChangePosition | undefined
-  /** The merge target, if the peer is destroyed because its whole region has merged. */
-  readonly mergedInto?: metapb.Region | undefined
-  /**
-   * True if the merge target destroys this peer: it writes the tombstone, and keeps or replaces the data. The loop must
-   * then not destroy the peer itself.
-   */
-  readonly isByTarget?: boolean
 }
 
 /** What the leader of a merge's source has asked its peers, and their answers; see command/merge/rounds.ts. */
@@ -81,12 +52,6 @@ export interface WantedTransfer {
   readonly term: number
   readonly commit: number
   readonly sinceTick: number
-}
-
-/** The attempts of a damaged leader to transfer its leadership; see command/handOver.ts. */
-export interface HandOvers {
-  handOvers: number
-  nextHandOverTick: number
 }
 
 /** See hibernate.ts. */
@@ -155,6 +120,7 @@ export interface PeerOptions {
   readonly size: RegionSize
   /** See Raft's `PeerStart.voteQuietTicks`: 0 for a new peer, undefined for one that may have voted before. */
   readonly voteQuietTicks: number | undefined
+  readonly promises?: PeerStart["promises"]
   readonly nowMs: number
 }
 
@@ -169,6 +135,7 @@ export class Peer {
   meta: metapb.Peer
   readonly storage: PeerStorage
   readonly raft: RawNode
+  readonly life: Lifecycle
   size: RegionSize
   private proposalQueue: ProposalQueue | undefined
   private readQueue: ReadQueue | undefined
@@ -181,13 +148,6 @@ export class Peer {
   transferEndsTick = 0
   /** True while the peer is in the store's list of touched peers: see `StoreState.touch`. */
   touched = false
-  destroyed = false
-  /** Why the peer was halted; see damage.ts. */
-  damaged: string | undefined
-  /** Whether the halt is permanent, or under which condition it ends. Only meaningful while `damaged` is set. */
-  haltKind: HaltKind = "halt"
-  /** Set while a `damaged` peer takes part in Raft; see voteWhileDamaged.ts. */
-  voting: HandOvers | undefined
   /** The tick of the first vote request that a halted peer has received since its last message from a leader. */
   leaderlessSinceTick: number | undefined
   /** Set while the peer runs although its rows or its log are wrong or unreadable; see mismatch.ts. */
@@ -196,14 +156,9 @@ export class Peer {
   nextSnapshotMs = 0
   /** Set while a learner's snapshot waits for the region's split (splitFirst.ts). */
   splitWait: { readonly sinceMs: number; untilMs: number } | undefined = undefined
-  /**
-   * The index of the last split or merge entry that this leader proposed. `hasLease` is false while that entry is
-   * committed but not applied.
-   */
-  rangeChangeIndex = 0
+  private proposedRangeChanges = RangeChanges.none
   pendingSplit: PendingSplit | undefined
   splitCheckPending = false
-  freeze: Freeze | undefined
   mergeRound: MergeRound | undefined
   /**
    * The peers that have sent messages but are not listed in `region`, at most `peerCacheMax`. An uninitialised peer
@@ -230,8 +185,6 @@ export class Peer {
   staleCheckPending = false
   /** Committed entries that wait for the next pass. */
   applyBacklog: ReadonlyArray<Entry> = none
-  /** Set when the peer must be destroyed: the loop's next engine write contains its tombstone. */
-  destroyOrder: DestroyOrder | undefined
   /** Written by hibernate.ts alone. */
   readonly hibernation: Hibernation = { idleTicks: 0, asleep: false, ask: undefined, slowCheckTick: 0 }
   /** Written by leadership.ts alone. */
@@ -256,6 +209,7 @@ export class Peer {
     this.region = options.region
     this.meta = options.meta
     this.storage = storage
+    this.life = new Lifecycle(this.isInitialized)
     this.size = options.size
     this.leaderHeardMs = options.nowMs
     this.lastWriteIndex = storage.applyState.appliedIndex
@@ -276,6 +230,7 @@ export class Peer {
       {
         id: options.meta.id,
         appliedIndex: storage.applyState.appliedIndex,
+        promises: options.promises,
         ...(options.voteQuietTicks === undefined ? {} : { voteQuietTicks: options.voteQuietTicks })
       },
       storage
@@ -304,6 +259,30 @@ export class Peer {
   get isInitialized(): boolean {
     return this.region.peers.length > 0
   }
+  get destroyed(): boolean {
+    return this.life.state === "destroyed"
+  }
+  /** Set when the peer must be destroyed: the loop's next engine write contains its tombstone. */
+  get destroyOrder(): DestroyOrder | undefined {
+    return this.life.destroyOrder
+  }
+  get freeze(): Freeze | undefined {
+    return this.life.freeze
+  }
+  get isReplacing(): boolean {
+    return this.life.isReplacing
+  }
+  /** Why the peer was halted. */
+  get damaged(): string | undefined {
+    return this.life.damage?.message
+  }
+  /** Only meaningful while `damaged` is set. */
+  get haltKind(): HaltKind {
+    return this.life.damage?.kind ?? "halt"
+  }
+  get voting(): HandOvers | undefined {
+    return this.life.damage?.voting
+  }
   /** True if the peer ignores Raft messages and applies no entries. */
   get isHalted(): boolean {
     return this.damaged !== undefined && this.voting === undefined
@@ -325,6 +304,16 @@ export class Peer {
     return this.raft.leaderId === 0 ? undefined : this.findPeer(this.raft.leaderId)
   }
 
+  get rangeChanges(): RangeChanges {
+    return this.proposedRangeChanges
+  }
+  onRangeChangeProposed(index: number): void {
+    this.proposedRangeChanges = this.proposedRangeChanges.with(index, this.appliedIndex)
+  }
+  forgetRangeChanges(): void {
+    this.proposedRangeChanges = RangeChanges.none
+  }
+
   findPeer(peerId: PeerId): metapb.Peer | undefined {
     return findPeerById(this.region, peerId) ?? this.peerCache?.get(peerId)
   }
@@ -341,29 +330,12 @@ export class Peer {
   }
 
   /**
-   * True if this leader may answer a read from its applied data, without asking other peers.
-   *
-   * Once the leader has allowed a replica read in its term, it must also have applied all committed entries. The reason
-   * is that a follower can apply an entry before the leader does, and a client that has read the new value on the
-   * follower must not read the old value on the leader.
-   */
-  hasReadLease(nowMs: number, leaseMs: number): boolean {
-    if (this.raft.readsElsewhere && this.raft.commit > this.appliedIndex) return false
-    return this.hasLease(nowMs, leaseMs)
-  }
-  /**
-   * True if this leader may use its commit index as read index, without asking other peers:
-   *
-   * - The lease of its last answered heartbeat round is valid.
-   * - It has applied an entry of its own term, and so everything that earlier leaders acknowledged.
-   * - No split of the region is committed but not applied here. Leaders of the new regions may accept writes already.
-   * - The region is not frozen. The target of its merge may accept writes already.
+   * True if this peer leads with a valid lease, and has applied an entry of its own term, and so everything that earlier
+   * leaders acknowledged. `nowMs` is a time of the `LeaseClock`. Reads must ask peer/mayRead.ts instead.
    */
   hasLease(nowMs: number, leaseMs: number): boolean {
     const raft = this.raft
-    if (!raft.isLeader || this.damaged !== undefined || this.appliedTerm !== raft.term) return false
-    if (this.rangeChangeIndex > this.appliedIndex && raft.commit >= this.rangeChangeIndex) return false
-    if (this.freeze !== undefined) return false
+    if (leaseMs === 0 || !raft.isLeader || this.appliedTerm !== raft.term) return false
     const basis = raft.leaseBasis()
     return basis !== undefined && nowMs < basis + leaseMs
   }

@@ -9,11 +9,11 @@ import type { WriteBatch } from "@reefkv/engine"
 import { findPeerById, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { notifyOfChange, type RegionChange, type RegionObserver, type SafePoint } from "../contract/RegionObserver.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
+import type { DestroyCause } from "./Lifecycle.ts"
 import type { Peer } from "./Peer.ts"
 import { RegionMap } from "./regionMap.ts"
 
 type CreateCause = Extract<StoreEvent, { type: "RegionCreated" }>["cause"]
-type DestroyCause = Extract<StoreEvent, { type: "RegionDestroyed" }>["cause"]
 
 export class Regions {
   private readonly byId = new Map<RegionId, Peer>()
@@ -74,7 +74,7 @@ export class Regions {
   /** Replaces the peer by another one of the same region and range, which starts again from the state on disk. */
   restart(old: Peer, peer: Peer): void {
     this.assertInLoop()
-    old.destroyed = true
+    old.life.destroy()
     if (old.seen.ledTerm !== 0) this.onRole(old.regionId, false, old.seen.ledTerm)
     this.replaceRange(old.regionId, [peer.region])
     this.byId.set(peer.regionId, peer)
@@ -101,7 +101,7 @@ export class Regions {
 
   remove(peer: Peer, cause: DestroyCause): void {
     this.assertInLoop()
-    peer.destroyed = true
+    peer.life.destroy()
     this.replaceRange(peer.regionId, [])
     this.byId.delete(peer.regionId)
     const { id: peerId, regionId, storeId } = { ...peer.meta, regionId: peer.regionId }

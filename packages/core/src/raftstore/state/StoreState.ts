@@ -47,11 +47,13 @@ import { Gathering } from "./Gathering.ts"
 import type { GracefulStop } from "./GracefulStop.ts"
 import { IncomingSnapshots } from "./IncomingSnapshots.ts"
 import { isOnlyVoter } from "./isOnlyVoter.ts"
+import { LeaseClock } from "./LeaseClock.ts"
+import type { HandOvers } from "./Lifecycle.ts"
 import { Mailbox } from "./Mailbox.ts"
 import { Neighbours } from "./Neighbours.ts"
 import { OpenWrites } from "./OpenWrites.ts"
 import { OutgoingSnapshots } from "./OutgoingSnapshots.ts"
-import { type HandOvers, Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
+import { Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
 import { AnswerBox } from "./proposals.ts"
 import { Regions } from "./Regions.ts"
 import type { Run } from "./Run.ts"
@@ -129,6 +131,9 @@ export class StoreState {
   failure: Cause.Cause<EngineError> | undefined
   /** Monotonic milliseconds, read once per pass. */
   nowMs = 0
+  readonly leaseClock: LeaseClock
+  /** The time of the `leaseClock`, read once per pass. Raft gets this time, because it only uses time for leases. */
+  leaseNowMs: number
   /** Ticks since the store started. */
   tick = 0
   readSequence = 0
@@ -255,11 +260,17 @@ export class StoreState {
       () => this.assertInLoop()
     )
     this.peers = this.regions.peers
-    this.incoming = new IncomingSnapshots(config, () => this.assertInLoop())
+    this.incoming = new IncomingSnapshots(
+      config,
+      () => this.assertInLoop(),
+      (regionId) => this.peers.get(regionId)?.life
+    )
     this.outgoing = new OutgoingSnapshots(config, (regionId, toPeerId) => this.withholdsSnapshot(regionId, toPeerId))
     this.reportedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.startedAtSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
     this.nowMs = this.readClockMs()
+    this.leaseClock = new LeaseClock(clock, this.nowMs)
+    this.leaseNowMs = this.nowMs
   }
 
   attach(services: StoreServices): void {
@@ -327,7 +338,7 @@ export class StoreState {
     }
   }
   /** Creates a peer. The caller adds it to `regions`. */
-  makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks">): Peer {
+  makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks" | "promises">): Peer {
     const { nowMs, raftConfig } = this
     if (raftConfig === undefined) throw new Error("the store has not started")
     const size = options.region.peers.length === 0 ? RegionSize.empty() : this.initialSize(options.region)

@@ -142,7 +142,7 @@ export class ReadQueue {
    *
    * 1. Leader A gives follower C a read index, which C has not applied yet. Then B becomes leader.
    * 2. B commits a write. C applies it before B does, and answers the read with the new value.
-   * 3. B has given no read index in its term. It relies on its lease alone (`Peer.hasReadLease`) and returns the old value.
+   * 3. B has given no read index in its term. It relies on its lease alone (peer/mayRead.ts) and returns the old value.
    */
   onLeaderChange(error: RegionError, answers: AnswerBox): void {
     if (this.count === 0) return

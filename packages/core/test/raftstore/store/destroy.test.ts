@@ -71,7 +71,7 @@ test("a frozen peer without a leader asks sooner than others whether it was remo
           asks[i].mock.calls.some(([worker]) => worker === state.services.workers.lookUpRegion)
         )
       yield* inLoop(b, () => {
-        peerOn(b).freeze = { target: { ...b.region("k"), id: 900 }, index: peerOn(b).appliedIndex }
+        peerOn(b).life.setFreeze({ target: { ...b.region("k"), id: 900 }, index: peerOn(b).appliedIndex })
       })
       yield* b.until("a peer asks", () => hasAsked().includes(true), 1_000)
       expect(hasAsked()).toEqual([true, false])

@@ -44,7 +44,7 @@ const nextRegion = (store: StoreState): Peer | undefined => {
 }
 
 const isWorthChecking = (store: StoreState, peer: Peer): boolean => {
-  if (!peer.isLeader || peer.region.peers.length === 1 || !ownsItsData(store, peer)) return false
+  if (!peer.isLeader || peer.region.peers.length === 1 || !ownsItsData(peer)) return false
   const last = store.checks.led.get(peer.regionId)
   const isDone = last !== undefined && (last.isComplete || last.attempts >= attemptsMax)
   return !(isDone && last.state === stateOf(store, peer)) && canAllAnswer(store, peer) && !isRecovering(store, peer)

@@ -62,12 +62,12 @@ export const isEpochUnchanged = ({ region }: Peer, then: metapb.Region): boolean
  * True if only the peer's own log can change its data. False if the peer is uninitialized, damaged, about to be
  * destroyed, frozen for a merge, or if a snapshot is replacing its data.
  */
-export const ownsItsData = (store: StoreState, peer: Peer): boolean =>
+export const ownsItsData = (peer: Peer): boolean =>
   peer.isInitialized &&
   peer.damaged === undefined &&
   peer.destroyOrder === undefined &&
   peer.freeze === undefined &&
-  !store.incoming.replacesData(peer.regionId)
+  !peer.isReplacing
 
 export const isHashMessage = ({ extraMsg }: raft_serverpb.RaftMessage): boolean =>
   extraMsg?.type === MsgHashRequest || extraMsg?.type === MsgHashReport

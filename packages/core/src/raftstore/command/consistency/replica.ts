@@ -73,7 +73,7 @@ const startHash = (store: StoreState, due: HashDue, snapshot: Pick<HashTask, "vi
   const isWanted = () => store.checks.at(region.id, check.index) === check
   // Give up if the data is no longer at the requested index. That can happen if a message requested the hash, and the
   // same pass then applied more entries.
-  if (peer.appliedIndex !== check.index || !ownsItsData(store, peer)) {
+  if (peer.appliedIndex !== check.index || !ownsItsData(peer)) {
     store.viewsToClose.push(snapshot.scope)
     store.mailbox.put({ type: "result", run: () => endHash(store, due, noHash) })
     return
@@ -136,7 +136,7 @@ export const onHashMessage = (store: StoreState, message: raft_serverpb.RaftMess
  */
 const onRequest = (store: StoreState, peer: Peer, from: metapb.Peer, index: number): void => {
   const check = store.checks.at(peer.regionId, index)
-  if (!ownsItsData(store, peer)) sendReport(store, peer, from, index, undefined)
+  if (!ownsItsData(peer)) sendReport(store, peer, from, index, undefined)
   else if (check !== undefined && (check.hash !== undefined || check.busyMs === undefined)) {
     if (check.hash !== undefined) sendReport(store, peer, from, index, check)
   } else if (peer.appliedIndex === index) wantHash(store, peer, index, true)
@@ -171,7 +171,7 @@ const onVerdict = (store: StoreState, peer: Peer, verdict: Verdict | undefined):
   // Ignore the mismatch if the epoch has changed since the hash was taken. After a split the differing data may be in
   // another region, and after a conf change the replicas of the majority may have left. The new epoch causes a new
   // check.
-  if (check?.region === undefined || !isEpochUnchanged(peer, check.region) || !ownsItsData(store, peer)) return
+  if (check?.region === undefined || !isEpochUnchanged(peer, check.region) || !ownsItsData(peer)) return
   if (check.hasMajority) {
     const hashes = `has hash ${hex(own)}, but a majority of the voters has ${hex(expected)}`
     const message = `at index ${index} the data of this replica ${hashes}`

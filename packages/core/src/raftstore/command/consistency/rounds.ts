@@ -87,7 +87,7 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
   const { checks, config } = store
   const ageTicks = store.tick - round.sinceTick
   const isLate = ageTicks * config.raftTickMs >= (round.isPeriodic ? periodicRoundMsMax : manualRoundMsMax)
-  const isVoid = !isEpochUnchanged(peer, round.region) || !ownsItsData(store, peer)
+  const isVoid = !isEpochUnchanged(peer, round.region) || !ownsItsData(peer)
   if (isVoid || !peer.isLeader) {
     if (isVoid || isLate || round.isPeriodic) checks.rounds.delete(peer.regionId)
     return

@@ -25,10 +25,10 @@ import { startSplitCheck } from "../split.ts"
  * because an earlier merge entry or a split is not applied yet.
  */
 export const proposeMergeStep = (store: StoreState, peer: Peer, step: AdminCommand): number | undefined => {
-  if (peer.rangeChangeIndex > peer.appliedIndex) return undefined
+  if (peer.rangeChanges.hasUnapplied(peer.appliedIndex)) return undefined
   wake(store, peer)
   const index = proposeAdmin(store, peer, step, store.nowMs + store.config.requestTimeoutMs, () => {})
-  if (index !== undefined) peer.rangeChangeIndex = index
+  if (index !== undefined) peer.onRangeChangeProposed(index)
   return index
 }
 

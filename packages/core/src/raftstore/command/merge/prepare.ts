@@ -70,7 +70,7 @@ const changeUnderWay = (peer: Peer): string | undefined => {
   // A mismatch in the Raft log does, because the merge deletes the source's log.
   if (peer.mismatch?.error.groupId !== undefined) return `the Raft log of region ${regionId} has lost a write`
   if (peer.freeze !== undefined || peer.mergeRound !== undefined) return `region ${regionId} is in another merge`
-  if (peer.pendingSplit !== undefined || peer.rangeChangeIndex > peer.appliedIndex) {
+  if (peer.pendingSplit !== undefined || peer.rangeChanges.hasUnapplied(peer.appliedIndex)) {
     return `region ${regionId} is changing its range`
   }
   if (!peer.isLeader) return undefined
@@ -131,7 +131,7 @@ export const publishFreeze = (
   peer: Peer,
   { freeze, region, targetId }: Extract<AfterApply, { type: "freeze" }>
 ): void => {
-  peer.freeze = freeze
+  peer.life.setFreeze(freeze)
   peer.mergeRound = undefined
   store.regions.change(peer, region, "epoch")
   peer.size.onMembersChanged(store.nowMs)
