@@ -74,3 +74,8 @@ test.each([
 ])("host %s with peers %s and the files %p is refused", (host, peers, entries, text) =>
   expect(Effect.runSync(Effect.flip(partsOf(host, peers, entries))).message).toContain(text)
 )
+
+test("only a lease of 0s also turns off the lease of the node's scheduler", () => {
+  const hasLease = (lease: string) => Effect.runSync(partsWith({ "raftstore.lease": lease })).member.server.leaderLease
+  expect(["0s", "300ms"].map(hasLease)).toEqual([false, true])
+})
