@@ -20,6 +20,7 @@ const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/tikv/{collections,jobs}.system.test.ts",
   "packages/reefkv/test/{interrupted,judge,mistakes,simulation}/*.system.test.ts",
   "packages/reefkv/test/commitSweep/planted/planted.system.test.ts",
+  "packages/core/test/raft/search/planted.system.test.ts",
   "packages/reefkv/test/releases/programs/sample.system.test.ts",
   "packages/reefkv/test/salvage/moments/*.system.test.ts",
   "examples/test/*.simulated.system.test.ts",

@@ -1,0 +1,14 @@
+/** The search finds each planted bug. search.test.ts runs the same bounds without a bug. */
+import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { plantedBugs } from "./plantedBugs.ts"
+
+test.each(plantedBugs.map(({ name, breaks }) => [name, breaks]))(
+  "%s",
+  async (name, breaks) => {
+    const child = Bun.spawn([process.execPath, join(import.meta.dir, "findPlanted.ts"), name], { stderr: "inherit" })
+    expect(await child.stdout.text()).toStartWith(breaks)
+    expect(await child.exited).toBe(0)
+  },
+  120_000
+)
