@@ -29,7 +29,7 @@ import { move, saveMoves, whyNoMajority } from "./moves.ts"
 import { followPriorities, preferIntervalMs, resignIfDemoted, resignIfFaulty } from "./preferLeader.ts"
 import { emptyRoster, enterGroup, readRoster, regionId } from "./records.ts"
 import { replicaConfig, startReplica } from "./replica.ts"
-import { successorOf } from "./successor.ts"
+import { stoppingVoters, successorOf } from "./successor.ts"
 import { makeTermScheduler, type TermParts } from "./termScheduler.ts"
 import { warnOfPeers } from "./warnOfPeers.ts"
 
@@ -145,11 +145,10 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const failure = Deferred.makeUnsafe<never, MemberError>()
   let leadership: Leadership<TermParts & { readonly served: A }> | undefined
 
-  const successor = () => successorOf(view, health)
-  const retire = Effect.suspend(() => {
+  const retire = (stoppingIds: ReadonlyArray<number>) => {
     member.isRetired = true
-    return leadership?.retire(successor) ?? Effect.void
-  })
+    return leadership?.retire(() => successorOf(view, health, stoppingIds)) ?? Effect.void
+  }
 
   const start = Effect.gen(function* () {
     const isNew = identity()?.group === undefined
@@ -194,7 +193,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     for (const duty of duties) yield* Effect.forkScoped(Effect.onError(duty, fail))
     yield* Effect.forkScoped(warnOfPeers(member))
     yield* Effect.forkScoped(reportMismatch(member, notices))
-    yield* Effect.addFinalizer(() => retire)
+    yield* Effect.addFinalizer(() => Effect.flatMap(stoppingVoters(member), retire))
   })
 
   return {
@@ -217,8 +216,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     now: () => leadership?.now(),
     presumed: () => leadership?.presumed(),
     confirmed: Effect.suspend(() => leadership?.confirmed ?? Effect.undefined),
-    retire: Effect.suspend(() =>
-      leadership?.presumed() !== undefined && successor() === undefined ? Effect.void : retire
+    retire: Effect.flatMap(stoppingVoters(member), (ids) =>
+      leadership?.presumed() !== undefined && successorOf(view, health, ids) === undefined ? Effect.void : retire(ids)
     ),
     keepAlone: keepAlone(member),
     start,
