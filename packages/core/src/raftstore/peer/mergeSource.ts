@@ -5,7 +5,7 @@
  * - The local replica of the target applies CommitMerge, and keeps the source's data.
  * - The local replica of the target receives a snapshot that names the source, and replaces the source's data.
  * - The store has no replica of the target that will do either. The source then remains until another store answers one
- *   of its messages with a tombstone.
+ *   of its messages with a tombstone, or until newer regions have all its keys (stalePeer.ts).
  *
  * In the first two cases, the source's tombstone and the target's new state are written in one engine batch.
  * `mergeOutcome` relies on that.
@@ -128,9 +128,10 @@ export const answerIfMerged = (
 
 /**
  * Handles another store's report that the peer's region has merged. The peer is destroyed, unless the local replica of
- * the target will still need its data.
+ * the target will still need its data. `mergedInto` is undefined if the peer may have been removed from a region that
+ * still exists. Its tombstone must then not report a merge to the region's members.
  */
-export const onMergedElsewhere = (store: StoreState, peer: Peer, mergedInto: metapb.Region): void => {
+export const onMergedElsewhere = (store: StoreState, peer: Peer, mergedInto: metapb.Region | undefined): void => {
   const { freeze } = peer
   const target = freeze && recordedPeer(store, freeze.target)
   if (freeze && target && isRunning(target) && mergeOutcome(store, freeze.target) !== "failed") return

@@ -9,11 +9,13 @@
  * `on_check_peer_stale_state`, tikv/tikv#1003.
  *
  * If the scheduler does not know the region, the region may have merged. The peer then asks all stores, because it may
- * not know the region's last members. Only a store with the tombstone of a merged peer answers (mergeSource.ts).
+ * not know the region's last members. Only a store with the tombstone of a merged peer answers (mergeSource.ts). All
+ * such stores may have left the cluster, so a frozen peer also checks who has its keys now (`destroyIfSuperseded`).
  */
-import { epochOf, findPeerById, metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
+import { compareBytes, epochOf, findPeerById, metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { onMergedElsewhere } from "./mergeSource.ts"
 import { sendExtra, sendTombstoneOf } from "./send.ts"
 
 const { MsgCheckStalePeer } = raft_serverpb.ExtraMessageType
@@ -23,6 +25,8 @@ const { MsgCheckStalePeer } = raft_serverpb.ExtraMessageType
  * because the store refuses snapshots of its range while it exists.
  */
 const haltedElectionTimeouts = 5
+/** The maximum number of regions that one check of `destroyIfSuperseded` looks up. */
+const supersedingRegionsMax = 256
 
 /** Called at each tick for awake and for damaged peers. */
 export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
@@ -42,9 +46,33 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
   store.offLoop(store.services.workers.lookUpRegion, peer.regionId, (answer) => {
     peer.staleCheckPending = false
     if (answer._tag !== "Done" || peer.leaderHeardMs !== askedMs) return
-    if (answer.value === undefined) askStoresIfMerged(store, peer)
-    else askMembersIfRemoved(store, peer.regionId, peer, answer.value.region)
+    if (answer.value !== undefined) return askMembersIfRemoved(store, peer.regionId, peer, answer.value.region)
+    askStoresIfMerged(store, peer)
+    if (peer.freeze !== undefined) destroyIfSuperseded(store, peer)
   })
+}
+
+/**
+ * Destroys a frozen peer if each of its keys belongs to another region with a higher version. It is not enough that the
+ * scheduler lacks the region, because that also happens when a split is reported in part.
+ *
+ * A split leaves a region some of its keys. So a region that has lost them all has either merged, or has been the target
+ * of a merge. The latter needs every replica of the target at its current epoch (`answerIfFrozen`), which this peer has
+ * not reached, because a rollback raises the version. In both cases the peer is no member of any region.
+ */
+const destroyIfSuperseded = (store: StoreState, peer: Peer): void => {
+  const { region } = peer
+  const checkFrom = (key: Uint8Array, lookUpsLeft: number): void =>
+    store.offLoop(store.services.workers.lookUpRegion, key, (answer) => {
+      const owner = answer._tag === "Done" ? answer.value?.region : undefined
+      if (owner === undefined || peer.region !== region) return
+      if (owner.id === region.id || epochOf(owner).version <= epochOf(region).version) return
+      const isLast =
+        owner.endKey.length === 0 || (region.endKey.length > 0 && compareBytes(owner.endKey, region.endKey) >= 0)
+      if (isLast) onMergedElsewhere(store, peer, undefined)
+      else if (lookUpsLeft > 1) checkFrom(owner.endKey, lookUpsLeft - 1)
+    })
+  checkFrom(region.startKey, supersedingRegionsMax)
 }
 
 const askStoresIfMerged = (store: StoreState, peer: Peer): void =>

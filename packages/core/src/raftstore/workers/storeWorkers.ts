@@ -39,7 +39,8 @@ export interface StoreWorkers {
   readonly reportSplit: Worker<ReadonlyArray<metapb.Region>, void, SchedulerError>
   readonly storeHeartbeat: Worker<pdpb.StoreStats, void, SchedulerError>
   readonly registerAgain: Worker<metapb.StoreRun, void, EngineError | SchedulerError>
-  readonly lookUpRegion: Worker<RegionId, RegionWithLeader | undefined, SchedulerError>
+  /** Finds a region by its id, or by a key that it contains. */
+  readonly lookUpRegion: Worker<RegionId | Uint8Array, RegionWithLeader | undefined, SchedulerError>
   readonly listStores: Worker<void, ReadonlyArray<metapb.Store>, SchedulerError>
   /** Returns the number of bytes sent. */
   readonly sendSnapshot: Worker<SendSnapshotTask, number, SendSnapshotError>
@@ -101,7 +102,10 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
       capacity: 1,
       overflow: "dropOldest"
     }),
-    lookUpRegion: yield* Worker.make((regionId: RegionId) => scheduler.getRegionById(regionId), waits),
+    lookUpRegion: yield* Worker.make(
+      (of: RegionId | Uint8Array) => (typeof of === "number" ? scheduler.getRegionById(of) : scheduler.getRegion(of)),
+      waits
+    ),
     listStores: yield* Worker.make(() => scheduler.getAllStores, waits),
     sendSnapshot: yield* Worker.make(snapshotSender(config, engine, transport), {
       ...waits,

@@ -18,6 +18,7 @@ import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
 import { pendingChanges } from "./membership/pendingChanges.ts"
 import { quorums } from "./membership/quorums.ts"
+import { forgottenMerges } from "./merge/forgotten.ts"
 import { laggingMerges } from "./merge/lagging.ts"
 import { mergeOrders } from "./merge/orders.ts"
 import { mergeRaces } from "./merge/races.ts"
@@ -76,6 +77,7 @@ const files = [
   mergeOrders,
   mergeRaces,
   laggingMerges,
+  forgottenMerges,
   mergeTransactions,
   stalePeers,
   membership,
