@@ -49,6 +49,11 @@ export class VoterPromises {
     if (this.quietTicks > 0) this.quietTicks--
   }
 
+  /** Counts ticks that have passed since the last message of a leader, but for which `onTick` was not called. */
+  onMissedTicks(ticks: number): void {
+    this.quietTicks = Math.max(0, this.quietTicks - ticks)
+  }
+
   onLeaderMessage(quietTicks: number): void {
     this.quietTicks = quietTicks
   }

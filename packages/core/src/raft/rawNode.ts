@@ -391,7 +391,7 @@ export class RawNode {
     return state.role.kind === "leader" && state.role.readsElsewhere
   }
 
-  /** For `PeerStart.promises` of the node that replaces this one. */
+  /** For `PeerStart.promises` of the node that replaces this one, and for ticks that this node has missed. */
   get promises(): VoterPromises {
     return this.state.promises
   }

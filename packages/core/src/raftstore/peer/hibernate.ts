@@ -64,10 +64,14 @@ const endSleep = (store: StoreState, peer: Peer): void => {
  * Advances a waking follower's election timer by the time since the last message from the leader's store. Otherwise a
  * hibernating region would replace a dead leader seconds later than a busy region.
  */
-const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft }: Peer): void => {
+const countSilence = ({ config, neighbours, nowMs, tick }: StoreState, { hibernation, leader, raft }: Peer): void => {
   const heardMs = (leader && neighbours.lastHeardMs(leader.storeId)) ?? nowMs
   const ticks = Math.floor((nowMs - heardMs) / config.raftTickMs)
-  if (ticks > 2 * ticksPerRound(config)) raft.countSilence(ticks)
+  if (ticks <= 2 * ticksPerRound(config)) return
+  raft.countSilence(ticks)
+  // The vote promise has stood still too, and would prevent the election. A lease relies on that promise, so count no
+  // more ticks than an awake peer would have had.
+  raft.promises.onMissedTicks(Math.min(ticks, tick - hibernation.asleepSinceTick))
 }
 
 /**
@@ -139,6 +143,7 @@ const isSettled = ({ raft, proposals, reads, pendingWrites, held, appliedIndex, 
 const fallAsleep = (store: StoreState, peer: Peer): void => {
   peer.hibernation.ask = undefined
   peer.hibernation.asleep = true
+  peer.hibernation.asleepSinceTick = store.tick
   peer.hibernation.slowCheckTick = store.tick + slowCheckTicks + (peer.regionId % slowCheckSpreadTicks)
   peer.storage.releaseCache()
   peer.lastHeardMs = undefined

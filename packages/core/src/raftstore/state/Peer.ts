@@ -60,6 +60,7 @@ export interface Hibernation {
   idleTicks: number
   /** A hibernating peer is not ticked. */
   asleep: boolean
+  asleepSinceTick: number
   /** The leader's request to hibernate, with the peers that have agreed. */
   ask: { readonly atTick: number; readonly agreed: Set<PeerId> } | undefined
   /** The tick at which a hibernating follower wakes its leader, in case the leader is gone. */
@@ -186,7 +187,13 @@ export class Peer {
   /** Committed entries that wait for the next pass. */
   applyBacklog: ReadonlyArray<Entry> = none
   /** Written by hibernate.ts alone. */
-  readonly hibernation: Hibernation = { idleTicks: 0, asleep: false, ask: undefined, slowCheckTick: 0 }
+  readonly hibernation: Hibernation = {
+    idleTicks: 0,
+    asleep: false,
+    asleepSinceTick: 0,
+    ask: undefined,
+    slowCheckTick: 0
+  }
   /** Written by leadership.ts alone. */
   readonly seen: SeenLeader = { ledTerm: 0, leaderId: 0, leaderTerm: 0 }
   readonly report: RegionReport
