@@ -100,7 +100,7 @@ function onHeartbeat(raft: Raft, role: Follower, m: Message): void {
     from: raft.id,
     term: raft.term,
     logTerm: 0,
-    index: 0,
+    index: raft.promises.runIdToProve,
     commit: 0,
     commitTerm: 0,
     entries: noEntries,
@@ -157,7 +157,7 @@ function onTimeoutNow(raft: Raft, role: Follower, m: Message): void {
   // Ignore a TimeoutNow that a later heartbeat round has overtaken: the leader may have ended the transfer, and be
   // using its lease again. See promises.ts.
   const round = m.context.length > 0 ? decodeRound(m.context) : Number.POSITIVE_INFINITY
-  const isOvertaken = raft.promises.hasAnsweredAfter(raft.term, round)
+  const isOvertaken = raft.promises.hasAnsweredAfter(raft.term, round, m.index)
   if (isOvertaken === "yes") return
   hupForTransfer(raft, { awaitedId: isOvertaken === "unknown" ? m.from : 0 })
 }

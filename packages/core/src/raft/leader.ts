@@ -76,6 +76,7 @@ export function stepLeader(raft: Raft, role: Leader, m: Message): StepRefusal | 
       if (m.index > raft.log.lastIndex && m.type === MessageType.appendResponse && !m.reject) return "malformed"
       pr.recentActive = true
       if (m.type === MessageType.heartbeatResponse) {
+        pr.runId = m.index
         onFollowerAlive(raft, role, pr)
         onRoundAnswered(raft, role, pr, m)
         // If this peer is the target of a transfer and still follows, send TimeoutNow again. The earlier TimeoutNow was

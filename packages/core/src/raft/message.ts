@@ -47,6 +47,7 @@ export interface Message {
    * - Vote request: the candidate's last index.
    * - Append response: the last matching index, or with `reject` the `index` of the rejected append.
    * - Read index response: the index that must be applied before the read.
+   * - Heartbeat response and TimeoutNow: the follower's run id, or 0 (promises.ts).
    */
   readonly index: number
   /** The sender's commit index. In a heartbeat the highest index that the receiver may commit. */

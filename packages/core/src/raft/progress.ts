@@ -49,6 +49,8 @@ export class Progress {
   sentCommit = 0
   /** The latest heartbeat round that this member answered in this term; 0 for none. */
   ackedRound = 0
+  /** The run id in this member's last heartbeat response, for a TimeoutNow (promises.ts). */
+  runId = 0
   due: AppendDue = "no"
   readonly inflights: Inflights
 

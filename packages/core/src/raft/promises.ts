@@ -16,8 +16,10 @@
  *
  * - It gives no vote for `electionTicks`. A peer without a stored term counts as new, so the caller must send that
  *   peer's first messages only after the sync.
- * - It may have answered any round of its stored term, so it cannot tell a late TimeoutNow from a valid one. It
- *   campaigns, but wins only after the old leader has answered, which ends that leader's term and lease.
+ * - It may have answered any round of its stored term. So it needs proof that a TimeoutNow was sent after the restart:
+ *   its heartbeat responses carry the id of its run, and TimeoutNow returns that id. A leader of 0.12 returns none, and
+ *   then a newer commit index is the only proof. Without a proof the peer still campaigns, but wins only after the old
+ *   leader has answered, which ends that leader's term and lease.
  *
  * The argument assumes that the leader's clock measures the time that really passes, within the drift for which the
  * lease's length allows. A voter's clock may stand still, which only lengthens its promise.
@@ -32,8 +34,11 @@ export class VoterPromises {
   /** The log's last index at a restart, while a higher round may have been answered before that restart. */
   private restartIndex: number | undefined = undefined
 
+  private readonly runId: number
+
   /** With `quietTicks` above 0, the peer has run before, and has stored this term and last index. */
-  constructor(quietTicks: number, term: number, lastIndex: number) {
+  constructor(quietTicks: number, term: number, lastIndex: number, runId = 0) {
+    this.runId = runId
     this.quietTicks = quietTicks
     if (quietTicks === 0) return
     this.term = term
@@ -75,10 +80,16 @@ export class VoterPromises {
     if (this.restartIndex !== undefined && commit > this.restartIndex) this.restartIndex = undefined
   }
 
-  /** Whether this voter has answered a round of `term` that is later than `round`. */
-  hasAnsweredAfter(term: number, round: number): "yes" | "no" | "unknown" {
+  /** The run id for a heartbeat response, or 0 if this voter needs no proof. */
+  get runIdToProve(): number {
+    return this.restartIndex === undefined ? 0 : this.runId
+  }
+
+  /** Whether this voter has answered a later round than that of a TimeoutNow, which has returned `runId`. */
+  hasAnsweredAfter(term: number, round: number, runId: number): "yes" | "no" | "unknown" {
     if (term !== this.term) return "no"
     if (this.round > round) return "yes"
-    return this.restartIndex === undefined ? "no" : "unknown"
+    const isOfThisRun = runId !== 0 && runId === this.runId
+    return this.restartIndex === undefined || isOfThisRun ? "no" : "unknown"
   }
 }

@@ -66,7 +66,8 @@ export class RawNode {
       confState: normalizeConfState(confState),
       appliedIndex: start.appliedIndex,
       promises:
-        start.promises ?? new VoterPromises(config.checkQuorum ? quietTicks : 0, hardState.term, storage.lastIndex())
+        start.promises ??
+        new VoterPromises(config.checkQuorum ? quietTicks : 0, hardState.term, storage.lastIndex(), start.runId)
     })
     this.handedTerm = hardState.term
     this.handedVote = hardState.vote

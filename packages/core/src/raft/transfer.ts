@@ -14,17 +14,17 @@ export function startTransfer(raft: Raft, role: Leader, to: number): void {
   if (to === raft.id) return
   role.transferee = to
   role.transferElapsed = 0
-  if (pr.match === raft.log.lastIndex) sendTimeoutNow(raft, role, to)
+  if (pr.match === raft.log.lastIndex) sendTimeoutNow(raft, role, pr)
   else markDue(role, pr, "evenEmpty")
 }
 
 /** Called when a follower acknowledged entries: sends TimeoutNow if it is the target and has the whole log. */
 export function maybeFinishTransfer(raft: Raft, role: Leader, pr: Progress): void {
-  if (pr.id === role.transferee && pr.match === raft.log.lastIndex) sendTimeoutNow(raft, role, pr.id)
+  if (pr.id === role.transferee && pr.match === raft.log.lastIndex) sendTimeoutNow(raft, role, pr)
 }
 
-function sendTimeoutNow(raft: Raft, role: Leader, to: number): void {
+function sendTimeoutNow(raft: Raft, role: Leader, { id: to, runId }: Progress): void {
   const { round } = role.reads
   role.leaseBlocks.onTimeoutNowSent(to, round)
-  raft.send(makeMessage({ type: MessageType.timeoutNow, to, from: raft.id, context: encodeRound(round) }))
+  raft.send(makeMessage({ type: MessageType.timeoutNow, to, from: raft.id, index: runId, context: encodeRound(round) }))
 }

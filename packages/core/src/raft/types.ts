@@ -146,6 +146,11 @@ export interface PeerStart {
    * applied its own removal may still hold a lease.
    */
   readonly voteQuietTicks?: number
+  /**
+   * A number above 0 that differs at each start of this peer. Without it, a leader transfer to a restarted peer can need
+   * the vote of the old leader (promises.ts).
+   */
+  readonly runId?: number | undefined
   /** The promises of the node that this one replaces, which had the same id. `voteQuietTicks` is then ignored. */
   readonly promises?: VoterPromises | undefined
 }

@@ -104,6 +104,18 @@ describe("a TimeoutNow", () => {
     expect(winsWithoutLeader(p)).toBe(true)
   })
 
+  test.each([
+    [7, true],
+    [6, false]
+  ])("that returns the run id %p to the run 7 needs only a quorum: %p", (index, wins) => {
+    const p = follower()
+    p.node = new RawNode(p.config, { id: 1, appliedIndex: 1, runId: 7 }, p.storage)
+    expect(answerRound(p, 5)).toMatchObject([{ index: 7 }])
+    tell(p, timeoutNow, leader, { context: encodeRound(5), index })
+    tell(p, requestVoteResponse, other, { context: campaignTransfer })
+    expect(p.node.isLeader).toBe(wins)
+  })
+
   test("needs only a quorum in a term after that of the restart", () => {
     const p = restarted()
     tell(p, heartbeat, leader, { term: 2, context: encodeRound(1), commit: 1 })

@@ -1,8 +1,7 @@
 /**
  * Moves leadership away from a store whose disk or network is much slower than that of other stores (health/Pace.ts):
  *
- * 1. The slow store transfers the leadership of each region to a faster voter. That needs no write to its own disk,
- *    unless that voter has restarted since the region's last write and so waits for this store's vote (raft/promises.ts).
+ * 1. The slow store transfers the leadership of each region to a faster voter. That needs no write to its own disk.
  * 2. Its peers wait one extra election timeout before they campaign. They still campaign, because they may be the only
  *    peers that can win.
  * 3. Other leaders refuse a leader transfer to the slow store (transferLeader.ts).

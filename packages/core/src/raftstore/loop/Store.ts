@@ -319,7 +319,8 @@ const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean
     const isAlone =
       isOnlyVoter(region, store.storeId) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
     // An only voter or a founding peer may vote at once, because no leader's lease relies on it ignoring vote requests.
-    const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
+    const voteQuietTicks = isAlone || isFounding ? 0 : undefined
+    const peer = store.makePeer({ region, meta, storage, voteQuietTicks, runId: store.services.incarnation + 1 })
     peer.life.setFreeze(yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze))
     store.regions.add(peer, "restart")
     const mismatch = logMismatchOf(raftLog, region.id)

@@ -121,6 +121,7 @@ export interface PeerOptions {
   readonly size: RegionSize
   /** See Raft's `PeerStart.voteQuietTicks`: 0 for a new peer, undefined for one that may have voted before. */
   readonly voteQuietTicks: number | undefined
+  readonly runId?: PeerStart["runId"]
   readonly promises?: PeerStart["promises"]
   readonly nowMs: number
 }
@@ -237,6 +238,7 @@ export class Peer {
       {
         id: options.meta.id,
         appliedIndex: storage.applyState.appliedIndex,
+        runId: options.runId,
         promises: options.promises,
         ...(options.voteQuietTicks === undefined ? {} : { voteQuietTicks: options.voteQuietTicks })
       },

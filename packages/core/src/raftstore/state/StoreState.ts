@@ -338,7 +338,7 @@ export class StoreState {
     }
   }
   /** Creates a peer. The caller adds it to `regions`. */
-  makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks" | "promises">): Peer {
+  makePeer(options: Pick<PeerOptions, "region" | "meta" | "storage" | "voteQuietTicks" | "runId" | "promises">): Peer {
     const { nowMs, raftConfig } = this
     if (raftConfig === undefined) throw new Error("the store has not started")
     const size = options.region.peers.length === 0 ? RegionSize.empty() : this.initialSize(options.region)

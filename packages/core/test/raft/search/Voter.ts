@@ -37,6 +37,7 @@ export class Voter {
   isWatched = false
   /** What Raft has thrown or refused. The rules report it, so that it gets a trace. */
   error: string | undefined = undefined
+  private runs = 0
 
   constructor(id: number) {
     this.id = id
@@ -117,6 +118,6 @@ export class Voter {
   }
 
   private start(): RawNode {
-    return new RawNode(config, { id: this.id, appliedIndex: 0 }, this.disk)
+    return new RawNode(config, { id: this.id, appliedIndex: 0, runId: ++this.runs }, this.disk)
   }
 }

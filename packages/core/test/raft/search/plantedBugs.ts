@@ -69,6 +69,14 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
     breaks
   },
   {
+    name: "a TimeoutNow from before the restart counts as one for this run",
+    in: "VoterPromises.hasAnsweredAfter",
+    from: "runId !== 0 && runId === this.runId",
+    to: "true",
+    foundBy: "a transfer and a restart",
+    breaks
+  },
+  {
     name: "an ordinary election counts a vote for a transfer",
     in: "stepCandidate",
     from: "&& (role.transfer !== undefined || !isCampaignTransfer(m.context))",

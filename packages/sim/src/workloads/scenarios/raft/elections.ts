@@ -204,5 +204,19 @@ export const elections: Scenarios = {
       s.put("k", "3")
       for (const store of s.stores) s.holds(store, "k", "3")
     }
+  },
+  "transfer-to-restarted-peer": {
+    what: "a transfer to a peer that has restarted does not wait for the vote of the old leader, whose disk may be slow",
+    plot: (s) => {
+      const { region, store } = begin(s)
+      const target = s.followers("k")[0]!
+      s.kill(target)
+      s.restart(target)
+      s.forMs(electionMs * 2)
+      s.wires.lose(({ message }, from) => from === store && message?.msgType === MessageType.MsgRequestVoteResponse)
+      const peer = region.peers.find(({ storeId }) => storeId === target.storeId)!
+      s.admin(store, region, { type: "transferLeader", peer })
+      s.until("the target leads", () => s.status(target, region.id)?.role === "leader", electionMs / 2)
+    }
   }
 }
