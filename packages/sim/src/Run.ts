@@ -6,6 +6,7 @@
 import type { Rng, World } from "@reefkv/sim-world/internal"
 import { Cluster, LateRequests } from "@reefkv/sim-world/internal"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
+import { checkLeases } from "./checkers/leases/index.ts"
 import { PendingCounts } from "./checkers/PendingCounts.ts"
 import { TransactionRecords } from "./checkers/TransactionRecords.ts"
 import { untilFinishedOrNamed } from "./checkers/wantedChanges.ts"
@@ -44,6 +45,16 @@ export class Run {
     this.nemesis = new Nemesis(this.cluster, options.faults, this.lateRequests())
     this.records = options.hasLateRequests === true ? new TransactionRecords(this.cluster) : undefined
     this.rng = world.rng("workload")
+    if (options.checksLeases === true) checkLeases(this)
+  }
+
+  /** Calls `check` after every event and task from now on. */
+  afterEveryStep(check: () => void): void {
+    const earlier = this.world.afterStep
+    this.world.afterStep = () => {
+      earlier?.()
+      check()
+    }
   }
 
   /** Starts the scheduler and all stores with empty disks, and waits until the first region has its replicas. */

@@ -6,8 +6,9 @@
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { TransactionStep } from "@reefkv/storage"
-import type { pdpb, StoreId } from "@reefkv/wire"
+import type { pdpb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { RunningStore, SimStore } from "../cluster/SimStore.ts"
+import type { Host } from "../world/Host.ts"
 
 /** A callback that runs when the scheduler has accepted the heartbeat. */
 type Accepted = () => void
@@ -19,6 +20,8 @@ export interface Checker {
   onSchedulerStart?(): void
   onRegionHeartbeat?(heartbeat: pdpb.RegionHeartbeatRequest): Accepted | undefined
   onStoreHeartbeat?(storeId: StoreId): Accepted | undefined
+  /** A store or a member of the scheduler group sends a Raft message. */
+  onRaftMessage?(message: raft_serverpb.RaftMessage, from: Host): void
   /** A storage command was received and is about to run. */
   onRequest?(request: object, store: SimStore): void
   /** A store has answered a request of a transaction. */

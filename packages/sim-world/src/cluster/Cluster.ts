@@ -123,6 +123,11 @@ export class Cluster {
       hostOf: (storeId) => this.byStoreId.get(storeId)?.host,
       routerOf: (host) => this.byHost.get(host)?.running?.router,
       wires: this.wires,
+      onSend: (from, messages) => {
+        for (const checker of this.checkers) {
+          if (checker.onRaftMessage !== undefined) for (const one of messages) checker.onRaftMessage(one, from)
+        }
+      },
       nextStreamId: () => ++this.streams
     }
     const drift = world.rng("clocks")

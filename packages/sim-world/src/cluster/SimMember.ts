@@ -38,7 +38,7 @@ export interface Tenure extends Served {
 
 export interface MemberEnvironment extends SchedulerEnvironment {
   readonly options: GroupOptions
-  readonly net: Pick<StoreNetwork, "network" | "nextStreamId">
+  readonly net: Pick<StoreNetwork, "network" | "nextStreamId" | "onSend">
   readonly all: () => ReadonlyArray<SimMember>
   /** The tenure that the checkers observe. */
   readonly newest: () => Tenure | undefined

@@ -77,6 +77,15 @@ export class SimDisk {
   hasRotted = false
   /** If true, a power loss removes all unsynced writes. */
   losesAll = false
+  /**
+   * If true, the unsynced writes of a killed process stay unsynced after its restart, until the engine's next sync. A
+   * power loss can then remove writes that the new process has already read.
+   */
+  staysUnsynced = false
+  /** The number of disk calls that have taken effect. */
+  changes = 0
+  /** A copy of the device from the first kill since the last sync. Used only with `staysUnsynced`. */
+  private atKill: MemoryDisk | undefined
   /** The writes that this device has lost. Used only with `hasDigests`. */
   lostWrites = new LostWrites()
   /** Reads that fail although nothing is damaged. Used only with `hasDigests`. */
@@ -117,6 +126,7 @@ export class SimDisk {
 
   /** Power loss: removes the latest unsynced writes. The host must be down. */
   crash(): void {
+    this.returnToKill()
     const { disk, rng } = this
     const keepWrites = this.losesAll || rng.chance(0.3) ? 0 : rng.below(disk.pendingWrites + 1)
     this.world.log(`disk keeps ${keepWrites} of ${disk.pendingWrites}`)
@@ -125,8 +135,21 @@ export class SimDisk {
     this.note({ type: "crash", keepWrites, keepCompactions })
     this.forget()
   }
-  /** Simulates kill -9 without a power loss. The operating system still flushes all unsynced writes. */
+  /** Puts the engine's data back to the time of `atKill`, with its unsynced writes. The log is kept as it is now. */
+  private returnToKill(): void {
+    const { atKill, disk, world } = this
+    if (atKill === undefined) return
+    world.log("disk loses writes from before the last kill")
+    disk.crash({ keepCompactions: true })
+    atKill.appended()
+    const { groups } = atKill.openGroups()
+    groups.clear()
+    for (const [id, group] of disk.openGroups().groups) groups.set(id, group)
+    this.putBack(atKill)
+  }
+  /** Simulates kill -9 without a power loss. The next process reads all unsynced writes. */
   processDied(): void {
+    if (this.staysUnsynced && this.disk.pendingWrites > 0) this.atKill ??= this.disk.fork()
     const everything = { keepWrites: Number.MAX_SAFE_INTEGER, keepCompactions: true }
     this.disk.crash(everything)
     this.note({ type: "crash", ...everything })
@@ -178,6 +201,7 @@ export class SimDisk {
   replace(): void {
     this.calls?.push([])
     this.isLeft = false
+    this.atKill = undefined
     this.disk = new MemoryDisk({ nodeSize: this.nodeSize })
     this.hasRotted = false
     this.lostWrites = new LostWrites()
@@ -187,6 +211,7 @@ export class SimDisk {
   /** Replaces the device by an earlier copy of it, and stops recording calls. The host must be down. */
   putBack(copy: MemoryDisk): void {
     this.isLeft = true
+    this.atKill = undefined
     this.disk = copy
   }
 
@@ -257,6 +282,7 @@ export class SimDisk {
         }),
         ({ engine, raftLog }) =>
           Effect.sync(() => {
+            this.atKill = undefined
             engine.close()
             raftLog.close()
           })
@@ -341,13 +367,22 @@ export class SimDisk {
       return Effect.andThen(
         pause(beforeMs),
         Effect.andThen(
-          effect,
+          point === "sync" && this.atKill !== undefined ? this.syncingKilledWrites(effect) : effect,
           Effect.suspend(() => {
+            this.changes++
             this.strike(host, generation, point, "after", totalMs - beforeMs)
             return this.isHung ? this.untilRepaired() : pause(totalMs - beforeMs)
           })
         )
       )
+    })
+  }
+
+  /** Forgets `atKill` just before the sync, so that no crash can undo a sync that has taken effect. */
+  private syncingKilledWrites(sync: Effect.Effect<void, EngineError>): Effect.Effect<void, EngineError> {
+    return Effect.suspend(() => {
+      this.atKill = undefined
+      return sync
     })
   }
 

@@ -39,6 +39,7 @@ export {
   type WireTap
 } from "../network/clientWires.ts"
 export { type Holding, Interference, isAppend, isVote, type MessageTest, typeOf } from "../network/Interference.ts"
+export { LateMessages } from "../network/LateMessages.ts"
 export { type LateEvent, LateRequests } from "../network/LateRequests.ts"
 export { memberChannel } from "../network/memberChannel.ts"
 export { type Frame, type Hand, Network, type NetworkFaults } from "../network/Network.ts"

@@ -4,7 +4,8 @@
  * The faults are loss, duplication, latency with rare long delays, reordering, one-way cuts, slow links, limited
  * bandwidth and connection resets. The nemesis (the fault injector) can change them at any time.
  *
- * - A cut is checked both when a frame is sent and when it arrives, so frames in flight are lost too.
+ * - A cut is checked both when a frame is sent and when it arrives, so frames in flight are lost too. With
+ *   `resendsAfterCuts`, datagrams wait for the end of the cut instead.
  * - A frame for a host that is down is lost. The sender may be notified, as with a refused connection.
  * - A reset loses all frames in flight between two hosts, and notifies the callers that wait for an answer.
  */
@@ -57,6 +58,8 @@ export type Hand = "pass" | "lose" | "hold"
 
 /** The maximum number of frames that may be held at the same time. */
 const heldMax = 1_000
+/** The maximum number of frames that wait for the end of a cut. Later frames are lost, as with a full send buffer. */
+const behindCutsMax = 2_000
 /** The maximum number of frames in flight. A higher number indicates a leak in the store or in the simulator. */
 const inFlightMax = 20_000
 /** A link with limited bandwidth drops a frame that would wait for longer than this, as a router with a full queue does. */
@@ -72,10 +75,13 @@ export class Network {
    * caller.
    */
   hand: ((frame: Frame) => Hand) | undefined
-  /** Returns true for a frame that LateRequests.ts holds, and later passes to `carry`. */
+  /** Returns true for a frame that LateRequests.ts or LateMessages.ts holds, and later passes to `carry`. */
   takes: ((frame: Frame) => boolean) | undefined
   /** Set by workloads that add to the latency of single frames. */
   delayMsOf: ((frame: Frame) => number) | undefined
+  /** If true, `heal` delivers the datagrams that a cut has stopped, as a TCP connection that outlasts the cut does. */
+  resendsAfterCuts = false
+  private readonly behindCuts: Array<Frame> = []
   private readonly held: Array<Frame> = []
   private readonly world: World
   private readonly rng: Rng
@@ -109,6 +115,7 @@ export class Network {
     this.cuts.clear()
     this.slow.clear()
     this.narrow.clear()
+    for (const frame of this.behindCuts.splice(0)) this.carry(frame)
   }
   /** Breaks the connections between two hosts. Later frames use new connections. */
   reset(a: Host, b: Host): void {
@@ -159,7 +166,7 @@ export class Network {
       return
     }
     if (this.isCut(frame.from, frame.to)) {
-      this.counts.cut++
+      this.stopAtCut(frame)
       return
     }
     if (this.takes?.(frame) === true) return
@@ -208,7 +215,7 @@ export class Network {
     const { world, counts } = this
     const { from, to } = frame
     if (this.isCut(from, to)) {
-      counts.cut++
+      this.stopAtCut(frame)
       return
     }
     if (to.phase === "down") {
@@ -222,6 +229,12 @@ export class Network {
     counts.delivered++
     world.logMarked(markAlso(frame.mark, linkOf(from, to)), () => `${from.name}>${to.name} ${frame.label}`)
     to.receive(frame.deliver)
+  }
+
+  private stopAtCut(frame: Frame): void {
+    this.counts.cut++
+    if (this.resendsAfterCuts && frame.kind === "datagram" && this.behindCuts.length < behindCutsMax)
+      this.behindCuts.push(frame)
   }
 
   private tear({ from, onRefused, onReset }: Frame): void {

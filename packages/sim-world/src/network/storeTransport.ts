@@ -38,6 +38,8 @@ export interface StoreNetwork {
   /** The router of the store on a host; undefined while the store does not run. */
   readonly routerOf: (host: Host) => RouterService | undefined
   readonly wires: Wires
+  /** Called with all Raft messages that a store or a scheduler sends, before any fault can drop them. */
+  readonly onSend: (from: Host, messages: ReadonlyArray<raft_serverpb.RaftMessage>) => void
   /** A new id for each snapshot stream of a run. */
   readonly nextStreamId: () => number
 }
@@ -64,6 +66,7 @@ export const makeTransport = (host: Host, net: StoreNetwork): TransportService =
       router?.onUnreachable(toStoreId)
       return
     }
+    net.onSend(host, messages)
     const passing = net.wires.passing(host, to, messages)
     if (passing.length === 0) return
     net.network.send(new RaftFrame(net, host, to, toStoreId, passing))
@@ -77,11 +80,12 @@ const raftMark = markOfText("raft")
  * A frame of Raft messages. It is a class because these are the most frequent frames, and an object literal with a
  * getter is slow to create.
  */
-class RaftFrame implements Frame {
+export class RaftFrame implements Frame {
   readonly from: Host
   readonly to: Host
   readonly mark: number
   readonly kind = "datagram"
+  readonly messages: ReadonlyArray<raft_serverpb.RaftMessage>
   private readonly net: StoreNetwork
   private readonly toStoreId: StoreId
   private readonly bytes: Uint8Array
@@ -97,6 +101,7 @@ class RaftFrame implements Frame {
     this.from = from
     this.to = to
     this.toStoreId = toStoreId
+    this.messages = msgs
     const bytes = encode(tikvpb.BatchRaftMessage, { msgs: [...msgs], lastObservedTime: 0n })
     let mark = markAlso(raftMark, bytes.length)
     for (let i = 0; i < bytes.length; i++) mark = Math.imul(mark ^ bytes[i]!, 2654435761)
@@ -104,6 +109,10 @@ class RaftFrame implements Frame {
     this.mark = mark
   }
 
+  /** A frame on the same link with other messages. */
+  with(messages: ReadonlyArray<raft_serverpb.RaftMessage>): RaftFrame {
+    return new RaftFrame(this.net, this.from, this.to, this.toStoreId, messages)
+  }
   get size(): number {
     return this.bytes.length
   }

@@ -4,6 +4,7 @@
  *   down ─start─▶ up ─kill─▶ down      kill -9: tasks, timers and finalizers of this incarnation do not run any more
  *                 up ─stop─▶ stopping ─▶ down      SIGTERM: the program's scope closes
  *                 up ⇄ paused      SIGSTOP: events that become due run after the resume; clocks continue
+ *                 up ⇄ suspended      like paused, but the machine's monotonic clock and its timers stand still
  *
  * Hosts share no state. They communicate only by events that belong to the receiving host.
  */
@@ -28,6 +29,14 @@ interface WallPiece {
   readonly skewMs: number
   /** The milliseconds that the wall clock gains per virtual millisecond. */
   readonly slew: number
+}
+
+/** The suspensions of a machine, which its monotonic clock does not count. */
+interface Suspensions {
+  /** The virtual time that all ended suspensions have taken. */
+  totalMs: number
+  /** The virtual time at which the current suspension began. */
+  sinceMs: number | undefined
 }
 
 export class Host {
@@ -57,6 +66,9 @@ export class Host {
   /** The history of the wall clock. A new segment begins with each jump and each change of the rate. */
   private readonly wall: Array<WallPiece>
   private readonly guests: Array<Host> = []
+  /** The first host on this machine. */
+  private readonly owner: Host
+  private readonly suspensions: Suspensions
 
   /**
    * `clock` is either the rate of this host's clock, or another host on the same machine. In the second case this host
@@ -70,6 +82,8 @@ export class Host {
     this.machine = isAlone ? this.index : clock.machine
     this.rate = isAlone ? clock : clock.rate
     this.wall = isAlone ? [{ fromMs: 0, skewMs: 0, slew: 0 }] : clock.wall
+    this.owner = isAlone ? this : clock.owner
+    this.suspensions = isAlone ? { totalMs: 0, sinceMs: undefined } : clock.suspensions
     if (!isAlone) clock.guests.push(this)
     this.random = world.rng(`host ${name}`)
     this.boot()
@@ -80,7 +94,8 @@ export class Host {
   }
   /** Milliseconds on this host's monotonic clock. */
   monotonicMs(): number {
-    return this.world.nowMs * this.rate
+    const { sinceMs = this.world.nowMs, totalMs } = this.suspensions
+    return (sinceMs - totalMs) * this.rate
   }
   wallMs(): number {
     return this.wallMsOf(this.wall[this.wall.length - 1]!, this.world.nowMs)
@@ -132,6 +147,7 @@ export class Host {
     hooks: { readonly onStarted: (value: A) => void; readonly onFailure: (cause: Cause.Cause<E>) => void }
   ): void {
     if (this.phase !== "down") throw new Error(`host ${this.name} is ${this.phase}`)
+    this.endSuspension()
     this.generation++
     this.phase = "up"
     this.boot()
@@ -175,7 +191,22 @@ export class Host {
     this.paused = true
     this.world.log(`${this.name} pause`)
   }
+  /**
+   * Pauses all hosts of this machine and stops their monotonic clock. The wall clock continues. Returns the function
+   * that wakes the machine. The clock also runs again as soon as one of the hosts is resumed, killed or started. A
+   * machine with a process that is stopping is not suspended, because such a process cannot be paused.
+   */
+  suspend(): () => void {
+    const { owner, suspensions, world } = this
+    const hosts = [owner, ...owner.guests]
+    if (hosts.some(({ phase }) => phase === "stopping")) return () => {}
+    for (const host of hosts) host.pause()
+    suspensions.sinceMs ??= world.nowMs
+    world.log(`${owner.name} suspend`)
+    return () => owner.resume()
+  }
   resume(): void {
+    this.endSuspension()
     for (const guest of this.guests) guest.resume()
     if (!this.paused) return
     this.paused = false
@@ -209,7 +240,28 @@ export class Host {
   private wallMsOf({ fromMs, skewMs, slew }: WallPiece, atMs: number): number {
     return epochUnixMs + atMs * this.rate + skewMs + (atMs - fromMs) * slew
   }
+  private endSuspension(): void {
+    const { suspensions, world } = this
+    if (suspensions.sinceMs === undefined) return
+    suspensions.totalMs += world.nowMs - suspensions.sinceMs
+    suspensions.sinceMs = undefined
+  }
+  /** Calls `run` after `ms` on the monotonic clock. Returns the function that cancels the timer. */
+  private setTimer(ms: number, run: () => void): () => void {
+    const { suspensions, world } = this
+    const dueMs = this.monotonicMs() + ms
+    const { totalMs } = suspensions
+    const event = world.after(ms / this.rate, this, () => {
+      if (suspensions.totalMs === totalMs) run()
+      else cancel = this.setTimer(Math.max(0, dueMs - this.monotonicMs()), run)
+    })
+    let cancel = (): void => {
+      event.run = undefined
+    }
+    return () => cancel()
+  }
   private die(): void {
+    this.endSuspension()
     this.generation++
     this.phase = "down"
     this.paused = false
@@ -257,12 +309,7 @@ export class Host {
         const ms = Duration.toMillis(duration)
         if (ms <= 0) return Effect.yieldNow
         if (!Number.isFinite(ms)) return Effect.never
-        return Effect.callback<void>((resume) => {
-          const event = world.after(ms / this.rate, this, () => resume(Effect.void))
-          return Effect.sync(() => {
-            event.run = undefined
-          })
-        })
+        return Effect.callback<void>((resume) => Effect.sync(this.setTimer(ms, () => resume(Effect.void))))
       }
     }
     const chance = {

@@ -51,6 +51,8 @@ export class World {
   tasks = 0
   /** The first violation that a checker or host has found. The run ends before the next event. */
   violation: Violation | undefined
+  /** Called after each event and each task. It must not draw random numbers or schedule events. */
+  afterStep: (() => void) | undefined
   readonly order: Rng
   private readonly budget: number
   private readonly heap = new EventHeap()
@@ -191,6 +193,7 @@ export class World {
     }
     host?.beforeTask?.()
     run()
+    this.afterStep?.()
   }
 
   private drain(): void {
@@ -214,6 +217,7 @@ export class World {
     this.count()
     host.beforeTask?.()
     task.run()
+    this.afterStep?.()
   }
 
   private count(): void {

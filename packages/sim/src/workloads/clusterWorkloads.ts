@@ -8,6 +8,7 @@ import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
 import { health } from "./health/index.ts"
+import { leaseWorkloads } from "./leases/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { lookups } from "./lookups.ts"
 import { mix, small } from "./mix.ts"
@@ -57,6 +58,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   group,
   health,
   narrowLinks,
+  ...leaseWorkloads,
   ...scenarios,
   ...genericWorkloads,
   ...workloadsOf("aging", longChurn)

@@ -30,6 +30,7 @@ const withoutLate = [
   "generic",
   "disturbed",
   "health",
+  "leases",
   "deploys",
   "durable",
   "embedded-watch"

@@ -46,6 +46,8 @@ export interface RunOptions extends ClusterOptions {
   readonly resendsWrites?: boolean
   /** If true, transactions have the client's default timeouts, which are longer than the life of a lock. */
   readonly hasProductionTimeouts?: boolean
+  /** If true, the checkers in checkers/leases check after every step that no lease can give an outdated read. */
+  readonly checksLeases?: boolean
   /** If true, no client collects garbage. */
   readonly hasProductionHistory?: boolean
 }
