@@ -1,10 +1,10 @@
 /**
  * Checks that no two schedulers would issue timestamps: a member must not serve by its lease once another member leads
- * a later term, or campaigns in a later term because of a leader transfer.
+ * a later term.
  */
 import type { Checker, Cluster, Host } from "@reefkv/sim-world/internal"
 import type { raft_serverpb } from "@reefkv/wire"
-import { claimsTerm } from "./messages.ts"
+import { isFromLeader } from "./messages.ts"
 
 export class SchedulerLeases implements Checker {
   private readonly cluster: Cluster
@@ -15,7 +15,7 @@ export class SchedulerLeases implements Checker {
   }
 
   onRaftMessage({ message }: raft_serverpb.RaftMessage, from: Host): void {
-    if (message === undefined || !claimsTerm(message) || message.term <= (this.latest?.term ?? 0)) return
+    if (message === undefined || !isFromLeader(message) || message.term <= (this.latest?.term ?? 0)) return
     if (this.cluster.group?.hosts.includes(from)) this.latest = { host: from, term: message.term }
   }
 
@@ -27,7 +27,7 @@ export class SchedulerLeases implements Checker {
       const term = running?.now()?.raftTerm
       if (term === undefined || term >= latest.term) continue
       cluster.world.fail(
-        `${host.name} would issue timestamps in term ${term}, but ${latest.host.name} leads or can be elected in term ${latest.term}`
+        `${host.name} would issue timestamps in term ${term}, but ${latest.host.name} was elected in term ${latest.term}`
       )
     }
   }

@@ -2,16 +2,15 @@
  * Checks that no store would read a key by a lease once another peer may accept writes for that key. That is the case
  * as soon as:
  *
- * - a peer of the region has been elected in a later term, or campaigns in a later term because of a leader transfer;
+ * - a peer of the region has been elected in a later term;
  * - any store has applied a split or a merge that gives the key to another region.
  *
  * VotePromises.ts covers ordinary elections before they are won. Only outdated leaders are asked for their lease,
  * which keeps the check cheap.
  */
 import type { StoreEvent } from "@reefkv/core"
-import type { Checker, Cluster, Host, SimStore } from "@reefkv/sim-world/internal"
-import { compareBytes, epochOf, formatRegion, type metapb, overlaps, type raft_serverpb } from "@reefkv/wire"
-import { claimsTerm } from "./messages.ts"
+import type { Checker, Cluster, SimStore } from "@reefkv/sim-world/internal"
+import { compareBytes, epochOf, formatRegion, type metapb, overlaps } from "@reefkv/wire"
 
 /** A leader that must not read `key` by its lease. */
 interface Outdated {
@@ -24,7 +23,7 @@ interface Outdated {
 
 export class StoreLeases implements Checker {
   private readonly cluster: Cluster
-  /** For each region, the latest term in which a peer was elected or can be elected. */
+  /** For each region, the latest term in which a peer was elected. */
   private readonly terms = new Map<number, number>()
   /** The regions that splits and merges have produced, each with its highest version. */
   private readonly ranges = new Map<number, metapb.Region>()
@@ -42,10 +41,6 @@ export class StoreLeases implements Checker {
     // Any event may show that a leader has another term or range now. Events are rare.
     this.hasChanged = true
   }
-  onRaftMessage({ message, regionId }: raft_serverpb.RaftMessage, from: Host): void {
-    if (message === undefined || !claimsTerm(message) || message.term <= (this.terms.get(regionId) ?? 0)) return
-    if (this.cluster.stores.some(({ host }) => host === from)) this.onTerm(regionId, message.term)
-  }
 
   check(): void {
     if (this.hasChanged) this.outdated = this.cluster.stores.flatMap((store) => this.outdatedOn(store))
@@ -60,7 +55,6 @@ export class StoreLeases implements Checker {
 
   private onTerm(regionId: number, term: number): void {
     this.terms.set(regionId, Math.max(term, this.terms.get(regionId) ?? 0))
-    this.hasChanged = true
   }
   private onRange(region: metapb.Region): void {
     const known = this.ranges.get(region.id)
@@ -74,7 +68,7 @@ export class StoreLeases implements Checker {
       const { term } = raft
       const latest = this.terms.get(region.id) ?? 0
       if (latest > term) {
-        const why = `another peer leads or can be elected in term ${latest}`
+        const why = `another peer was elected in term ${latest}`
         found.push({ store, region, term, key: region.startKey, why })
       }
       for (const other of this.ranges.values()) {

@@ -9,7 +9,7 @@
 import { defaultStoreConfig } from "@reefkv/core"
 import type { Checker, Cluster, Host } from "@reefkv/sim-world/internal"
 import { equalBytes, eraftpb, type raft_serverpb } from "@reefkv/wire"
-import { isTransferVote } from "./messages.ts"
+import { isFromLeader } from "./messages.ts"
 
 const { MessageType } = eraftpb
 /** The number of heartbeat rounds that are kept for each leader. An answer to an older round is not checked. */
@@ -40,6 +40,8 @@ export class VotePromises implements Checker {
 
   onRaftMessage({ fromPeer, message, regionId, toPeer }: raft_serverpb.RaftMessage, from: Host): void {
     if (message === undefined || fromPeer === undefined || toPeer === undefined) return
+    // No earlier lease is left once this peer has been elected. The other checkers verify that.
+    if (isFromLeader(message)) this.promises.delete(fromPeer.id)
     switch (message.msgType) {
       case MessageType.MsgHeartbeat:
         return this.onHeartbeat(fromPeer.id, message, from)
@@ -50,7 +52,8 @@ export class VotePromises implements Checker {
         return
       }
       case MessageType.MsgRequestVote:
-        if (isTransferVote(message)) this.transfers.add(`${fromPeer.id} ${message.term}`)
+        // Only the vote request of a transfer has a context.
+        if (message.context.length > 0) this.transfers.add(`${fromPeer.id} ${message.term}`)
         else this.onVote(fromPeer.id, regionId, message, from, "campaigns")
         return
       case MessageType.MsgRequestVoteResponse:

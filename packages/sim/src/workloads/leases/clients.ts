@@ -15,7 +15,7 @@ export const rawClient = (run: Run, name: string, readsFollowers: boolean): Acti
   return {
     act: (done) => {
       const key = keyName(rng.below(run.options.keys))
-      if (readsFollowers) client.act(done)
+      if (readsFollowers && rng.chance(0.3)) client.getAt(rng.pick(run.cluster.stores).storeId, key, done)
       else if (rng.chance(0.5)) client.get(key, done)
       else client.put(key, done)
     }
