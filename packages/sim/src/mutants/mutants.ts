@@ -11,6 +11,7 @@ import { inHandovers } from "./inHandovers.ts"
 import { inHealth } from "./inHealth.ts"
 import { inJobs } from "./inJobs.ts"
 import { inLateRequests } from "./inLateRequests.ts"
+import { inLeases } from "./inLeases.ts"
 import { inLive } from "./inLive.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
@@ -44,6 +45,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inRoundTrips,
   inRerunLocks,
   inLateRequests,
+  inLeases,
   inCollection,
   inBlocks,
   inWatches,

@@ -1,8 +1,9 @@
 /**
  * Checks that no peer can be elected during a lease, in the regions and in the scheduler group. A leader's lease begins
- * when it sends a heartbeat that a quorum then answers. So a peer that has answered must not grant a vote or a pre-vote
+ * when it sends a heartbeat that a quorum then answers. So a peer that has answered must not grant a vote
  * for a later term, or campaign, until that lease has ended. The peer cannot know whether the leader needs its answer
  * for the quorum, so one broken promise is a failure. The votes of a leader transfer are exempt: see StoreLeases.ts.
+ * Pre-votes are not checked: they elect no peer, and can leave after the answer to a heartbeat that arrived later.
  *
  * Only messages are observed, so the rule holds across restarts and the replacement of a peer by a split.
  */
@@ -59,9 +60,6 @@ export class VotePromises implements Checker {
       case MessageType.MsgRequestVoteResponse:
         if (!message.reject && !this.transfers.has(`${toPeer.id} ${message.term}`))
           this.onVote(fromPeer.id, regionId, message, from, "grants a vote")
-        return
-      case MessageType.MsgRequestPreVoteResponse:
-        if (!message.reject) this.onVote(fromPeer.id, regionId, message, from, "grants a pre-vote")
     }
   }
 

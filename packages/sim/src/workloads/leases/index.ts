@@ -22,12 +22,12 @@ interface Shape {
 
 const never = 2 ** 40
 /** The share of the runs without leases. Only these have pauses that stop both clocks. */
-const withoutLeases = 0
+const withoutLeases = 0.1
 
 const draw = (seed: number, { faultEveryMs, members, stores, voters }: Shape): RunOptions => {
   const drawn = drawSmallOptions(seed)
   const rng = new Rng(`lease options ${seed}`)
-  const lease = rng.chance(withoutLeases) ? { leaseMs: 0 } : {}
+  const lease = new Rng(`without leases ${seed}`).chance(withoutLeases) ? { leaseMs: 0 } : {}
   const group = drawCalmGroup(seed, drawn.clockDrift, rng.pick(members))
   return {
     ...drawn,
